@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "bench/local_group.h"
 
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -10,6 +11,7 @@
 
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/limits.h"
 #include "bench/raw_connection.h"
 #include "model/apply.h"
@@ -36,6 +38,16 @@ double NumberBehind(const std::string& text, const std::string& key) {
   double number = 0;
   words >> number;
   return number;
+}
+
+/// By the process's own clock: /proc counts in hundredths of a second, of which an idle server uses
+/// a handful in a whole run.
+double ProcessorSeconds(pid_t pid) {
+  clockid_t clock{};
+  timespec used{};
+  CHECK(::clock_getcpuclockid(pid, &clock) == 0 && ::clock_gettime(clock, &used) == 0,
+        "a server that is measured has ended");
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
 }  // namespace
@@ -128,22 +140,24 @@ double LocalGroup::SnapshotsTaken(std::size_t server) {
 }
 
 ProcessUse LocalGroup::Use(std::size_t server) {
-  const std::string of = "/proc/" + std::to_string(group_->server(server).pid());
+  const pid_t pid = group_->server(server).pid();
+  const std::string of = "/proc/" + std::to_string(pid);
   ProcessUse use;
-  const std::string stat = TextOf(of + "/stat");
-  // Behind the name, which may hold anything: state, and then 10 numbers before utime and stime.
-  std::istringstream words(stat.substr(std::min(stat.size(), stat.rfind(')') + 1)));
-  std::string skipped;
-  for (int i = 0; i < 11; ++i) words >> skipped;
-  double user = 0;
-  double system = 0;
-  words >> user >> system;
-  use.cpu_seconds = (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+  use.cpu_seconds = ProcessorSeconds(pid);
   const std::string status = TextOf(of + "/status");
   use.resident_mb = NumberBehind(status, "VmRSS:") / 1024;
   use.resident_peak_mb = NumberBehind(status, "VmHWM:") / 1024;
   use.written_bytes = NumberBehind(TextOf(of + "/io"), "\nwrite_bytes:");
   return use;
+}
+
+double LocalGroup::Wakeups(std::size_t server) {
+  const std::string threads = "/proc/" + std::to_string(group_->server(server).pid()) + "/task";
+  double count = 0;
+  for (const auto& thread : std::filesystem::directory_iterator(threads)) {
+    count += NumberBehind(TextOf(thread.path() / "status"), "\nvoluntary_ctxt_switches:");
+  }
+  return count;
 }
 
 void LocalGroup::ForgetPeak(std::size_t server) {

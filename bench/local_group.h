@@ -58,6 +58,8 @@ class LocalGroup {
   /// The number of Raft snapshots that it has taken.
   [[nodiscard]] double SnapshotsTaken(std::size_t server);
   [[nodiscard]] ProcessUse Use(std::size_t server);
+  /// How often its threads have slept. Takes a millisecond.
+  [[nodiscard]] double Wakeups(std::size_t server);
   /// Begins the peak of its memory anew.
   void ForgetPeak(std::size_t server);
 

@@ -67,11 +67,13 @@ Status Idle(const RunOptions& options, const Clock& clock, Report& report) {
   (void)PollUntil(clock, settled + seconds(1), milliseconds(100),
                   [&] { return clock.Now() >= settled; });
   double cpu = 0;
+  double wakeups = 0;
   double written = 0;
   const auto sample = [&](double sign) {
     for (std::size_t i = 0; i < kServers; ++i) {
       const ProcessUse use = (*group)->Use(i);
       cpu += sign * use.cpu_seconds;
+      wakeups += sign * (*group)->Wakeups(i);
       written += sign * use.written_bytes;
     }
   };
@@ -80,8 +82,9 @@ Status Idle(const RunOptions& options, const Clock& clock, Report& report) {
   const Instant over = began + seconds(2 * options.seconds);
   (void)PollUntil(clock, over + seconds(1), milliseconds(100), [&] { return clock.Now() >= over; });
   sample(1);
-  report.AtMost("3 idle servers together: processor", 100 * cpu / Seconds(clock.Now() - began), 1,
-                "% of a core");
+  const double window = Seconds(clock.Now() - began);
+  report.Figure("3 idle servers together: wake-ups", wakeups / window, "/s");
+  report.AtMost("3 idle servers together: processor", 100 * cpu / window, 1, "% of a core");
   report.AtMost("3 idle servers together: bytes written to disk", written, 0, "bytes");
   return {};
 }
