@@ -191,7 +191,9 @@ typedef struct {
   uint32_t role;
   uint8_t committed_in_term;  ///< An entry of `term` is committed: a leader can prove reads.
   uint8_t promotable;         ///< A voter.
-  uint16_t pad;
+  /// So many of the next ticks, at least, only count: unless something else comes in, no message
+  /// and no change of role comes of them.
+  uint16_t quiet_ticks;
 } EngStatus;
 
 enum { ENG_PEER_PROBE = 0, ENG_PEER_REPLICATE = 1, ENG_PEER_SNAPSHOT = 2 };

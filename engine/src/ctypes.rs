@@ -150,7 +150,7 @@ pub struct EngStatus {
     pub role: u32,
     pub committed_in_term: u8,
     pub promotable: u8,
-    pub pad: u16,
+    pub quiet_ticks: u16,
 }
 
 #[repr(C)]

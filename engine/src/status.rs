@@ -43,8 +43,21 @@ impl Engine {
             role: role_number(raft.state),
             committed_in_term: raft.commit_to_current_term() as u8,
             promotable: raft.promotable() as u8,
-            pad: 0,
+            quiet_ticks: self.quiet_ticks(),
         }
+    }
+
+    /// The ticks before the next one with which the core acts: a leader sends heartbeats or looks for its quorum,
+    /// everybody else begins an election.
+    fn quiet_ticks(&self) -> u16 {
+        let raft = &self.node.raft;
+        let until_it_acts = if self.is_leader() {
+            let heartbeat = raft.heartbeat_timeout().saturating_sub(raft.heartbeat_elapsed());
+            heartbeat.min(raft.election_timeout().saturating_sub(raft.election_elapsed))
+        } else {
+            raft.randomized_election_timeout().saturating_sub(raft.election_elapsed)
+        };
+        u16::try_from(until_it_acts.saturating_sub(1)).unwrap_or(u16::MAX)
     }
 
     /// Sorted by id.

@@ -433,6 +433,43 @@ TEST(EngineSurface, OnlyVotersStandForElection) {
   EXPECT_EQ(joins.status().role, static_cast<std::uint32_t>(ENG_FOLLOWER));
 }
 
+/// Ticks `member` through its quiet ticks and the one behind them, which has to send something or
+/// to change its role. Returns how many were quiet.
+int TickUntilItActs(Member& member) {
+  const EngStatus before = member.status();
+  member.outbox.clear();
+  member.Tick(before.quiet_ticks);
+  EXPECT_TRUE(member.outbox.empty());
+  EXPECT_EQ(member.status().role, before.role);
+  EXPECT_EQ(member.status().quiet_ticks, 0);
+  member.Tick(1);
+  EXPECT_TRUE(!member.outbox.empty() || member.status().role != before.role);
+  return before.quiet_ticks;
+}
+
+TEST(EngineSurface, SaysExactlyHowManyTicksAreQuiet) {
+  Group g(3);
+  g.Lead(1);
+  EXPECT_GE(TickUntilItActs(g[2]), 19) << "a follower, until it asks for votes";
+  EXPECT_GE(TickUntilItActs(g[2]), 19) << "and until it asks again";
+  EXPECT_EQ(TickUntilItActs(g[1]), 1) << "a leader, between heartbeats";
+  // A handover restarts one of the leader's two counts: it looks for its quorum between heartbeats.
+  g[1].Tick(1);
+  ASSERT_EQ(eng_transfer(g[1].engine(), 3), ENG_OK);
+  g[1].Pump();
+  int ticks = 0;
+  while (g[1].status().role == ENG_LEADER && ticks < 100) {
+    const int quiet = g[1].status().quiet_ticks;
+    g[1].outbox.clear();
+    g[1].Tick(quiet);
+    ASSERT_TRUE(g[1].outbox.empty());
+    ASSERT_EQ(g[1].status().role, ENG_LEADER);
+    g[1].Tick(1);
+    ticks += quiet + 1;
+  }
+  EXPECT_EQ(ticks, 40) << "nobody has answered in its second election timeout";
+}
+
 /// All messages of a group that elects, loses its leader and elects anew.
 std::vector<std::string> Trace(std::uint64_t seed) {
   Group g(3);
