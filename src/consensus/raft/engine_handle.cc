@@ -337,6 +337,7 @@ EngineStatus EngineHandle::GetStatus() const {
   status.last_index = LogIndex(c.last_index);
   status.has_pending_change = c.role == ENG_LEADER && c.pending_conf_index > c.applied;
   status.snapshot_wanted_by = RaftId(c.snapshot_wanted_by);
+  status.quiet_ticks = c.quiet_ticks;
   return status;
 }
 

@@ -46,6 +46,7 @@ struct EngineStatus {
   /// knows better).
   bool has_pending_change = false;
   RaftId snapshot_wanted_by;  ///< Not 0: needs a snapshot newer than the last one given (trap 5).
+  std::uint32_t quiet_ticks = 0;  ///< So many of the next ticks only count.
 };
 
 /// Confined to the raft loop.

@@ -97,6 +97,13 @@ void RaftCore::Impl::Tick() {
   Drive();
 }
 
+// Whoever does something in Tick() is asked here.
+std::uint32_t RaftCore::Impl::quiet_ticks() const {
+  const bool is_each_needed = writes_.wants_ticks() || transfer_.wants_ticks() ||
+                              snapshotting_.wants_ticks() || configuration_.is_joint();
+  return is_each_needed ? 0 : engine_->GetStatus().quiet_ticks;
+}
+
 // Trap 15: the engine leaves a joint configuration by itself only sometimes.
 void RaftCore::Impl::LeaveJointConfiguration() {
   if (!configuration_.is_joint() || !engine_->IsLeader() || !guards().propose_leaving_joint) return;
@@ -286,6 +293,7 @@ Result<std::unique_ptr<RaftCore>> RaftCore::Create(const RaftCoreOptions& option
 RaftCore::RaftCore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 RaftCore::~RaftCore() = default;
 void RaftCore::Tick() { impl_->Tick(); }
+std::uint32_t RaftCore::quiet_ticks() const { return impl_->quiet_ticks(); }
 FrameVerdict RaftCore::OnFrame(RaftId from, std::string_view message) {
   return impl_->OnFrame(from, message);
 }

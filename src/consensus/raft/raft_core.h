@@ -105,6 +105,9 @@ class RaftCore {
 
   /// One tick of the logical clock.
   void Tick();
+  /// So many of the next ticks only count, unless another call comes first: nothing is sent, tried
+  /// again or given up by them. A loop need not wake for those.
+  [[nodiscard]] std::uint32_t quiet_ticks() const;
   /// A message from `from`, whose connection has proved to be that member's.
   FrameVerdict OnFrame(RaftId from, std::string_view message);
   /// A snapshot from `from` is complete and durable in the snapshot store; `message` is what came

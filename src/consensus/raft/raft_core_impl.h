@@ -37,6 +37,7 @@ class RaftCore::Impl {
   [[nodiscard]] Status Start(RecoveredLog recovered);
 
   void Tick();
+  [[nodiscard]] std::uint32_t quiet_ticks() const;
   FrameVerdict OnFrame(RaftId from, std::string_view message);
   FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message, const SnapshotMeta& meta);
   void OnPeerUnreachable(RaftId peer);

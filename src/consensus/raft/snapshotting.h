@@ -51,6 +51,7 @@ class Snapshotting {
   void OnAppended(LogIndex last, std::uint64_t bytes);
   void Request() { is_requested_ = true; }
   void OnTick();
+  [[nodiscard]] bool wants_ticks() const { return ticks_until_retry_ > 0; }
 
   /// Whether to start one of what is applied, up to `applied`: one is due, and none being written.
   [[nodiscard]] bool IsDue(LogIndex applied, bool is_wanted_by_peer) const;

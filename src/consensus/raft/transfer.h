@@ -29,6 +29,7 @@ class LeadershipTransfer {
   void Start(RaftId target, EngineHandle& engine, StatusDone done);
   void OnLeadership(const Leadership& now);
   void OnTick();
+  [[nodiscard]] bool wants_ticks() const { return pending_.has_value(); }
   void Fail(const Error& why);
 
  private:

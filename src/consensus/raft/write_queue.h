@@ -41,6 +41,7 @@ class WriteQueue {
   void Push(EngineReady ready);
   /// Tries again what found the disk full, and counts how long a write takes.
   void OnTick();
+  [[nodiscard]] bool wants_ticks() const { return is_writing_ || is_full_; }
 
   /// The last write found the disk full; nothing is lost, nothing goes on until it fits.
   [[nodiscard]] bool is_full() const { return is_full_; }

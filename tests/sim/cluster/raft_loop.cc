@@ -19,8 +19,6 @@ using consensus::Role;
 using consensus::raft::RaftCore;
 using std::chrono::milliseconds;
 
-constexpr int kCatchUpTicks = 2;
-
 void Close(const std::function<void(Error)>& refuse) {
   if (refuse) refuse(Error{ErrorCode::kClosed, "the member has stopped"});
 }
@@ -104,7 +102,8 @@ RaftLoop::RaftLoop(SimReplicas& owner, const server::ReplicaIdentity& identity,
       peers_(std::move(peers)),
       transport_(std::make_unique<Transport>(*this)),
       background_(std::make_unique<Background>(*this)),
-      observed_(std::make_unique<Observed>(*this)) {}
+      observed_(std::make_unique<Observed>(*this)),
+      ticks_(owner.options_.election_timeout, world().queue().now()) {}
 
 RaftLoop::~RaftLoop() = default;
 
@@ -140,7 +139,6 @@ Status RaftLoop::Open() {
     Post([](RaftCore& raft) { raft.Campaign(); });
   }
   ScheduleTurn();
-  ScheduleTick();
   return {};
 }
 
@@ -158,13 +156,18 @@ Task RaftLoop::WhileAlive(std::function<void(RaftLoop&)> task) {
   };
 }
 
-void RaftLoop::ScheduleTick() {
-  const Duration tick = owner_.options_.election_timeout / consensus::raft::kElectionTicks;
-  world().queue().After(tick, WhileAlive([](RaftLoop& self) {
-                          self.ticks_due_ = std::min(self.ticks_due_ + 1, kCatchUpTicks);
-                          self.ScheduleTurn();
-                          self.ScheduleTick();
-                        }));
+void RaftLoop::Tick(std::uint32_t count) {
+  if (count == 0) return;
+  for (; count > 0 && !is_over(); --count) core_->Tick();
+  if (!is_over()) log_->Flush();
+}
+
+void RaftLoop::WakeForTicks() {
+  const Instant when = ticks_.Defer(log_->wants_flush() ? 0 : core_->quiet_ticks());
+  if (std::exchange(wakes_at_, when) == when) return;
+  world().queue().At(when, WhileAlive([when](RaftLoop& self) {
+                       if (self.wakes_at_ == when) self.ScheduleTurn();
+                     }));
 }
 
 void RaftLoop::ScheduleTurn() {
@@ -175,6 +178,7 @@ void RaftLoop::ScheduleTurn() {
 
 void RaftLoop::Turn() {
   is_turn_due_ = false;
+  Tick(ticks_.TakeDeferred(world().queue().now()));
   for (const Asked& asked : std::exchange(waiting_, {})) {
     if (is_over()) {
       Close(asked.refuse);
@@ -182,15 +186,14 @@ void RaftLoop::Turn() {
       asked.call(*core_);
     }
   }
-  const bool is_tick_due = ticks_due_ > 0;
-  for (; ticks_due_ > 0 && !is_over(); --ticks_due_) core_->Tick();
+  Tick(ticks_.TakeDue(world().queue().now()));
   if (is_over()) return;
-  if (is_tick_due) log_->Flush();
   core_->Pump();
   TellCommitInTime();
   SendQueued();
   if (is_over()) return;
   status_ = core_->status();
+  WakeForTicks();
 }
 
 void RaftLoop::TellCommitInTime() {

@@ -7,6 +7,7 @@
 // Layer: tests/sim.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -16,6 +17,7 @@
 #include "consensus/consensus.h"
 #include "consensus/raft/node/commit_news.h"
 #include "consensus/raft/node/member_files.h"
+#include "consensus/raft/node/tick_schedule.h"
 #include "consensus/raft/node/turn_log.h"
 #include "consensus/raft/peer_transport.h"
 #include "consensus/raft/raft_core.h"
@@ -62,7 +64,8 @@ class RaftLoop final : public consensus::Consensus, public std::enable_shared_fr
   void Post(Call call, Refuse refuse = {});
   void ScheduleTurn();
   void Turn();
-  void ScheduleTick();
+  void Tick(std::uint32_t count);
+  void WakeForTicks();
   void TellCommitInTime();
   void BeforeBlocking();
   void SendQueued();
@@ -97,7 +100,8 @@ class RaftLoop final : public consensus::Consensus, public std::enable_shared_fr
   std::vector<std::pair<RaftId, std::string>> outgoing_;
   std::map<RaftId, Instant> refused_;  ///< When each peer last did.
   Instant busy_until_{};
-  int ticks_due_ = 0;
+  consensus::raft::TickSchedule ticks_;
+  Instant wakes_at_{};  ///< For ticks; an event for another time was cancelled.
   consensus::raft::CommitNews commit_news_;
   bool is_turn_due_ = false;
   bool is_stopped_ = false;

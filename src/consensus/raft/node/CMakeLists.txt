@@ -8,6 +8,7 @@ almanac_library(raft_node
   PRIVATE_DEPS almanac_raft_log almanac_raft_snapshot)
 almanac_test(raft_node_test
   SOURCES commit_news_test.cc heard_peers_test.cc inbox_test.cc raft_node_test.cc
-          slow_disk_test.cc snapshot_room_test.cc stall_watch_test.cc turn_log_test.cc
+          slow_disk_test.cc snapshot_room_test.cc stall_watch_test.cc tick_schedule_test.cc
+          turn_log_test.cc
   DEPS almanac_raft_node almanac_testing
   LABELS unit concurrent TIMEOUT 300)

@@ -11,13 +11,6 @@
 #include "base/log.h"
 
 namespace almanac::consensus::raft {
-namespace {
-
-/// Ticks made up for after a stall. More would let time fly for a member that heard nothing
-/// meanwhile.
-constexpr int kCatchUpTicks = 2;
-
-}  // namespace
 
 Result<std::unique_ptr<MemberLoop>> MemberLoop::Open(const RaftNodeOptions& options,
                                                      const RaftNodeEnvironment& environment,
@@ -36,7 +29,6 @@ MemberLoop::MemberLoop(const RaftNodeOptions& options, const RaftNodeEnvironment
       loop_(std::move(loop)),
       inbox_(inbox),
       published_(published),
-      tick_interval_(options.election_timeout / kElectionTicks),
       measurements_(environment.measurements != nullptr ? *environment.measurements
                                                         : own_measurements_),
       background_(environment.workers, loop_),
@@ -72,8 +64,8 @@ Status MemberLoop::Start() {
   core_ = std::move(*created);
   transport_->SetPeerAddresses(options_.peers);
   Publish();
-  next_tick_ = loop_->clock().Now() + tick_interval_;
-  ScheduleTick();
+  ticks_.emplace(options_.election_timeout, loop_->clock().Now());
+  WakeForTicks();
   loop_->SetTurnEnd([this] { OnTurnEnd(); });
   // A loop that a disk holds up takes none, and callers come again every few seconds.
   const auto waiting = std::make_shared<std::atomic<std::size_t>>(0);
@@ -104,25 +96,23 @@ RaftCoreOptions MemberLoop::CoreOptions() const {
   return options;
 }
 
-void MemberLoop::ScheduleTick() {
-  loop_->RunAt(next_tick_, [this] { OnTickDue(); });
-}
-
-void MemberLoop::OnTickDue() {
-  if (is_stopping_) return;
-  const Instant now = loop_->clock().Now();
-  for (int i = 0; i < kCatchUpTicks && next_tick_ <= now; ++i) {
-    core_->Tick();
-    next_tick_ += tick_interval_;
-  }
-  if (next_tick_ <= now) next_tick_ = now + tick_interval_;
+void MemberLoop::Tick(std::uint32_t count) {
+  if (count == 0) return;
+  for (; count > 0; --count) core_->Tick();
   log_->Flush();
   measurements_.snapshot_bytes.Set(files_.snapshots->newest_bytes());
-  ScheduleTick();
+}
+
+void MemberLoop::WakeForTicks() {
+  const Instant when = ticks_->Defer(log_->wants_flush() ? 0 : core_->quiet_ticks());
+  if (when == tick_timer_.first) return;
+  loop_->Cancel(tick_timer_);
+  tick_timer_ = loop_->RunAt(when, [] {});  // The end of its turn makes them.
 }
 
 void MemberLoop::OnTurnEnd() {
   if (is_stopping_) return;
+  Tick(ticks_->TakeDue(loop_->clock().Now()));
   TakeInbox();
   if (is_stopping_) return;
   transport_->ReportDeferred();
@@ -130,6 +120,7 @@ void MemberLoop::OnTurnEnd() {
   SendQueued();
   TellCommitInTime();
   Publish();
+  WakeForTicks();
   // Reported in the next turn, which must not wait for a tick.
   if (transport_->HasDeferred()) loop_->Wake();
 }
@@ -203,14 +194,18 @@ void MemberLoop::BeginStop() {
 std::optional<Refusal> MemberLoop::Admit(RaftId peer) { return environment_.policy(peer); }
 
 FrameVerdict MemberLoop::OnFrame(RaftId from, std::string_view message) {
-  return is_stopping_ ? FrameVerdict::kIgnored : core_->OnFrame(from, message);
+  if (is_stopping_) return FrameVerdict::kIgnored;
+  Tick(ticks_->TakeDeferred(loop_->clock().Now()));
+  return core_->OnFrame(from, message);
 }
 
 FrameVerdict MemberLoop::OnSnapshotReceived(RaftId from, std::string_view message,
                                             const SnapshotMeta& meta) {
   measurements_.snapshots_received.Add();
   log::Info("snapshot received", {{"from", from.value()}, {"index", meta.index.value()}});
-  return is_stopping_ ? FrameVerdict::kIgnored : core_->OnSnapshotReceived(from, message, meta);
+  if (is_stopping_) return FrameVerdict::kIgnored;
+  Tick(ticks_->TakeDeferred(loop_->clock().Now()));
+  return core_->OnSnapshotReceived(from, message, meta);
 }
 
 void MemberLoop::OnSnapshotNotKept(RaftId from, const Error& why) {

@@ -7,6 +7,7 @@
 // Layer: consensus/raft/node; private to RaftNode.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -24,6 +25,7 @@
 #include "consensus/raft/node/raft_node.h"
 #include "consensus/raft/node/snapshot_room.h"
 #include "consensus/raft/node/stall_watch.h"
+#include "consensus/raft/node/tick_schedule.h"
 #include "consensus/raft/node/turn_log.h"
 #include "consensus/raft/raft_core.h"
 #include "consensus/raft/transport/pool_runner.h"
@@ -89,8 +91,8 @@ class MemberLoop final : private TransportEvents {
   [[nodiscard]] Status Start();
   [[nodiscard]] MemberFileOptions FileOptions() const;
   [[nodiscard]] RaftCoreOptions CoreOptions() const;
-  void ScheduleTick();
-  void OnTickDue();
+  void Tick(std::uint32_t count);
+  void WakeForTicks();
   void OnTurnEnd();
   void Publish();
   void TakeInbox();
@@ -113,7 +115,6 @@ class MemberLoop final : private TransportEvents {
   const std::shared_ptr<EventLoop> loop_;
   Inbox& inbox_;
   PublishedStatus& published_;
-  const Duration tick_interval_;
   Measurements own_measurements_;  ///< Where the environment has none.
   Measurements& measurements_;
   MemberFiles files_;
@@ -123,8 +124,9 @@ class MemberLoop final : private TransportEvents {
   std::unique_ptr<TurnLog> log_;               ///< Over that one.
   ForwardingStateMachine state_machine_;
   std::unique_ptr<RaftCore> core_;
-  Inbox::Batch batch_;  ///< Kept for its capacity.
-  Instant next_tick_;
+  Inbox::Batch batch_;                 ///< Kept for its capacity.
+  std::optional<TickSchedule> ticks_;  ///< From when the core is there.
+  EventLoop::TimerId tick_timer_;
   SnapshotRoom snapshot_room_;
   HeardPeers heard_peers_;
   CommitNews commit_news_;

@@ -34,6 +34,7 @@ class TurnLog final : public LogStorage {
 
   /// Writes what was put off; at each tick, and when the member stops.
   void Flush();
+  [[nodiscard]] bool wants_flush() const { return put_off_.has_value(); }
 
  private:
   LogStorage& log_;
