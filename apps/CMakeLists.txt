@@ -46,5 +46,5 @@ almanac_program(almanac-example SOURCES almanac_example/main.cc DEPS almanac)
 almanac_test(recover_unit_test
   SOURCES influxd_meta/command_line_test.cc influxd_meta/directory_watch_test.cc influxd_meta/import_test.cc
           influxd_meta/recover_test.cc influxd_meta/stop_limit_test.cc
-          influxd_meta/usage_test.cc
+          influxd_meta/tick_pace_test.cc influxd_meta/usage_test.cc
   DEPS almanac_influxd_meta almanac_testing almanac_wire)

@@ -22,6 +22,7 @@
 #include "apps/influxd_meta/meta_server.h"
 #include "apps/influxd_meta/recover.h"
 #include "apps/influxd_meta/stop_limit.h"
+#include "apps/influxd_meta/tick_pace.h"
 #include "apps/influxd_meta/usage.h"
 #include "apps/version.h"
 #include "base/clock.h"
@@ -34,7 +35,6 @@ namespace {
 
 using namespace almanac;
 
-constexpr long kTickNanos = 50'000'000;
 /// Within the 5 s that a stop may take.
 constexpr std::chrono::milliseconds kStopTime{4500};
 /// A server that runs for a year is to say that its certificate ends; and takes a renewed one.
@@ -112,16 +112,22 @@ class Progress {
   std::string told_;
 };
 
+/// Its number; -1 if none came in time.
+int AwaitSignal(const sigset_t& signals, Duration timeout) {
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(timeout);
+  const timespec span{seconds.count(), std::chrono::nanoseconds(timeout - seconds).count()};
+  return ::sigtimedwait(&signals, nullptr, &span);
+}
+
 /// Until SIGINT or SIGTERM; between looks at signals the server gets its ticks.
 int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager& manager,
           PidFile& pid_file) {
   log::Info("Listening for signals");
-  const timespec tick{0, kTickNanos};
   Progress progress(manager, meta);
   const SystemClock clock;
   Instant next_look = clock.Now() + kCertificateLook;
-  for (;;) {
-    const int signal = ::sigtimedwait(&signals, nullptr, &tick);
+  for (Result<Duration> pause = apps::TickPace::kBrisk;;) {
+    const int signal = AwaitSignal(signals, *pause);
     if (signal == SIGINT || signal == SIGTERM) {
       log::Info("Signal received, initializing clean shutdown...");
       manager.Tell("STOPPING=1");
@@ -134,9 +140,10 @@ int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager&
       meta.ReloadCertificates();
       next_look = clock.Now() + kCertificateLook;
     }
-    if (const Status status = meta.Tick(); !status) {
+    pause = meta.Tick();
+    if (!pause) {
       meta.Stop();
-      return Complain("run: open server: " + status.error().message);
+      return Complain("run: open server: " + pause.error().message);
     }
     progress.Tick();
   }

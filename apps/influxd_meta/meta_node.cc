@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "apps/influxd_meta/meta_node.h"
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <string>
@@ -11,6 +12,7 @@
 #include "apps/influxd_meta/data_node_parts.h"
 #include "apps/influxd_meta/membership_parts.h"
 #include "apps/influxd_meta/read_parts.h"
+#include "apps/influxd_meta/tick_pace.h"
 #include "base/limits.h"
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
@@ -68,6 +70,7 @@ struct MetaNode::Parts {
   [[nodiscard]] server::HealthSources HealthFrom();
   [[nodiscard]] server::MetricsSources MetricsFrom();
   [[nodiscard]] std::vector<NodeId> SilentDataNodes(const model::Cluster& cluster) const;
+  [[nodiscard]] Duration PauseAfterTick();
 
   const server::Config& config;
   const MetaNodeOptions options;
@@ -86,6 +89,7 @@ struct MetaNode::Parts {
   server::RequestCounters requests;
   server::Api api;
   std::atomic<bool> open{false};
+  TickPace pace;  ///< Confined to the thread of Tick().
 
   std::mutex mutex;
   Status resumed;  ///< Guarded by mutex.
@@ -164,6 +168,15 @@ std::vector<NodeId> MetaNode::Parts::SilentDataNodes(const model::Cluster& clust
   return silent;
 }
 
+Duration MetaNode::Parts::PauseAfterTick() {
+  const server::Member& member = membership.member();
+  const Instant now = environment.clock.Now();
+  const Duration longest =
+      pace.PauseAfter({member.identity(), member.leadership(), member.configuration()}, now);
+  if (reads.first_reads().waiting() > 0) return TickPace::kBrisk;
+  return std::clamp<Duration>(gossip.next_round() - now, TickPace::kBrisk, longest);
+}
+
 MetaNode::MetaNode(const server::Config& config, MetaNodeOptions options,
                    const MetaNodeEnvironment& environment)
     : parts_(std::make_unique<Parts>(config, std::move(options), environment)) {}
@@ -192,13 +205,15 @@ void MetaNode::Resume() {
   parts_->resumed = Fail(ErrorCode::kInternal, "no worker");
 }
 
-Status MetaNode::Tick() {
+Result<Duration> MetaNode::Tick() {
   parts_->store.ExpireProposals();
   parts_->membership.Tick();
   parts_->reads.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
+  const Duration pause = parts_->PauseAfterTick();
   const std::lock_guard lock(parts_->mutex);
-  return parts_->resumed;
+  if (!parts_->resumed) return tl::unexpected(parts_->resumed.error());
+  return pause;
 }
 
 void MetaNode::Handle(std::shared_ptr<http::Exchange> exchange) {

@@ -74,8 +74,9 @@ class MetaNode {
   [[nodiscard]] Status Load();
   /// Begins to be that, on a worker; Tick() tells how it ended.
   void Resume();
-  /// A few times a second. An error: it can't go on.
-  [[nodiscard]] Status Tick();
+  /// Does what is due, and returns the pause until the next call: a part of a second. An error: it
+  /// can't go on. Confined to one thread.
+  [[nodiscard]] Result<Duration> Tick();
   /// 503 until it lets anybody in.
   void Handle(std::shared_ptr<http::Exchange> exchange);
   [[nodiscard]] bool is_open() const;

@@ -236,7 +236,7 @@ Result<std::unique_ptr<MetaServer>> MetaServer::Open(const server::Config& confi
   return std::unique_ptr<MetaServer>(new MetaServer(std::move(parts)));
 }
 
-Status MetaServer::Tick() {
+Result<Duration> MetaServer::Tick() {
   parts_->directory_watch->Tick();
   return parts_->node->Tick();
 }

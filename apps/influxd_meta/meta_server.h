@@ -27,9 +27,9 @@ class MetaServer {
   MetaServer(const MetaServer&) = delete;
   MetaServer& operator=(const MetaServer&) = delete;
 
-  /// A few times a second, from the main thread. An error ends the process: membership could not be
-  /// resumed.
-  [[nodiscard]] Status Tick();
+  /// From the main thread; returns the pause until the next call, a part of a second. An error ends
+  /// the process: membership could not be resumed.
+  [[nodiscard]] Result<Duration> Tick();
   /// Reads certificate and key again, for connections from now on; after a failure, which is
   /// logged, the old ones stay. From the main thread.
   void ReloadCertificates();

@@ -49,6 +49,8 @@ class Gossip {
   /// A few times a second, while a leader is known or not: a node that has seen a leader once goes
   /// on without one.
   void Tick(bool has_leader);
+  /// When Tick() has one to begin; long ago until it has seen a leader. On the thread of Tick().
+  [[nodiscard]] Instant next_round() const { return next_round_; }
 
  private:
   void Round();

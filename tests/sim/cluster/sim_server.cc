@@ -7,10 +7,12 @@
 #include "sim_server.h"
 
 #include <algorithm>
+#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "apps/influxd_meta/meta_node.h"
+#include "apps/influxd_meta/tick_pace.h"
 #include "base/log.h"
 #include "base/waiting.h"
 #include "consensus/state_files.h"
@@ -24,7 +26,6 @@ namespace {
 
 constexpr int kHttpPort = 8091;
 constexpr int kRaftPort = 8089;
-constexpr std::chrono::milliseconds kTick{50};
 /// A poll is answered so soon after what it waits for.
 constexpr std::chrono::milliseconds kWakingTime{1};
 
@@ -71,11 +72,14 @@ class SimServer::Life {
         main_("main", [this] { Main(); }) {}
 
   /// Ends it as a signal does.
-  void RequestStop() { is_stop_requested_ = true; }
+  void RequestStop() {
+    is_stop_requested_ = true;
+    signalled_.NotifyAll();
+  }
 
   void Kill() {
     is_dead_ = true;
-    is_stop_requested_ = true;
+    RequestStop();
     files_.Kill();
     replicas_.Kill();
     Unlisten();
@@ -115,12 +119,18 @@ class SimServer::Life {
          [this] { return node_->store().view()->cluster->index().value(); }});
     is_listening_ = true;
     node_->Resume();
-    while (!is_stop_requested_) {
-      SleepFor(server_.clock_, kTick);
-      if (is_stop_requested_) break;
-      if (Status ticked = node_->Tick(); !ticked) return ticked;
+    for (Result<Duration> pause = apps::TickPace::kBrisk; !AwaitSignal(*pause);) {
+      pause = node_->Tick();
+      if (!pause) return tl::unexpected(pause.error());
     }
     return {};
+  }
+
+  [[nodiscard]] bool AwaitSignal(Duration timeout) {
+    std::mutex only_one_runs;
+    std::unique_lock lock(only_one_runs);
+    return signalled_.WaitUntil(lock, server_.clock_.Now() + timeout,
+                                [this] { return is_stop_requested_; });
   }
 
   void Compose() {
@@ -176,6 +186,7 @@ class SimServer::Life {
   std::optional<apps::MetaNode> node_;
   bool is_listening_ = false;
   bool is_stop_requested_ = false;
+  Condition signalled_;
   bool is_dead_ = false;
   Thread main_;  ///< Last: it uses all of the above.
 };
