@@ -22,6 +22,8 @@ namespace {
 
 /// libcurl says itself when it wants to be called earlier; a new request or the end wakes it.
 constexpr int kPollMillis = 1000;
+/// Without a request under way there is nothing else to wake for.
+constexpr int kIdlePollMillis = 60'000;
 /// How late an outcome may come on a busy machine.
 constexpr std::chrono::seconds kOutcomeDelayMax{5};
 
@@ -76,7 +78,8 @@ void Client::State::Run() {
     while (const CURLMsg* message = curl_multi_info_read(multi.get(), &left)) {
       if (message->msg == CURLMSG_DONE) Finish(message->easy_handle, message->data.result);
     }
-    curl_multi_poll(multi.get(), nullptr, 0, kPollMillis, nullptr);
+    curl_multi_poll(multi.get(), nullptr, 0, active.empty() ? kIdlePollMillis : kPollMillis,
+                    nullptr);
   }
 }
 
@@ -132,6 +135,11 @@ Result<std::unique_ptr<Client>> Client::Create(const Clock& clock, ClientOptions
   if (const Status usable = CheckTls(options.tls); !usable) return tl::unexpected(usable.error());
   MultiHandle multi(InitializeLibrary() ? curl_multi_init() : nullptr);
   if (multi == nullptr) return Fail(ErrorCode::kInternal, "the HTTP library did not start");
+  // It starts without the sockets by which it is woken, too, and would then sleep through requests.
+  if (curl_multi_wakeup(multi.get()) != CURLM_OK) {
+    return Fail(ErrorCode::kExhausted,
+                "the HTTP library got no socket: raise the limit of open files (ulimit -n)");
+  }
   curl_multi_setopt(multi.get(), CURLMOPT_MAXCONNECTS,
                     static_cast<long>(options.connections_kept_max));
   const std::string name = options.name;

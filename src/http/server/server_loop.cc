@@ -68,8 +68,6 @@ ServerLoop::ServerLoop(std::shared_ptr<ServerCore> core)
       tick_timer_(context_),
       handshakes_(std::max<std::size_t>(core_->options.handshakes_max / core_->options.threads, 1),
                   core_->options.handshake_timeout / kPatiencesPerHandshake),
-      coarse_now_(core_->clock.Now()),
-      date_(FormatDate(core_->clock.WallNow())),
       read_buffer_(kReadBufferBytes) {}
 
 ServerLoop::~ServerLoop() { CHECK(connections_.empty() && delayed_.empty()); }
@@ -123,7 +121,6 @@ bool ServerLoop::IsCurrent() const {
 
 void ServerLoop::Run() {
   thread_.store(std::this_thread::get_id());
-  ArmTick();
   context_.run();
   std::vector<Task> unrun;
   {
@@ -150,15 +147,20 @@ void ServerLoop::ArmTick() {
   });
 }
 
-void ServerLoop::Tick() {
+void ServerLoop::ReadClock() {
   coarse_now_ = core_->clock.Now();
   date_ = FormatDate(core_->clock.WallNow());
+}
+
+void ServerLoop::Tick() {
+  ReadClock();
   while (Connection* const late = handshakes_.Overdue(coarse_now_)) late->Cut();
   for (auto it = connections_.begin(); it != connections_.end();) {
     const auto each = it++;  // It may close, and be gone from the list.
     (*each)->Tick(coarse_now_);
   }
-  ArmTick();
+  is_ticking_ = !connections_.empty();
+  if (is_ticking_) ArmTick();
 }
 
 void ServerLoop::BeginStop() {
@@ -172,6 +174,10 @@ void ServerLoop::CutConnections() {
 }
 
 ServerLoop::Connections::iterator ServerLoop::Add(std::shared_ptr<Connection> connection) {
+  if (!std::exchange(is_ticking_, true)) {
+    ReadClock();
+    ArmTick();
+  }
   return connections_.insert(connections_.end(), std::move(connection));
 }
 

@@ -116,6 +116,7 @@ class ServerLoop final : public Loop {
     Task task;
   };
   void RunPosted();
+  void ReadClock();
   void Tick();
   void ArmTick();
   void Delay(Duration delay, Task task);
@@ -135,6 +136,8 @@ class ServerLoop final : public Loop {
   std::list<Delayed> delayed_;
   Connections connections_;
   HandshakeGate handshakes_;  ///< Each is in connections_ as well.
+  /// Only connections look at the next two: a loop that has none doesn't wake to renew them.
+  bool is_ticking_ = false;
   Instant coarse_now_;
   std::string date_;
   bool is_ending_ = false;

@@ -14,7 +14,6 @@ namespace almanac::consensus::raft {
 namespace {
 
 constexpr std::chrono::milliseconds kOutOfDescriptorsPause{100};
-constexpr std::chrono::milliseconds kLateCheckInterval{500};
 constexpr std::chrono::seconds kBetweenRefusalLines{10};
 constexpr std::chrono::milliseconds kFirstWordTime{200};
 
@@ -39,7 +38,7 @@ Result<std::unique_ptr<PeerListener>> PeerListener::Open(const std::string& bind
   const Status watched = self->loop_->Watch(self->socket_.get(), Readiness::kReadable,
                                             [self](Readiness) { self->OnAcceptable(); });
   if (!watched) return tl::unexpected(watched.error());
-  self->thread_ = std::make_unique<Thread>("raft-accept", [self] { self->Run(); });
+  self->thread_ = std::make_unique<Thread>("raft-accept", [self] { self->loop_->Run(); });
   return listener;
 }
 
@@ -66,11 +65,6 @@ void PeerListener::Attach(Sink sink) {
 void PeerListener::Detach() {
   const std::lock_guard lock(mutex_);
   sink_ = nullptr;
-}
-
-void PeerListener::Run() {
-  DropLate();
-  loop_->Run();
 }
 
 void PeerListener::OnAcceptable() {
@@ -111,6 +105,7 @@ void PeerListener::Admit(UniqueFd socket) {
   const Status watched =
       loop_->Watch(fd, Readiness::kReadable, [this, stranger](Readiness) { OnReady(stranger); });
   if (!watched) strangers_.erase(stranger);
+  if (!is_drop_due_) DropLate();
 }
 
 void PeerListener::OnReady(Strangers::iterator stranger) {
@@ -200,7 +195,8 @@ void PeerListener::HandOver(std::shared_ptr<AuthenticatedLink> link) {
 void PeerListener::DropLate() {
   const Instant now = loop_->clock().Now();
   while (!strangers_.empty() && strangers_.front().deadline <= now) Drop(strangers_.begin());
-  loop_->RunAt(now + kLateCheckInterval, [this] { DropLate(); });
+  is_drop_due_ = !strangers_.empty();
+  if (is_drop_due_) loop_->RunAt(strangers_.front().deadline, [this] { DropLate(); });
 }
 
 }  // namespace almanac::consensus::raft

@@ -73,7 +73,6 @@ class PeerListener {
 
   PeerListener(std::shared_ptr<EventLoop> loop, UniqueFd socket, std::uint16_t port,
                std::string_view shared_secret, Random& random, PeerTls tls);
-  void Run();
   void OnAcceptable();
   void Admit(UniqueFd socket);
   [[nodiscard]] Strangers::iterator FirstToGo();
@@ -94,6 +93,7 @@ class PeerListener {
   const PeerTls tls_;
   /// In order of arrival, which is the order of their deadlines.
   Strangers strangers_;
+  bool is_drop_due_ = false;  ///< A timer runs for DropLate(); always, while there are strangers.
   Instant next_refusal_line_{};
   std::uint64_t unreported_refusals_ = 0;
   std::mutex mutex_;
