@@ -64,9 +64,9 @@ MetaServerProcess::MetaServerProcess(std::string program, std::string directory,
 
 void MetaServerProcess::WriteConfiguration() const {
   std::ofstream file(directory_ + "/influxdb-meta.conf");
-  // The admin service has one default port for all.
+  // The admin service runs, as it does by default; but its default port is one for all.
   file << "hostname = \"127.0.0.1\"\n"
-       << "[admin]\nenabled = false\n"
+       << "[admin]\nbind-address = \"" << Loopback(0) << "\"\n"
        << "[meta]\n"
        << "dir = \"" << directory_ << "/meta\"\n"
        << "http-bind-address = \"" << http_ << "\"\n"
