@@ -111,8 +111,11 @@ void RaftCore::Impl::LeaveJointConfiguration() {
   (void)engine_->ProposeLeavingJoint();
 }
 
-FrameVerdict RaftCore::Impl::OnFrame(RaftId from, std::string_view message) {
-  return Step(from, message, nullptr);
+FrameVerdict RaftCore::Impl::OnFrame(RaftId from, std::string_view message, Burst burst) {
+  burst_ = burst;
+  const FrameVerdict verdict = Step(from, message, nullptr);
+  burst_ = Burst::kEnds;
+  return verdict;
 }
 
 FrameVerdict RaftCore::Impl::OnSnapshotReceived(RaftId from, std::string_view message,
@@ -169,6 +172,7 @@ void RaftCore::Impl::Propose(std::string payload, ProposeDone done) {
 }
 
 void RaftCore::Impl::Pump() {
+  if (is_running()) writes_.Drive();
   if (!is_running()) return;
   if (is_isolated()) {
     proposals_.FailCollected(WhyIsolated());
@@ -294,8 +298,8 @@ RaftCore::RaftCore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 RaftCore::~RaftCore() = default;
 void RaftCore::Tick() { impl_->Tick(); }
 std::uint32_t RaftCore::quiet_ticks() const { return impl_->quiet_ticks(); }
-FrameVerdict RaftCore::OnFrame(RaftId from, std::string_view message) {
-  return impl_->OnFrame(from, message);
+FrameVerdict RaftCore::OnFrame(RaftId from, std::string_view message, Burst burst) {
+  return impl_->OnFrame(from, message, burst);
 }
 FrameVerdict RaftCore::OnSnapshotReceived(RaftId from, std::string_view message,
                                           const SnapshotMeta& meta) {

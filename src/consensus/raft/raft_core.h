@@ -88,8 +88,12 @@ struct RaftCoreEnvironment {
 /// What a frame from a peer made of the connection that brought it.
 enum class FrameVerdict { kAccepted, kIgnored, kDropConnection };
 
+/// Whether more has arrived behind a frame. Appends that have piled up are one write to the disk
+/// (group commit); with one for each, a slow follower would never catch up.
+enum class Burst { kEnds, kGoesOn };
+
 /// Confined to the raft loop. Every entrance pumps the engine until it has nothing more to do
-/// before it returns (except Propose, which only collects: see Pump).
+/// before it returns (except Propose and a burst of frames, which only collect: see Pump).
 class RaftCore {
  public:
   /// Starts from what was recovered: the newest snapshot is restored into the state machine first
@@ -108,8 +112,9 @@ class RaftCore {
   /// So many of the next ticks only count, unless another call comes first: nothing is sent, tried
   /// again or given up by them. A loop need not wake for those.
   [[nodiscard]] std::uint32_t quiet_ticks() const;
-  /// A message from `from`, whose connection has proved to be that member's.
-  FrameVerdict OnFrame(RaftId from, std::string_view message);
+  /// A message from `from`, whose connection has proved to be that member's. While a burst goes on,
+  /// what it brings is not written yet: with the burst's last frame, or by Pump() at the latest.
+  FrameVerdict OnFrame(RaftId from, std::string_view message, Burst burst = Burst::kEnds);
   /// A snapshot from `from` is complete and durable in the snapshot store; `message` is what came
   /// behind it.
   FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message, const SnapshotMeta& meta);
@@ -119,7 +124,7 @@ class RaftCore {
   /// Collects proposals; Pump() proposes all of them as one batch. Completion as Consensus::Propose
   /// says.
   void Propose(std::string payload, ProposeDone done);
-  /// Proposes what was collected and drives the engine until it is quiet.
+  /// Writes and proposes what was collected, and drives the engine until it is quiet.
   void Pump();
 
   /// Whether the others still have to hear of a commit; false unless holds_commits_back.

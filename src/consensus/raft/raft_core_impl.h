@@ -38,7 +38,7 @@ class RaftCore::Impl {
 
   void Tick();
   [[nodiscard]] std::uint32_t quiet_ticks() const;
-  FrameVerdict OnFrame(RaftId from, std::string_view message);
+  FrameVerdict OnFrame(RaftId from, std::string_view message, Burst burst);
   FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message, const SnapshotMeta& meta);
   void OnPeerUnreachable(RaftId peer);
   void OnSnapshotSent(RaftId peer, bool ok);
@@ -107,6 +107,7 @@ class RaftCore::Impl {
   Leadership leadership_;
   /// Committed under this leader, and in no message to the others so far.
   bool has_untold_commit_ = false;
+  Burst burst_ = Burst::kEnds;  ///< Of the frame that is being handled.
   bool is_driving_ = false;
   bool has_ended_ = false;
 };

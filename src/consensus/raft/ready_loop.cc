@@ -85,6 +85,7 @@ void RaftCore::Impl::Write(EngineReady ready) {
   // The engine asks for no sync where only the commit index moves. While a removal waits for its
   // proof, the commit index is what must not be forgotten (trap 4).
   if (ready.hard_state && membership_.is_proving()) ready.must_sync = true;
+  if (burst_ == Burst::kGoesOn) return writes_.Add(std::move(ready));
   writes_.Push(std::move(ready));
 }
 

@@ -30,6 +30,11 @@ bool Continues(const std::vector<EntryView>& before, const EngineReady& ready) {
 }  // namespace
 
 void WriteQueue::Push(EngineReady ready) {
+  Add(std::move(ready));
+  Drive();
+}
+
+void WriteQueue::Add(EngineReady ready) {
   // Reads and elections go on while the disk is full: what they leave behind must not pile up until
   // it has room. Messages may be lost, but those of snapshots, of which the engine expects to hear.
   if (is_full_ && !queue_.empty() && HasNothingToWrite(ready) &&
@@ -39,7 +44,6 @@ void WriteQueue::Push(EngineReady ready) {
   }
   if (ready.snapshot) ++resets_;
   queue_.push_back(std::move(ready));
-  Drive();
 }
 
 void WriteQueue::OnTick() {

@@ -38,7 +38,12 @@ class WriteQueue {
 
   /// `recovered` is what the log holds of the hard state; a reset has to repeat it.
   void Start(const HardState& recovered) { hard_state_ = recovered; }
+  /// Add() and Drive().
   void Push(EngineReady ready);
+  /// It waits for the next Drive(), to be written together with what comes until then.
+  void Add(EngineReady ready);
+  /// Writes what waits, as far as the log takes it now.
+  void Drive();
   /// Tries again what found the disk full, and counts how long a write takes.
   void OnTick();
   [[nodiscard]] bool wants_ticks() const { return is_writing_ || is_full_; }
@@ -51,7 +56,6 @@ class WriteQueue {
   [[nodiscard]] bool has_reset() const { return resets_ > 0; }
 
  private:
-  void Drive();
   void WriteFront();
   void ResetTo(const SnapshotMeta& snapshot);
   void OnDone(std::size_t count, const Status& status);

@@ -89,6 +89,19 @@ TEST_F(WriteQueueTest, InlineLogIsDurableBeforePushReturns) {
   EXPECT_EQ(log_.asked, Asked{"sync 2"}) << "nothing to write: no write";
 }
 
+TEST_F(WriteQueueTest, WhatIsOnlyAddedIsWrittenWithWhatComesNext) {
+  log_.CompleteInside(true);
+  queue_.Add(Ready(1, {2}));
+  queue_.Add(Ready(2, {}));
+  EXPECT_EQ(durable_, Numbers{});
+  queue_.Push(Ready(3, {3}));
+  queue_.Add(Ready(4, {4}));
+  EXPECT_EQ(durable_, (Numbers{1, 2, 3}));
+  queue_.Drive();
+  EXPECT_EQ(durable_, (Numbers{1, 2, 3, 4}));
+  EXPECT_EQ(log_.asked, (Asked{"sync 2 3", "sync 4"}));
+}
+
 TEST_F(WriteQueueTest, WhatComesMeanwhileIsOneWrite) {
   queue_.Push(Ready(1, {2, 3}));
   queue_.Push(Ready(2, {4}));

@@ -16,6 +16,7 @@ namespace almanac::testing::sim {
 namespace {
 
 using consensus::Role;
+using consensus::raft::Burst;
 using consensus::raft::RaftCore;
 using std::chrono::milliseconds;
 
@@ -179,7 +180,9 @@ void RaftLoop::ScheduleTurn() {
 void RaftLoop::Turn() {
   is_turn_due_ = false;
   Tick(ticks_.TakeDeferred(world().queue().now()));
-  for (const Asked& asked : std::exchange(waiting_, {})) {
+  const std::vector<Asked> turn = std::exchange(waiting_, {});
+  for (const Asked& asked : turn) {
+    burst_ = &asked == &turn.back() ? Burst::kEnds : Burst::kGoesOn;
     if (is_over()) {
       Close(asked.refuse);
     } else {

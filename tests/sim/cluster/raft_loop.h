@@ -103,6 +103,7 @@ class RaftLoop final : public consensus::Consensus, public std::enable_shared_fr
   consensus::raft::TickSchedule ticks_;
   Instant wakes_at_{};  ///< For ticks; an event for another time was cancelled.
   consensus::raft::CommitNews commit_news_;
+  consensus::raft::Burst burst_{};  ///< Whether this turn has more behind the call that runs.
   bool is_turn_due_ = false;
   bool is_stopped_ = false;
 };

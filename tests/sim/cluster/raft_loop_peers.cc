@@ -81,7 +81,7 @@ bool RaftLoop::Admit(const PeerFrame& frame, SimReplicas& sender) {
 void RaftLoop::OnFrame(const PeerFrame& frame, SimReplicas& sender) {
   if (!Admit(frame, sender)) return;
   Post([this, from = frame.from, message = frame.message](RaftCore& core) {
-    CheckVerdict(core.OnFrame(from, message), from);
+    CheckVerdict(core.OnFrame(from, message, burst_), from);
   });
 }
 

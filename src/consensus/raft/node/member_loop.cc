@@ -193,10 +193,10 @@ void MemberLoop::BeginStop() {
 
 std::optional<Refusal> MemberLoop::Admit(RaftId peer) { return environment_.policy(peer); }
 
-FrameVerdict MemberLoop::OnFrame(RaftId from, std::string_view message) {
+FrameVerdict MemberLoop::OnFrame(RaftId from, std::string_view message, Burst burst) {
   if (is_stopping_) return FrameVerdict::kIgnored;
   Tick(ticks_->TakeDeferred(loop_->clock().Now()));
-  return core_->OnFrame(from, message);
+  return core_->OnFrame(from, message, burst);
 }
 
 FrameVerdict MemberLoop::OnSnapshotReceived(RaftId from, std::string_view message,

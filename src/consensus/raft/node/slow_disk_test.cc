@@ -1,9 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A member whose disk takes its time, in a group that can't do without it.
+// A member whose disk takes its time, in a group that can't do without it, and in one that can.
 //
 // Layer: consensus/raft/node (test).
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -17,7 +18,8 @@ constexpr std::chrono::milliseconds kDurableWrite{20};
 
 class SlowFile final : public File {
  public:
-  explicit SlowFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  SlowFile(std::unique_ptr<File> file, std::atomic<int>& writes)
+      : file_(std::move(file)), writes_(writes) {}
   [[nodiscard]] const std::string& path() const override { return file_->path(); }
   [[nodiscard]] Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) override {
     return file_->ReadAt(offset, out);
@@ -27,6 +29,7 @@ class SlowFile final : public File {
   }
   [[nodiscard]] Status Sync() override { return file_->Sync(); }
   [[nodiscard]] Status WriteDurably(std::uint64_t offset, std::string_view bytes) override {
+    ++writes_;
     const SystemClock clock;
     (void)PollUntil(clock, clock.Now() + kDurableWrite, kDurableWrite, [] { return false; });
     return file_->WriteDurably(offset, bytes);
@@ -40,16 +43,19 @@ class SlowFile final : public File {
 
  private:
   std::unique_ptr<File> file_;
+  std::atomic<int>& writes_;
 };
 
 class SlowFiles final : public FileSystem {
  public:
   explicit SlowFiles(FileSystem& files) : files_(files) {}
+  /// The slow ones that have begun.
+  [[nodiscard]] int writes() const { return writes_; }
   [[nodiscard]] Result<std::unique_ptr<File>> Open(const std::string& path,
                                                    OpenMode mode) override {
     auto file = files_.Open(path, mode);
     if (!file) return file;
-    return std::make_unique<SlowFile>(std::move(*file));
+    return std::make_unique<SlowFile>(std::move(*file), writes_);
   }
   [[nodiscard]] Status Rename(const std::string& from, const std::string& to) override {
     return files_.Rename(from, to);
@@ -78,6 +84,7 @@ class SlowFiles final : public FileSystem {
 
  private:
   FileSystem& files_;
+  std::atomic<int> writes_{0};
 };
 
 /// A burst of appends takes it seconds. The leader must hear of each as it is written, or it takes
@@ -108,6 +115,33 @@ TEST_F(RaftNodeTest, ASlowFollowerAnswersInTheMiddleOfABurst) {
   EXPECT_TRUE(Eventually([&] { return done == kCommands; }));
   EXPECT_EQ(ordered, kCommands);
   EXPECT_EQ(leads.node->leadership().term, term);
+  StopNode(follower);
+}
+
+/// With one write for each append it would fall behind by as many as the leader has in flight, and
+/// so would those who watch it.
+TEST_F(RaftNodeTest, ASlowFollowerWritesWhatHasPiledUpAtOnce) {
+  FoundThree();
+  SlowFiles slow(files_);
+  TestNode& follower = Follower();
+  StopNode(follower);
+  follower.files = &slow;
+  StartNode(follower);
+  TestNode& leads = *Leader();
+  ASSERT_EQ(Propose(leads, "before", 1), 1U);
+  ASSERT_TRUE(AllAgreeOn(1));
+  constexpr std::size_t kCommands = 100;
+  for (std::size_t i = 0; i < kCommands; ++i) {
+    const Status ordered = Ask([&](StatusDone done) {
+      leads.node->Propose("one by one", [done = std::move(done)](const Result<Ordered>& outcome) {
+        done(outcome ? Status{} : tl::unexpected(outcome.error()));
+      });
+    });
+    EXPECT_TRUE(ordered.has_value());
+  }
+  const int so_far = slow.writes();
+  EXPECT_TRUE(AllAgreeOn(1 + kCommands));
+  EXPECT_LE(slow.writes() - so_far, 3) << "behind the last command";
   StopNode(follower);
 }
 

@@ -63,7 +63,7 @@ Result<std::optional<Frame>> FrameReader::Next() {
     return Fail(ErrorCode::kCorrupt, "frame from peer has a wrong checksum");
   }
   begin_ += kPeerFrameHeaderBytes + length;
-  return std::optional<Frame>(Frame{static_cast<FrameType>(type), payload});
+  return std::optional<Frame>(Frame{static_cast<FrameType>(type), payload, begin_ < end_});
 }
 
 void FrameQueue::Append(FrameType type, std::string_view payload) {

@@ -38,6 +38,7 @@ inline constexpr std::size_t kPeerFrameHeaderBytes = 12;
 struct Frame {
   FrameType type;
   std::string_view payload;
+  bool is_followed = false;  ///< The next one, or a part of it, has arrived as well.
 };
 
 /// Cuts a stream of bytes into frames. Memory grows with the bytes that arrived, never with a

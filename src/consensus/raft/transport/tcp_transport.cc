@@ -169,8 +169,9 @@ Status TcpTransport::OpenIncoming(Incoming& incoming, const Hello& hello,
   }
   Link::Events events;
   events.on_frame = [this, from = hello.from](const Frame& frame) {
+    const Burst burst = frame.is_followed ? Burst::kGoesOn : Burst::kEnds;
     return frame.type == FrameType::kMessage &&
-           events_.OnFrame(from, frame.payload) != FrameVerdict::kDropConnection;
+           events_.OnFrame(from, frame.payload, burst) != FrameVerdict::kDropConnection;
   };
   events.on_closed = [this, key](const Error& why) {
     log::Debug("raft peer disconnected", {{"peer", key.first.value()}, {"error", why.message}});

@@ -22,7 +22,8 @@ class TransportEvents {
   virtual ~TransportEvents() = default;
   /// A member with a proved secret and group wants to connect: nothing, or why it may not.
   [[nodiscard]] virtual std::optional<Refusal> Admit(RaftId peer) = 0;
-  [[nodiscard]] virtual FrameVerdict OnFrame(RaftId from, std::string_view message) = 0;
+  [[nodiscard]] virtual FrameVerdict OnFrame(RaftId from, std::string_view message,
+                                             Burst burst) = 0;
   [[nodiscard]] virtual FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message,
                                                         const SnapshotMeta& meta) = 0;
   /// A snapshot can't be written here: kExhausted if there is no room for it.

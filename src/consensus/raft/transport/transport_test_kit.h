@@ -142,7 +142,7 @@ class RecordedEvents final : public TransportEvents {
     const std::lock_guard lock(mutex_);
     return admits_;
   }
-  [[nodiscard]] FrameVerdict OnFrame(RaftId from, std::string_view message) override {
+  [[nodiscard]] FrameVerdict OnFrame(RaftId from, std::string_view message, Burst) override {
     Change([&](Log& log) { log.frames.emplace_back(from, message); });
     return message == "poison" ? FrameVerdict::kDropConnection : FrameVerdict::kAccepted;
   }
