@@ -5,7 +5,7 @@ almanac_library(http
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate)
 almanac_test(http_test
-  SOURCES error_body_test.cc form_test.cc gzip_test.cc message_test.cc url_test.cc
+  SOURCES error_body_test.cc form_test.cc gzip_test.cc message_test.cc url_credentials_test.cc url_test.cc
   DEPS almanac_http)
 almanac_library(http_rope_gzip SOURCES rope_gzip.cc DEPS almanac_base PRIVATE_DEPS ZLIB::ZLIB)
 almanac_test(http_rope_gzip_test SOURCES rope_gzip_test.cc DEPS almanac_http almanac_http_rope_gzip)
