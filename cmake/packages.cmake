@@ -54,8 +54,16 @@ configure_file(${CMAKE_SOURCE_DIR}/packaging/almanac.pc.in ${CMAKE_BINARY_DIR}/b
 
 install(TARGETS influxd-meta RUNTIME COMPONENT server)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-meta.8.gz DESTINATION share/man/man8 COMPONENT server)
-install(FILES ${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf DESTINATION /etc/influxdb RENAME influxdb-meta.conf
-        PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT server)
+# One that is there is the operator's. CPack learns from the list that the file lies outside the prefix.
+install(CODE "
+  set(configuration /etc/influxdb/influxdb-meta.conf)
+  list(APPEND CMAKE_ABSOLUTE_DESTINATION_FILES \${configuration})
+  if(EXISTS \"\$ENV{DESTDIR}\${configuration}\")
+    message(STATUS \"Kept: \$ENV{DESTDIR}\${configuration}\")
+  else()
+    file(INSTALL \"${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf\" DESTINATION /etc/influxdb RENAME influxdb-meta.conf
+         PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ)
+  endif()" COMPONENT server)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/influxd-meta.service DESTINATION lib/systemd/system COMPONENT server)
 install(FILES ${CMAKE_SOURCE_DIR}/docs/operations.md ${CMAKE_SOURCE_DIR}/docs/configuration.md
               ${CMAKE_SOURCE_DIR}/docs/http_api.md

@@ -78,6 +78,17 @@ class Installed(unittest.TestCase):
                 self.assertIn(".TH", f.read())
         self.assertIn("Usage: influxd_ctl ", run(self.path("bin/influxd_ctl"), "--help"))
 
+    def test_a_configuration_that_is_there_stays(self):
+        with tempfile.TemporaryDirectory(dir=self.root) as root:
+            configuration = os.path.join(root, "etc/influxdb/influxdb-meta.conf")
+            os.makedirs(os.path.dirname(configuration))
+            with open(configuration, "w", encoding="utf-8") as f:
+                f.write('hostname = "the-operator-s"\n')
+            os.utime(configuration, (0, 0))
+            run(SETTINGS["cmake"], "--install", SETTINGS["build"], "--component", "server", env={**os.environ, "DESTDIR": root})
+            with open(configuration, encoding="utf-8") as f:
+                self.assertEqual(f.read(), 'hostname = "the-operator-s"\n')
+
     def test_nothing_leads_back_to_where_it_was_built(self):
         for name in ("pkgconfig/almanac.pc", "cmake/almanac/almanac-config.cmake"):
             with open(self.path(self.libraries, name), encoding="utf-8") as f:
