@@ -32,7 +32,7 @@ using std::chrono::seconds;
 
 constexpr unsigned kServers = 3;
 constexpr double kSnapshotsMin = 2;
-constexpr seconds kWindowMax{25};
+constexpr seconds kWindowMax{120};
 constexpr double kRateGoal = 30'000;
 constexpr double kPingShareGoal = 0.40;
 constexpr double kDiskShareGoal = 0.75;
@@ -65,6 +65,12 @@ struct Row {
   double snapshots = 0;  ///< In the window, on the leader.
   Floors floors;         ///< Just before.
 };
+
+double SnapshotsIn(const std::vector<Row>& rows) {
+  double snapshots = 0;
+  for (const Row& row : rows) snapshots += row.snapshots;
+  return snapshots;
+}
 
 class WritesBench {
  public:
@@ -106,7 +112,9 @@ class WritesBench {
         if (!floors) return tl::unexpected(floors.error());
         for (const std::string load : {"admin", "groups"}) {
           if (!options_.loads.empty() && options_.loads != load) continue;
-          auto row = Measure(**group, load, groups, connections);
+          // The last window goes on until those of this load have their snapshots.
+          const double lacking = round + 1 < rounds ? 0 : kSnapshotsMin - SnapshotsIn(rows[load]);
+          auto row = Measure(**group, load, groups, connections, lacking);
           if (!row) return tl::unexpected(row.error());
           row->floors = *floors;
           Print(*row);
@@ -142,8 +150,8 @@ class WritesBench {
     return floors;
   }
 
-  Result<Row> Measure(LocalGroup& group, const std::string& load, int groups,
-                      unsigned connections) {
+  Result<Row> Measure(LocalGroup& group, const std::string& load, int groups, unsigned connections,
+                      double snapshots_min) {
     const auto leader = group.Leader();
     if (!leader) return tl::unexpected(leader.error());
     const auto before = group.State(*leader);
@@ -167,8 +175,8 @@ class WritesBench {
     // A snapshot of many groups is due only when the log has grown by twice its size.
     const Instant latest = clock_.Now() + kWindowMax;
     plan.goes_on = [&] {
-      return connections == 256 && clock_.Now() < latest &&
-             group.SnapshotsTaken(*leader) + snapshots < kSnapshotsMin;
+      return snapshots_min > 0 && clock_.Now() < latest &&
+             group.SnapshotsTaken(*leader) + snapshots < snapshots_min;
     };
     plan.on_end = [&] { sample(1); };
     const auto result = RunHttpLoad(plan, clock_);
@@ -235,9 +243,7 @@ class WritesBench {
                       std::min(kRateGoal, kPingShareGoal * row.floors.pings), "/s");
       at_most_connections_[row.load].push_back(row.result.per_second);
     }
-    double snapshots = 0;
-    for (const Row& round : rows) snapshots += round.snapshots;
-    if (snapshots < kSnapshotsMin) {
+    if (const double snapshots = SnapshotsIn(rows); snapshots < kSnapshotsMin) {
       report_.Note(what + ": fewer than two snapshots in the window (" +
                    std::to_string(static_cast<int>(snapshots)) + ")");
     }
