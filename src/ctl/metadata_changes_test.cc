@@ -100,9 +100,14 @@ TEST(MetadataChanges, ShowNeitherHashesNorCredentials) {
             Expected{"user ann changed: is admin now, another password, on db nothing -> READ"});
   model::RetentionPolicy policy = Policy(1);
   policy.subscriptions = model::NamedList<model::Subscription>::FromVector(
-      {{"s", "ANY", {"http://joe:p@ss@host:9092/x@y", "udp://h:1"}, {}}});
-  EXPECT_EQ(Lines(With(Policy(1)), With(policy)),
-            Expected{"subscription db.autogen.s added: ANY [http://...@host:9092/x@y udp://h:1]"});
+      {{"s",
+        "ANY",
+        {"http://joe:p@ss@host:9092/x", "http://joe:p@ss@host:9092/x@y", "udp://h:1"},
+        {}}});
+  EXPECT_EQ(
+      Lines(With(Policy(1)), With(policy)),
+      Expected{
+          "subscription db.autogen.s added: ANY [http://...@host:9092/x http://... udp://h:1]"});
 }
 
 }  // namespace
