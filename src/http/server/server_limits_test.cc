@@ -193,6 +193,17 @@ TEST(ServerLimits, AnswersSlowRequests408) {
   EXPECT_TRUE(body.IsEnded());
 }
 
+// A loop that has cut its last connection stops looking at the clock.
+TEST(ServerLimits, KeepsTimeAgainAfterItHadNoConnection) {
+  ServerOptions options = Impatient();
+  options.threads = 1;
+  TestServer server(options);
+  for (int i = 0; i < 3; ++i) {
+    RawConnection silent(server.port());
+    EXPECT_TRUE(silent.IsEnded());
+  }
+}
+
 TEST(ServerLimits, DoesNotLetATrickleBuyTime) {
   TestServer server(Impatient());
   RawConnection client(server.port());

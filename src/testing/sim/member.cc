@@ -27,15 +27,20 @@ using consensus::raft::SnapshotMeta;
 class Transport final : public PeerTransport {
  public:
   Transport(MemberLinks& links, RaftId self) : links_(links), self_(self) {}
-  void Send(RaftId to, std::string_view message) override { links_.SendFrame(self_, to, message); }
+  void Send(RaftId to, std::string_view message) override {
+    ++frames_;
+    links_.SendFrame(self_, to, message);
+  }
   void Flush() override {}
   void SendSnapshot(RaftId to, std::string_view message, const SnapshotMeta& meta) override {
     links_.SendSnapshot(self_, to, message, meta);
   }
+  [[nodiscard]] std::uint64_t frames() const { return frames_; }
 
  private:
   MemberLinks& links_;
   const RaftId self_;
+  std::uint64_t frames_ = 0;
 };
 
 /// A worker thread: the work takes a while, its result comes back a little later, a crash may come
@@ -126,10 +131,21 @@ class SimMember::Life {
                 }};
   }
 
+  /// Each on time. A live loop sleeps through those that are called quiet: nothing may come of
+  /// them.
+  void Tick() {
+    if (core_->quiet_ticks() == 0) return core_->Tick();
+    const auto before = std::pair(transport_.frames(), core_->leadership());
+    core_->Tick();
+    if (before == std::pair(transport_.frames(), core_->leadership())) return;
+    member_.world_.Violation("member " + std::to_string(member_.id_.value()) +
+                             " acted at a tick that it had called quiet");
+  }
+
   void ScheduleTick(Duration delay) {
     member_.world_.queue().After(delay, [this, alive = std::weak_ptr<bool>(alive_)] {
       if (alive.expired()) return;
-      core_->Tick();
+      Tick();
       if (!alive.expired()) ScheduleTick(member_.options_.tick);
     });
   }

@@ -87,9 +87,9 @@ class SlowFiles final : public FileSystem {
   std::atomic<int> writes_{0};
 };
 
-/// A burst of appends takes it seconds. The leader must hear of each as it is written, or it takes
-/// the group for gone, steps down, and nobody learns what became of the commands.
-TEST_F(RaftNodeTest, ASlowFollowerAnswersInTheMiddleOfABurst) {
+/// Written one by one, a burst of appends would take it seconds. The leader must hear of it sooner,
+/// or it takes the group for gone, steps down, and nobody learns what became of the commands.
+TEST_F(RaftNodeTest, ASlowFollowerKeepsItsLeaderThroughABurst) {
   FoundThree();
   SlowFiles slow(files_);
   StopNode(Follower());

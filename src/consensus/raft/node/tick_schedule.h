@@ -36,8 +36,8 @@ class TickSchedule {
     deferred_ = std::min(quiet_ticks, kDeferredMax);
     return next_ + deferred_ * interval_;
   }
-  /// How many to make before a peer is heard. Never one that acts: after a stall, what peers said
-  /// is heard before a clock draws conclusions.
+  /// How many to make before a peer is heard. Never one that acts: what has waited through a stall
+  /// may be the heartbeat that makes an election needless.
   [[nodiscard]] std::uint32_t TakeDeferred(Instant now) { return Take(deferred_, now); }
   /// How many to make once peers are heard.
   [[nodiscard]] std::uint32_t TakeDue(Instant now) {

@@ -184,6 +184,8 @@ TEST_F(TcpTransportTest, SlowStrangersAreDroppedAndKeepNobodyOut) {
   EXPECT_TRUE(honest.ShakeHands(secret_, HelloTo(kTwo, 1), random_));
   // The rest goes at the deadline.
   EXPECT_TRUE(slow.back()->IsClosedByPeer());
+  // And one that comes when nobody else is left to wait for.
+  EXPECT_TRUE(RawCaller(two.address()).IsClosedByPeer());
 }
 
 TEST_F(TcpTransportTest, ADamagedFrameEndsTheConnectionUnread) {
