@@ -117,8 +117,8 @@ class HttpLoad {
   HttpLoadResult Finish() {
     std::ranges::sort(latencies_);
     result_.counted = latencies_.size();
-    result_.per_second =
-        static_cast<double>(result_.counted) / std::chrono::duration<double>(end_ - begin_).count();
+    result_.seconds = std::chrono::duration<double>(end_ - begin_).count();
+    result_.per_second = static_cast<double>(result_.counted) / result_.seconds;
     if (!latencies_.empty()) {
       result_.p50_ms = Millis(latencies_[latencies_.size() / 2]);
       result_.p99_ms = Millis(latencies_[latencies_.size() * 99 / 100]);

@@ -30,6 +30,7 @@ struct HttpLoadPlan {
 };
 
 struct HttpLoadResult {
+  double seconds = 0;         ///< Of the window, as long as it came to be.
   double per_second = 0;      ///< In the window.
   std::uint64_t counted = 0;  ///< In the window.
   std::uint64_t all = 0;      ///< Answered 200, warm-up and end included.

@@ -32,7 +32,8 @@ using std::chrono::seconds;
 
 constexpr unsigned kServers = 3;
 constexpr double kSnapshotsMin = 2;
-constexpr seconds kWindowMax{120};
+/// New groups are of an hour each: two and a half million of them are all that time has room for.
+constexpr seconds kWindowMax{60};
 constexpr double kRateGoal = 30'000;
 constexpr double kPingShareGoal = 0.40;
 constexpr double kDiskShareGoal = 0.75;
@@ -42,9 +43,12 @@ constexpr double kFlatGoal = 0.80;
 const std::map<unsigned, std::string> kSnapshotLogBytes = {
     {1, "65536"}, {16, "262144"}, {256, "2097152"}};
 
-/// With one connection, disk and load are measured in turn, and the median counts: the disk's speed
-/// changes by half within seconds.
-constexpr int kRoundsInTurn = 7;
+/// With one connection, disk and load are measured in turn: the disk's speed changes by half within
+/// seconds. Longer rounds follow these while snapshots are lacking.
+constexpr std::size_t kRoundsInTurn = 7;
+constexpr seconds kRound{1};
+constexpr seconds kExtraRound{5};
+constexpr seconds kCaseTimeMax{400};
 
 /// A share of `whole` as a percentage.
 double Percent(double part, double whole) { return whole > 0 ? 100 * part / whole : 0; }
@@ -52,13 +56,17 @@ double Percent(double part, double whole) { return whole > 0 ? 100 * part / whol
 struct Floors {
   DiskRates disk;  ///< Of three writers; the goal was found beside files that grow.
   double pings = 0;
-  double relayed = 0;  ///< With one connection only.
+  double relayed = 0;  ///< In the short rounds of one connection only.
 };
 
-struct Row {
+struct Case {
   std::string load;
-  int groups = 0;
+  int groups = 0;  ///< At its start.
   unsigned connections = 0;
+};
+
+/// One window.
+struct Row {
   HttpLoadResult result;
   double leader_us = 0;  ///< Processor time per request.
   double follower_us = 0;
@@ -70,6 +78,28 @@ double SnapshotsIn(const std::vector<Row>& rows) {
   double snapshots = 0;
   for (const Row& row : rows) snapshots += row.snapshots;
   return snapshots;
+}
+
+/// In percent: the commands of all windows, those with snapshots and stalls too, beside what a
+/// writer would have synced in them at the rate just before each.
+double ShareOfDisk(const std::vector<Row>& rows, double DiskRates::* rate) {
+  double made = 0;
+  double synced = 0;
+  for (const Row& row : rows) {
+    made += static_cast<double>(row.result.counted);
+    synced += row.floors.disk.*rate * row.result.seconds;
+  }
+  return Percent(made, synced);
+}
+
+double BareShareOfDisk(const std::vector<Row>& rows) {
+  double relayed = 0;
+  double synced = 0;
+  for (const Row& row : rows) {
+    relayed += row.floors.relayed;
+    if (row.floors.relayed > 0) synced += row.floors.disk.growing;
+  }
+  return Percent(relayed, synced);
 }
 
 class WritesBench {
@@ -93,44 +123,54 @@ class WritesBench {
 
  private:
   Status MeasureSize(int groups) {
-    auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, {});
-    if (!group) return tl::unexpected(group.error());
-    if (Status filled = (*group)->Fill(groups); !filled) return filled;
-    next_group_ = static_cast<std::uint64_t>(groups);
     report_.Note(std::to_string(groups) + " shard groups");
     std::printf("  %-7s %6s %9s %8s %8s %9s %9s %6s %9s %9s\n", "load", "conns", "writes/s",
                 "p50 ms", "p99 ms", "leader us", "follow us", "snaps", "disk/s x3", "ping/s");
     for (const auto& [connections, log_bytes] : kSnapshotLogBytes) {
-      if (options_.connections != 0 && static_cast<unsigned>(options_.connections) != connections) {
-        continue;
+      for (const std::string load : {"admin", "groups"}) {
+        if (options_.connections != 0 && options_.connections != static_cast<int>(connections))
+          continue;
+        if (!options_.loads.empty() && options_.loads != load) continue;
+        if (Status done = MeasureCase({load, groups, connections}, log_bytes); !done) return done;
       }
-      if (Status up = (*group)->RestartWith("snapshot-log-bytes", log_bytes); !up) return up;
-      const int rounds = connections == 1 ? kRoundsInTurn : 1;
-      std::map<std::string, std::vector<Row>> rows;
-      for (int round = 0; round < rounds; ++round) {
-        const auto floors = MeasureFloors(**group, connections);
-        if (!floors) return tl::unexpected(floors.error());
-        for (const std::string load : {"admin", "groups"}) {
-          if (!options_.loads.empty() && options_.loads != load) continue;
-          // The last window goes on until those of this load have their snapshots.
-          const double lacking = round + 1 < rounds ? 0 : kSnapshotsMin - SnapshotsIn(rows[load]);
-          auto row = Measure(**group, load, groups, connections, lacking);
-          if (!row) return tl::unexpected(row.error());
-          row->floors = *floors;
-          Print(*row);
-          rows[load].push_back(std::move(*row));
-        }
-      }
-      for (const auto& [load, measured] : rows) Judge(measured);
     }
     return {};
   }
 
-  Result<Floors> MeasureFloors(LocalGroup& group, unsigned connections) {
-    Floors floors;
-    const auto disk = MeasureDiskRates(directory_.path(), kServers, seconds(1), clock_);
-    if (!disk) return tl::unexpected(disk.error());
-    floors.disk = *disk;
+  /// On servers of its own: a load of new groups leaves the next one a state of another size.
+  Status MeasureCase(const Case& what, const std::string& log_bytes) {
+    auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, {});
+    if (!group) return tl::unexpected(group.error());
+    if (Status filled = (*group)->Fill(what.groups); !filled) return filled;
+    if (Status up = (*group)->RestartWith("snapshot-log-bytes", log_bytes); !up) return up;
+    const auto pings = MeasurePings(**group, what.connections);
+    if (!pings) return tl::unexpected(pings.error());
+    NewGroups new_groups(static_cast<std::uint64_t>(what.groups));
+    const Deadline latest = clock_.Now() + kCaseTimeMax;
+    std::vector<Row> rows;
+    do {
+      const bool is_extra = rows.size() >= kRoundsInTurn;
+      const auto floors = MeasureFloors(*pings, /*relays=*/what.connections == 1 && !is_extra);
+      if (!floors) return tl::unexpected(floors.error());
+      HttpLoadPlan plan;
+      plan.window = what.connections > 1 ? seconds(options_.seconds)
+                    : is_extra           ? kExtraRound
+                                         : kRound;
+      plan.request = [&](std::uint64_t n) {
+        return what.load == "admin" ? toggles_.Next(n) : new_groups.Next();
+      };
+      auto row = Measure(**group, what, std::move(plan));
+      if (!row) return tl::unexpected(row.error());
+      row->floors = *floors;
+      Print(what, *row);
+      rows.push_back(std::move(*row));
+    } while (what.connections == 1 && clock_.Now() < latest &&
+             (rows.size() < kRoundsInTurn || SnapshotsIn(rows) < kSnapshotsMin));
+    Judge(what, rows);
+    return {};
+  }
+
+  Result<double> MeasurePings(LocalGroup& group, unsigned connections) {
     const auto leader = group.Leader();
     if (!leader) return tl::unexpected(leader.error());
     static const std::string ping = "GET /ping HTTP/1.1\r\nHost: bench\r\n\r\n";
@@ -142,49 +182,46 @@ class WritesBench {
     plan.request = [](std::uint64_t) -> std::string_view { return ping; };
     const auto pings = RunHttpLoad(plan, clock_);
     if (!pings) return tl::unexpected(pings.error());
-    floors.pings = pings->per_second;
-    if (connections != 1) return floors;
-    const auto relayed = MeasureRelayRate(directory_.path(), seconds(1), clock_);
-    if (!relayed) return tl::unexpected(relayed.error());
-    floors.relayed = *relayed;
-    return floors;
+    return pings->per_second;
   }
 
-  Result<Row> Measure(LocalGroup& group, const std::string& load, int groups, unsigned connections,
-                      double snapshots_min) {
+  Result<Floors> MeasureFloors(double pings, bool relays) {
+    const auto relayed = relays ? MeasureRelayRate(directory_.path(), seconds(1), clock_) : 0.0;
+    if (!relayed) return tl::unexpected(relayed.error());
+    const auto disk = MeasureDiskRates(directory_.path(), kServers, seconds(1), clock_);
+    if (!disk) return tl::unexpected(disk.error());
+    return Floors{*disk, pings, *relayed};
+  }
+
+  /// `plan` has the requests and the window.
+  Result<Row> Measure(LocalGroup& group, const Case& what, HttpLoadPlan plan) {
     const auto leader = group.Leader();
     if (!leader) return tl::unexpected(leader.error());
     const auto before = group.State(*leader);
     if (!before) return tl::unexpected(before.error());
-    NewGroups new_groups(next_group_);
     std::vector<double> cpu(kServers);
     double snapshots = 0;
     const auto sample = [&](double sign) {
       for (unsigned i = 0; i < kServers; ++i) cpu[i] += sign * group.Use(i).cpu_seconds;
       snapshots += sign * group.SnapshotsTaken(*leader);
     };
-    HttpLoadPlan plan;
     plan.port = group.port(*leader);
-    plan.connections = connections;
+    plan.connections = what.connections;
     plan.warm_up = milliseconds(700);
-    plan.window = connections == 1 ? seconds(1) : seconds(options_.seconds);
-    plan.request = [&](std::uint64_t n) {
-      return load == "admin" ? toggles_.Next(n) : new_groups.Next();
-    };
     plan.on_begin = [&] { sample(-1); };
     // A snapshot of many groups is due only when the log has grown by twice its size.
     const Instant latest = clock_.Now() + kWindowMax;
     plan.goes_on = [&] {
-      return snapshots_min > 0 && clock_.Now() < latest &&
-             group.SnapshotsTaken(*leader) + snapshots < snapshots_min;
+      return what.connections > 1 && clock_.Now() < latest &&
+             group.SnapshotsTaken(*leader) + snapshots < kSnapshotsMin;
     };
     plan.on_end = [&] { sample(1); };
     const auto result = RunHttpLoad(plan, clock_);
     if (!result) return tl::unexpected(result.error());
-    if (Status right = Check(group, *leader, *before, load, *result); !right) {
+    if (Status right = Check(group, *leader, *before, what.load, *result); !right) {
       return tl::unexpected(right.error());
     }
-    Row row{load, groups, connections, *result, 0, 0, snapshots, {}};
+    Row row{*result, 0, 0, snapshots, {}};
     const auto count = static_cast<double>(std::max<std::uint64_t>(result->counted, 1));
     for (unsigned i = 0; i < kServers; ++i) {
       const double us = cpu[i] * 1e6 / count;
@@ -213,52 +250,38 @@ class WritesBench {
       return Fail(ErrorCode::kInternal,
                   std::to_string(result.all) + " acknowledged, " + std::to_string(made) + " made");
     }
-    if (load == "groups") next_group_ += made;
     return {};
   }
 
-  static void Print(const Row& row) {
-    std::printf("  %-7s %6u %9.0f %8.3f %8.3f %9.1f %9.1f %6.0f %9.0f %9.0f\n", row.load.c_str(),
-                row.connections, row.result.per_second, row.result.p50_ms, row.result.p99_ms,
+  static void Print(const Case& what, const Row& row) {
+    std::printf("  %-7s %6u %9.0f %8.3f %8.3f %9.1f %9.1f %6.0f %9.0f %9.0f\n", what.load.c_str(),
+                what.connections, row.result.per_second, row.result.p50_ms, row.result.p99_ms,
                 row.leader_us, row.follower_us, row.snapshots, row.floors.disk.growing,
                 row.floors.pings);
     std::fflush(stdout);
   }
 
-  /// The rounds of one load with as many connections.
-  void Judge(const std::vector<Row>& rows) {
-    const Row& row = rows.front();
-    const std::string what = row.load + ", " + std::to_string(row.groups) + " groups, " +
-                             std::to_string(row.connections) +
-                             (row.connections == 1 ? " connection" : " connections");
-    if (row.connections == 1) {
-      report_.AtLeast(what + ": share of fdatasync/s of each of 3 writers, median",
-                      MedianShare(rows, &DiskRates::growing), 100 * kDiskShareGoal, "%");
-      report_.Figure(what + ": the same beside preallocated files",
-                     MedianShare(rows, &DiskRates::in_place), "%");
-      report_.Figure(what + ": the same share of three bare processes that pass on and write",
-                     MedianShare(rows, &DiskRates::growing, /*is_bare=*/true), "%");
-    } else if (row.connections == 256) {
-      report_.AtLeast(what + ": writes/s", row.result.per_second,
+  void Judge(const Case& what, const std::vector<Row>& rows) {
+    const std::string name = what.load + ", " + std::to_string(what.groups) + " groups, " +
+                             std::to_string(what.connections) +
+                             (what.connections == 1 ? " connection" : " connections");
+    if (what.connections == 1) {
+      report_.AtLeast(name + ": share of fdatasync/s of each of 3 writers",
+                      ShareOfDisk(rows, &DiskRates::growing), 100 * kDiskShareGoal, "%");
+      report_.Figure(name + ": the same beside preallocated files",
+                     ShareOfDisk(rows, &DiskRates::in_place), "%");
+      report_.Figure(name + ": the same share of three bare processes that pass on and write",
+                     BareShareOfDisk(rows), "%");
+    } else if (what.connections == 256) {
+      const Row& row = rows.front();
+      report_.AtLeast(name + ": writes/s", row.result.per_second,
                       std::min(kRateGoal, kPingShareGoal * row.floors.pings), "/s");
-      at_most_connections_[row.load].push_back(row.result.per_second);
+      at_most_connections_[what.load].push_back(row.result.per_second);
     }
     if (const double snapshots = SnapshotsIn(rows); snapshots < kSnapshotsMin) {
-      report_.Note(what + ": fewer than two snapshots in the window (" +
+      report_.Note(name + ": fewer than two snapshots in the window (" +
                    std::to_string(static_cast<int>(snapshots)) + ")");
     }
-  }
-
-  /// `is_bare`: of what is relayed, not of our servers.
-  static double MedianShare(const std::vector<Row>& rows, double DiskRates::* rate,
-                            bool is_bare = false) {
-    std::vector<double> shares;
-    for (const Row& row : rows) {
-      const double made = is_bare ? row.floors.relayed : row.result.per_second;
-      shares.push_back(Percent(made, row.floors.disk.*rate));
-    }
-    std::ranges::sort(shares);
-    return shares[shares.size() / 2];
   }
 
   void JudgeFlatness() {
@@ -275,7 +298,6 @@ class WritesBench {
   const testing::TemporaryDirectory directory_;
   const AdminToggles toggles_;
   Report report_;
-  std::uint64_t next_group_ = 0;
   std::map<std::string, std::vector<double>> at_most_connections_;
 };
 
