@@ -26,6 +26,9 @@ almanac_library(influxd_meta
           influxd_meta/import.cc influxd_meta/offline.cc influxd_meta/recover.cc influxd_meta/usage.cc
   DEPS almanac_admin almanac_server_config almanac_server_api almanac_raft_node)
 almanac_program(influxd-meta SOURCES influxd_meta/main.cc DEPS almanac_influxd_meta)
+if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its own.
+  target_link_libraries(influxd-meta PRIVATE mimalloc)
+endif()
 almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
 # The second name under which document users know the tool.
 add_custom_command(TARGET influxd-ctl POST_BUILD

@@ -13,7 +13,6 @@
 #include <system_error>
 #include <vector>
 
-#include <malloc.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -149,11 +148,6 @@ int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager&
   }
 }
 
-/// What one thread frees, the next one to allocate shall have: versions of the state are made by
-/// one and often let go by another. An arena for each costs a tenth more memory, and no speed is
-/// lost without them.
-void ShareFreedMemory() { ::mallopt(M_ARENA_MAX, 1); }
-
 /// Shells and containers give a process 1024 open files, which clients that poll would use up; the
 /// log needs some, too.
 void RaiseFileLimit() {
@@ -164,7 +158,6 @@ void RaiseFileLimit() {
 }
 
 int RunServer(const apps::ServerFlags& flags) {
-  ShareFreedMemory();
   RaiseFileLimit();
   const auto loaded = apps::LoadConfig(flags, FromEnvironment);
   if (!loaded) return Complain("run: " + loaded.error().message);
