@@ -48,7 +48,10 @@ Result<std::unique_ptr<http::Client>> MakeDataNodeClient(const server::MetaConfi
   options.connect_timeout = kConnectTimeout;
   options.name = "data-probe";
   auto client = http::Client::Create(clock, std::move(options));
-  if (!client) return Annotate(client.error(), "https-ca-certificate");
+  // Of the options only that file can be wrong; anything else is the machine's.
+  if (!client && client.error().code == ErrorCode::kInvalid) {
+    return Annotate(client.error(), "https-ca-certificate");
+  }
   return client;
 }
 

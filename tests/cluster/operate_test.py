@@ -102,6 +102,19 @@ class Health(unittest.TestCase):
             self.assertNotIn(b"almanac_", body)
 
 
+class Starting(unittest.TestCase):
+    def test_too_few_open_files_are_not_blamed_on_a_certificate(self):
+        with harness.Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            for files in range(5, 10):   # each ends the start at another step
+                node.prefix = ["sh", "-c", 'ulimit -n %d && exec "$@"' % files, "sh"]
+                node.start(wait=False)
+                self.assertEqual(node.process.wait(30), 1, node.tail())
+            said = node.tail(100_000)
+            self.assertIn("raise the limit of open files", said)
+            self.assertNotIn("certificate", said)
+
+
 @unittest.skipIf(text_string_to_metric_families is None, "no prometheus_client")
 class Prometheus(unittest.TestCase):
     def test_numbers_move(self):
