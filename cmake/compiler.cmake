@@ -19,7 +19,8 @@ endif()
 # Debug line tables are enough for stack traces, and keep object files small. -O1 in debug builds
 # keeps the simulator usable there.
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+# Nobody replaces a function of ours at run time: without the last option, position-independent code can't inline them.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -fno-semantic-interposition")
 
 # The sanitizers' extra code makes g++ see paths that are not there; the plain builds keep this warning.
 if(ALMANAC_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
