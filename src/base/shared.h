@@ -13,6 +13,15 @@
 
 namespace almanac {
 
+/// Has all cache lines of these bytes on their way from memory at once. Any address will do.
+inline void PrefetchBytes(const void* begin, std::size_t size) {
+  constexpr std::uintptr_t kLineBytes = 64;
+  const auto first = reinterpret_cast<std::uintptr_t>(begin);
+  for (std::uintptr_t at = first - first % kLineBytes; at < first + size; at += kLineBytes) {
+    __builtin_prefetch(reinterpret_cast<const void*>(at), 1);
+  }
+}
+
 /// What std::shared_ptr<const T> is for values made here, at half the size: the state of a large
 /// cluster consists of such pointers. May be null. Thread-safe as a std::shared_ptr is.
 template <typename T>
@@ -36,11 +45,9 @@ class Shared {
   }
 
   /// Has the value on its way from memory before it is asked for.
-  void Prefetch() const {
-    constexpr std::size_t kLineBytes = 64;
-    const char* const begin = reinterpret_cast<const char*>(box_);
-    for (std::size_t at = 0; at < sizeof(Box); at += kLineBytes) __builtin_prefetch(begin + at, 1);
-  }
+  void Prefetch() const { PrefetchBytes(box_, sizeof(Box)); }
+  /// Likewise, of it only what a copy of this pointer needs.
+  void PrefetchForCopy() const { __builtin_prefetch(box_, 1); }
 
   [[nodiscard]] const T* get() const { return box_ != nullptr ? &box_->value : nullptr; }
   [[nodiscard]] const T& operator*() const { return box_->value; }

@@ -101,9 +101,7 @@ std::size_t DatabaseView::retention_policy_count() const {
   return database_->retention_policies.size();
 }
 RetentionPolicyView DatabaseView::FindRetentionPolicy(std::string_view name) const {
-  const auto ordinal = model::ResolveRetentionPolicy(*database_, name);
-  return ordinal ? RetentionPolicyView(database_->retention_policies.Get(*ordinal))
-                 : RetentionPolicyView();
+  return RetentionPolicyView(model::FindRetentionPolicyOrDefault(*database_, name));
 }
 void DatabaseView::ForEachRetentionPolicy(Visitor<RetentionPolicyView> visit) const {
   database_->retention_policies.ForEach(

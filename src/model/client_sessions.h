@@ -15,6 +15,7 @@
 #include "base/digest.h"
 #include "base/strong_id.h"
 #include "model/entry_context.h"
+#include "model/name_index.h"
 #include "model/outcome.h"
 #include "model/persistent_map.h"
 #include "model/ref.h"
@@ -79,10 +80,7 @@ class ClientSessions {
  private:
   /// Rises with every use. Local to a process: only the order is replicated, so neither snapshots
   /// nor digests have it.
-  struct Use {
-    std::uint64_t value = 0;
-    friend auto operator<=>(Use, Use) = default;
-  };
+  using Use = Ordinal;
   struct SessionTraits {
     struct Summary {
       SequenceDigest digest;
@@ -96,7 +94,7 @@ class ClientSessions {
       run.outcomes += next.outcomes;
     }
   };
-  using ByUse = PersistentMap<Use, Ref<ClientSession>, SessionTraits>;
+  using ByUse = PersistentMap<Use, Ref<ClientSession>, SessionTraits, OrdinalLess>;
   using ByClient = PersistentMap<ClientId, Use>;
 
   ByUse by_use_;

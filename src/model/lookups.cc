@@ -5,6 +5,13 @@
 #include <algorithm>
 
 namespace almanac::model {
+namespace {
+
+std::string_view NameOrDefault(const Database& database, std::string_view policy) {
+  return policy.empty() ? database.default_retention_policy : policy;
+}
+
+}  // namespace
 
 const Database* FindDatabase(const Cluster& cluster, std::string_view name) {
   return cluster.public_state().databases.Find(name);
@@ -32,13 +39,19 @@ const RetentionPolicy* FindRetentionPolicy(const Database& database, std::string
   return database.retention_policies.Find(name);
 }
 
+const RetentionPolicy* FindRetentionPolicyOrDefault(const Database& database,
+                                                    std::string_view name) {
+  const std::string_view wanted = NameOrDefault(database, name);
+  return wanted.empty() ? nullptr : database.retention_policies.Find(wanted);
+}
+
 std::optional<Ordinal> ResolveRetentionPolicy(const Database& database, std::string_view name) {
-  const std::string_view wanted = name.empty() ? database.default_retention_policy : name;
+  const std::string_view wanted = NameOrDefault(database, name);
   return wanted.empty() ? std::nullopt : database.retention_policies.OrdinalOf(wanted);
 }
 
 const ShardGroup* FindGroupAt(const ShardGroups& groups, UnixNanos time) {
-  return groups.FindByKey([&](const CoveredTimes& covered) { return covered.Contains(time); });
+  return groups.FindByKey(SearchKeyOf(time));
 }
 
 ShardGroups::Found FindGroupById(const ShardGroups& groups, ShardGroupId id) {

@@ -25,7 +25,9 @@ namespace almanac::model {
 /// By exact name; "" finds none.
 [[nodiscard]] const RetentionPolicy* FindRetentionPolicy(const Database& database,
                                                          std::string_view name);
-/// Here "" is the database's default.
+/// In these two, "" is the database's default.
+[[nodiscard]] const RetentionPolicy* FindRetentionPolicyOrDefault(const Database& database,
+                                                                  std::string_view name);
 [[nodiscard]] std::optional<Ordinal> ResolveRetentionPolicy(const Database& database,
                                                             std::string_view name);
 

@@ -25,6 +25,10 @@ struct Ordinal {
   friend auto operator<=>(Ordinal, Ordinal) = default;
 };
 
+struct OrdinalLess : std::less<> {
+  static std::uint64_t RankOf(Ordinal ordinal) { return ordinal.value; }
+};
+
 /// Ordered by hash, since nobody asks for names in order, and numbers are compared where they
 /// stand. Of equal names the first in the list comes first.
 struct NameView {
@@ -46,7 +50,7 @@ struct NameKey {
 };
 struct NameLess {
   bool operator()(const NameView& a, const NameView& b) const { return a < b; }
-  static std::size_t RankOf(const NameView& view) { return view.hash; }
+  static std::uint64_t RankOf(const NameView& view) { return view.hash; }
 };
 struct Nothing {};
 

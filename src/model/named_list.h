@@ -68,6 +68,13 @@ class NamedList {
 
   /// The first element of that name; null if there is none.
   [[nodiscard]] const T* Find(std::string_view name) const {
+    if (size() <= kFew) {
+      for (std::size_t i = 0; i < size(); ++i) {
+        const T& value = *elements_.at(i).value;
+        if (value.name == name) return &value;
+      }
+      return nullptr;
+    }
     const NameKey* key = KeyOf(name);
     return key != nullptr ? Get(key->ordinal) : nullptr;
   }
@@ -147,9 +154,12 @@ class NamedList {
   }
 
  private:
-  using Elements = PersistentMap<Ordinal, Ref<T>, Traits>;
+  using Elements = PersistentMap<Ordinal, Ref<T>, Traits, OrdinalLess>;
   using ElementEntry = typename Elements::Entry;
   using NameEntry = NameIndex::Entry;
+
+  /// Comparing that many names takes less than hashing one. Most databases have no more policies.
+  static constexpr std::size_t kFew = 4;
 
   /// Of the first element of that name; null if there is none.
   [[nodiscard]] const NameKey* KeyOf(std::string_view name) const {

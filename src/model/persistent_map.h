@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <type_traits>
 #include <utility>
@@ -24,17 +25,27 @@ struct NoSummary {
   static void Extend(Summary&, const Summary&) {}
 };
 
+/// The order of keys that are their own ranks.
+struct NumberLess : std::less<> {
+  static std::uint64_t RankOf(std::uint64_t key) { return key; }
+};
+
 /// A value like PersistentSequence: copies are snapshots. Keys are ordered by Less, which may be
-/// transparent, and may have a RankOf(key): a number that never falls from one key to the next, by
-/// which most of a search is done. ValueTraits summarises the values in key order.
+/// transparent, and may have a RankOf(key): a std::uint64_t that never falls from one key to the
+/// next, by which most of a search is done. ValueTraits summarises the values in key order.
 /// Thread-compatible; copies share freely.
 template <typename Key, typename Value, typename ValueTraits = NoSummary<Value>,
-          typename Less = std::less<>>
+          typename Less = std::less<>, std::size_t kLeafCapacity = 32>
 class PersistentMap {
  public:
   struct Entry {
     Key key;
     Value value;
+    void Prefetch() const
+      requires requires { value.Prefetch(); }
+    {
+      value.Prefetch();
+    }
   };
 
   PersistentMap() = default;
@@ -59,14 +70,14 @@ class PersistentMap {
     return entry != nullptr && !Less()(key, entry->key) ? &entry->value : nullptr;
   }
 
+  /// The entry at `index` in key order, which must be below size().
+  [[nodiscard]] const Entry& at(std::size_t index) const { return entries_.at(index); }
+
   /// The entry with the smallest key that is not below `key`; null if all are.
   template <typename K>
   [[nodiscard]] const Entry* LowerBound(const K& key) const {
-    if constexpr (kIsNumber) {
-      return entries_.FindByKey([&](const Key& last) { return !Less()(last, key); });
-    } else if constexpr (kHasRank) {
-      const auto rank = Less::RankOf(key);
-      const Entry* entry = entries_.FindByKey([&](auto last) { return last >= rank; });
+    if constexpr (kHasRank) {
+      const Entry* entry = entries_.FindByKey(Less::RankOf(key));
       // Several keys of one rank are rare.
       return entry == nullptr || !Less()(entry->key, key) ? entry : FirstNotBelow(key);
     } else {
@@ -188,23 +199,16 @@ class PersistentMap {
       ValueTraits::Extend(run.values, next.values);
     }
   };
-  struct NumberTraits : PlainTraits {
-    using SearchKey = Key;
-    static Key SearchKeyOf(const typename PlainTraits::Summary& summary) { return *summary.last; }
-    using Target = Entry;
-    static const Entry* TargetOf(const Entry& entry) { return &entry; }
-  };
   struct RankTraits : PlainTraits {
-    using SearchKey = decltype(Less::RankOf(std::declval<const Key&>()));
-    static SearchKey SearchKeyOf(const typename PlainTraits::Summary& summary) {
-      return Less::RankOf(*summary.last);
+    /// All ranks up to its own: the first entry to have a rank is the first that is not below it.
+    static KeyRange KeyRangeOf(const typename PlainTraits::Summary& summary) {
+      return {0, Less::RankOf(*summary.last)};
     }
     using Target = Entry;
     static const Entry* TargetOf(const Entry& entry) { return &entry; }
   };
-  using EntryTraits = std::conditional_t<kIsNumber, NumberTraits,
-                                         std::conditional_t<kHasRank, RankTraits, PlainTraits>>;
-  using Entries = PersistentSequence<Entry, EntryTraits>;
+  using EntryTraits = std::conditional_t<kHasRank, RankTraits, PlainTraits>;
+  using Entries = PersistentSequence<Entry, EntryTraits, kLeafCapacity>;
 
   /// Where `key` is, or belongs.
   template <typename K>

@@ -7,6 +7,7 @@
 // Layer: model (test).
 #include "model/persistent_map.h"
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -24,7 +25,9 @@ namespace {
 
 /// Many keys of one rank, which in earnest are rare.
 struct RankedLess : std::less<> {
-  static char RankOf(const std::string& key) { return key.at(1); }
+  static std::uint64_t RankOf(const std::string& key) {
+    return static_cast<unsigned char>(key.at(1));
+  }
 };
 using Reference = std::map<std::string, int>;
 

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -27,7 +28,7 @@ namespace almanac::model {
 /// itself followed by `next`, both of non-empty runs, and is associative. A default-constructed one
 /// is the empty sequence's. A summary may point into the last of the values that it was made of.
 ///
-/// Traits may have a SearchKey, for FindByKey(); see search_column.h.
+/// Traits may have ranges of keys, for FindByKey(); see search_column.h.
 ///
 /// Appending, the usual way to grow by time, goes into a tail behind the tree once that has a full
 /// leaf, and the tree takes it when it is full itself. Nothing that is observable depends on the
@@ -182,13 +183,12 @@ class PersistentSequence {
     return found;
   }
 
-  /// The target of the first value whose key matches, or null. The key of a subtree must match
-  /// where that of any value in it does. The fastest way to a value.
-  template <typename Matches>
-    requires HasSearchKey<Traits>
-  [[nodiscard]] const auto* FindByKey(Matches&& matches) const {
-    const auto* found = root_.column.Find(matches);
-    return found == nullptr && tail_ ? tail_->Find(matches) : found;
+  /// The target of the first value whose range contains `key`, or null. The fastest way to a value.
+  template <HasSearchKey Searched = Traits>
+  [[nodiscard]] const typename Searched::Target* FindByKey(std::uint64_t key) const {
+    const void* found = empty() ? nullptr : root_.node->column.Find(key);
+    if (found == nullptr && tail_) return tail_->Find(key);
+    return static_cast<const typename Searched::Target*>(found);
   }
 
   /// The value at PartitionPoint(all_below, below); null where that is size().

@@ -3,7 +3,7 @@
 //
 // The digest of a sequence from the digests of its parts, whatever the parts are (contracts 7).
 //
-// Layer: model. Immutable values.
+// Layer: model. Immutable values. Header-only: every copy of a node goes through it for each value.
 #pragma once
 
 #include <cstdint>
@@ -25,16 +25,36 @@ class SequenceDigest {
   /// Of the empty sequence.
   constexpr SequenceDigest() = default;
   /// Of the sequence with this one element.
-  explicit SequenceDigest(Digest element);
+  constexpr explicit SequenceDigest(Digest element) : hash_(Reduce(element.value)), power_(kBase) {}
 
   /// Of this sequence followed by `next`.
-  SequenceDigest& operator+=(SequenceDigest next);
+  constexpr SequenceDigest& operator+=(SequenceDigest next) {
+    hash_ = Reduce(Multiply(hash_, next.power_) + next.hash_);
+    power_ = Multiply(power_, next.power_);
+    return *this;
+  }
   friend bool operator==(SequenceDigest, SequenceDigest) = default;
 
   /// One word for it all; tells sequences of different lengths apart too, through the power.
-  [[nodiscard]] Digest Finish() const;
+  [[nodiscard]] Digest Finish() const { return DigestBuilder().Add(hash_).Add(power_).Finish(); }
 
  private:
+  __extension__ using Uint128 = unsigned __int128;
+
+  static constexpr std::uint64_t kPrime = (std::uint64_t{1} << 61) - 1;
+  /// Any element of high order does; this one is the golden ratio's bits, reduced.
+  static constexpr std::uint64_t kBase = 0x9E3779B97F4A7C15ULL % kPrime;
+
+  static constexpr std::uint64_t Reduce(std::uint64_t number) {
+    const std::uint64_t folded = (number & kPrime) + (number >> 61);
+    return folded >= kPrime ? folded - kPrime : folded;
+  }
+  static constexpr std::uint64_t Multiply(std::uint64_t a, std::uint64_t b) {
+    const Uint128 product = static_cast<Uint128>(a) * b;
+    return Reduce((static_cast<std::uint64_t>(product) & kPrime) +
+                  static_cast<std::uint64_t>(product >> 61));
+  }
+
   std::uint64_t hash_ = 0;
   std::uint64_t power_ = 1;  ///< B to the number of elements.
 };

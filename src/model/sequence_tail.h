@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -69,11 +70,11 @@ class SequenceTail {
   }
 
   /// SearchColumn's Find().
-  template <typename Matches, HasSearchKey Searched = Traits>
-  [[nodiscard]] const typename Searched::Target* Find(const Matches& matches) const {
-    if (!matches(Traits::SearchKeyOf(summary_))) return nullptr;
+  template <HasSearchKey Searched = Traits>
+  [[nodiscard]] const typename Searched::Target* Find(std::uint64_t key) const {
+    if (!Traits::KeyRangeOf(summary_).Contains(key)) return nullptr;
     for (std::size_t i = 0; i < size_; ++i) {
-      if (matches(slots_->slots[i]->key)) return Traits::TargetOf((*this)[i]);
+      if (slots_->slots[i]->key.Contains(key)) return Traits::TargetOf((*this)[i]);
     }
     return nullptr;
   }
@@ -93,7 +94,7 @@ class SequenceTail {
   struct NoKey {};
   static auto KeyOf(const Summary& summary) {
     if constexpr (HasSearchKey<Traits>) {
-      return Traits::SearchKeyOf(summary);
+      return Traits::KeyRangeOf(summary);
     } else {
       return NoKey{};
     }

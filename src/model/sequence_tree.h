@@ -7,9 +7,12 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <iterator>
 #include <optional>
+#include <span>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -49,11 +52,12 @@ class Edit {
 template <typename T, typename Traits, std::size_t kLeafCapacity, std::size_t kInnerCapacity>
 class SequenceTree {
   static_assert(kLeafCapacity >= 4 && kInnerCapacity >= 4);
-  using Column = SearchColumn<Traits>;
 
  public:
   using Summary = typename Traits::Summary;
   struct Node;
+  struct NoColumn {};
+  using Column = std::conditional_t<HasSearchKey<Traits>, SearchColumn, NoColumn>;
 
   /// A subtree with what its parent keeps about it, so that scans don't touch nodes that they pass
   /// over.
@@ -61,17 +65,16 @@ class SequenceTree {
     Shared<Node> node;
     std::size_t count = 0;
     Summary summary{};
-    [[no_unique_address]] typename Column::Place column{};
   };
 
   /// Either values or children, never both, never neither. Summaries may point into `values`: it
   /// never moves.
   struct Node {
     Node(std::vector<T> v, std::vector<Child> c, Column k)
-        : values(std::move(v)), children(std::move(c)), column(std::move(k)) {}
+        : column(std::move(k)), values(std::move(v)), children(std::move(c)) {}
+    [[no_unique_address]] Column column;
     std::vector<T> values;
     std::vector<Child> children;
-    [[no_unique_address]] Column column;
     Derived<Rope> encoded;
     [[nodiscard]] bool is_leaf() const { return children.empty(); }
   };
@@ -111,15 +114,21 @@ class SequenceTree {
     return std::vector<V>(std::make_move_iterator(first), std::make_move_iterator(last));
   }
 
+  template <typename V>
+  static void PrefetchAll(const std::vector<V>& all) {
+    PrefetchBytes(all.data(), all.size() * sizeof(V));
+  }
   /// The values of a leaf that is about to be read or copied whole (a copy of a pointer writes to
   /// what it points to): all on their way from memory at once, not one after the other.
   static const std::vector<T>& ValuesAhead(const Child& leaf) {
     if constexpr (requires(const T& value) { value.Prefetch(); }) {
+      PrefetchAll(leaf.node->values);
       for (const T& value : leaf.node->values) value.Prefetch();
     }
     return leaf.node->values;
   }
   static const std::vector<Child>& ChildrenAhead(const Child& inner) {
+    PrefetchAll(inner.node->children);
     for (const Child& child : inner.node->children) child.node.Prefetch();
     return inner.node->children;
   }
@@ -128,17 +137,22 @@ class SequenceTree {
     Child leaf;
     if (values.empty()) return leaf;
     leaf.count = values.size();
-    Column column(leaf.count);
-    for (const T& value : values) {
-      const Summary summary = Traits::Of(value);
-      column.AddValue(summary, value);
-      if (&value == &values.front()) {
+    std::array<SearchColumn::Part, HasSearchKey<Traits> ? kLeafCapacity : 0> parts;
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      const Summary summary = Traits::Of(values[i]);
+      if constexpr (HasSearchKey<Traits>) {
+        parts.at(i) = {Traits::KeyRangeOf(summary), Traits::TargetOf(values[i])};
+      }
+      if (i == 0) {
         leaf.summary = summary;
       } else {
         Traits::Extend(leaf.summary, summary);
       }
     }
-    leaf.column = column.place();
+    Column column;
+    if constexpr (HasSearchKey<Traits>) {
+      column = SearchColumn::OfTargets(std::span(parts).first(values.size()));
+    }
     leaf.node = Shared<Node>::Make(std::move(values), std::vector<Child>(), std::move(column));
     return leaf;
   }
@@ -148,14 +162,18 @@ class SequenceTree {
     if (children.empty()) return inner;
     inner.summary = children.front().summary;
     inner.count = children.front().count;
-    Column column(children.size());
-    column.AddChild(inner.summary, children.front().column);
     for (std::size_t i = 1; i < children.size(); ++i) {
-      column.AddChild(children[i].summary, children[i].column);
       Traits::Extend(inner.summary, children[i].summary);
       inner.count += children[i].count;
     }
-    inner.column = column.place();
+    Column column;
+    if constexpr (HasSearchKey<Traits>) {
+      std::array<SearchColumn::Part, kInnerCapacity> parts;
+      for (std::size_t i = 0; i < children.size(); ++i) {
+        parts.at(i) = {Traits::KeyRangeOf(children[i].summary), &children[i].node->column};
+      }
+      column = SearchColumn::OfColumns(std::span(parts).first(children.size()));
+    }
     inner.node = Shared<Node>::Make(std::vector<T>(), std::move(children), std::move(column));
     return inner;
   }
@@ -341,6 +359,7 @@ class SequenceTree {
     for (const T& value : ValuesAhead(at)) {
       if (visit(index++, value)) return true;
     }
+    PrefetchAll(at.node->children);
     for (const Child& child : at.node->children) {
       if (ScanIn(child, index, enter, visit)) return true;
       index += child.count;

@@ -6,6 +6,7 @@
 // Layer: model. Plain values and their summaries.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -96,24 +97,56 @@ struct ShardGroupSummary {
   UnixNanos deleted_at_min = kMaxTime;     ///< kMaxTime if none is deleted.
 };
 
-/// The times between which live groups cover anything: of one group, exactly what it covers.
-struct CoveredTimes {
-  UnixNanos start = kMaxTime;
-  UnixNanos end = kMinTime;
-  [[nodiscard]] bool Contains(UnixNanos time) const { return time < end && start <= time; }
-};
+/// Times as keys of a search, in the same order.
+[[nodiscard]] inline std::uint64_t SearchKeyOf(UnixNanos time) {
+  return static_cast<std::uint64_t>(time) - static_cast<std::uint64_t>(kMinTime);
+}
 
 struct ShardGroupTraits {
   using Summary = ShardGroupSummary;
-  using SearchKey = CoveredTimes;
-  static CoveredTimes SearchKeyOf(const Summary& summary) {
-    return {summary.live_starts.min, summary.covered_end_max};
+  /// The times between which live groups cover anything: of one group, exactly what it covers.
+  static KeyRange KeyRangeOf(const Summary& summary) {
+    if (summary.covered_end_max == kMinTime) return {};
+    return {SearchKeyOf(summary.live_starts.min), SearchKeyOf(summary.covered_end_max - 1)};
   }
   using Target = ShardGroup;
   static const ShardGroup* TargetOf(const Ref<ShardGroup>& group) { return group.get(); }
   static Summary Of(const Ref<ShardGroup>& group);
   static void Extend(Summary& run, const Summary& next);
 };
+
+inline ShardGroupSummary ShardGroupTraits::Of(const Ref<ShardGroup>& ref) {
+  const ShardGroup& group = *ref;
+  Summary summary;
+  summary.digest = SequenceDigest(ref.digest());
+  summary.first = summary.last = KeyOf(group);
+  summary.ids.Cover(group.id.value());
+  summary.starts.Cover(group.start_time);
+  if (group.is_live()) {
+    summary.live_count = 1;
+    summary.live_starts.Cover(group.start_time);
+    summary.live_ends.Cover(group.effective_end());
+    summary.live_end_time_max = group.end_time;
+    summary.covered_end_max = std::min(group.end_time, group.effective_end());
+  } else {
+    summary.deleted_at_min = *group.deleted_at;
+  }
+  return summary;
+}
+
+inline void ShardGroupTraits::Extend(Summary& run, const Summary& next) {
+  run.digest += next.digest;
+  run.live_count += next.live_count;
+  run.is_sorted = run.is_sorted && next.is_sorted && run.last <= next.first;
+  run.last = next.last;
+  run.ids.Cover(next.ids);
+  run.starts.Cover(next.starts);
+  run.live_starts.Cover(next.live_starts);
+  run.live_ends.Cover(next.live_ends);
+  run.live_end_time_max = std::max(run.live_end_time_max, next.live_end_time_max);
+  run.covered_end_max = std::max(run.covered_end_max, next.covered_end_max);
+  run.deleted_at_min = std::min(run.deleted_at_min, next.deleted_at_min);
+}
 
 /// In stored order.
 using ShardGroups = PersistentSequence<Ref<ShardGroup>, ShardGroupTraits>;
