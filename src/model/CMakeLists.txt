@@ -6,12 +6,13 @@ almanac_library(model
     apply_query.cc apply_removal.cc apply_retention.cc apply_shard.cc apply_shard_group.cc apply_subscription.cc
     apply_user.cc client_sessions.cc cluster.cc commands.cc draft.cc exactly_once.cc
     group_id.cc last_copies.cc lookups.cc lower_case.cc retention_rules.cc
-    search_column.cc sequences.cc shard_group.cc shard_group_rules.cc shard_index.cc shard_owners.cc
+    search_column.cc sequences.cc shard_group.cc shard_group_rules.cc shard_index.cc
+    shard_owners.cc shard_page.cc shard_table.cc
     state_digest.cc subscription_url.cc user.cc
   DEPS almanac_base)
 
 almanac_test(model_structures_test
-  SOURCES id_table_test.cc persistent_map_test.cc persistent_sequence_test.cc search_column_test.cc
+  SOURCES persistent_map_test.cc persistent_sequence_test.cc search_column_test.cc shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
 almanac_test(model_rules_test
   SOURCES last_copies_test.cc lease_limits_test.cc rules_test.cc

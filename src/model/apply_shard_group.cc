@@ -55,7 +55,8 @@ ShardGroup NewGroup(PublicState& state, const RetentionPolicy& policy, UnixNanos
   group.end_time = range.end;
   // The Index before this command turns the owners round, so that load spreads and replicas agree.
   const std::size_t cursor = state.index.value() % nodes.size();
-  for (std::vector<ShardOwner>& owners : SpreadOwners(nodes, shards, replicas, cursor)) {
+  group.shards.reserve(shards);
+  for (ShardOwners& owners : SpreadOwners(nodes, shards, replicas, cursor)) {
     state.max_shard_id = state.max_shard_id.Next();
     group.shards.push_back(Shard{state.max_shard_id, std::move(owners), {}});
   }

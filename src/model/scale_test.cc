@@ -19,9 +19,9 @@
 #include "base/clock.h"
 #include "model/apply.h"
 #include "model/cluster.h"
-#include "model/id_table.h"
 #include "model/lookups.h"
 #include "model/retention_rules.h"
+#include "model/shard_table.h"
 #include "testing/slowness.h"
 
 namespace almanac::model {
@@ -208,15 +208,18 @@ TEST(Scale, ADataNodeWithManyShardsOfAGroupIsDeletedInTime) {
 /// SetData may bring any ids, and every server keeps an index of them.
 TEST(Scale, ShardsWithoutNeighboursTakeLittleRoom) {
   constexpr std::uint64_t kShards = 100'000;
-  using Table = IdTable<std::uint64_t, std::uint64_t>;
-  std::vector<Table::Entry> entries;
+  const ShardOwners owners({{NodeId(1), {}}, {NodeId(2), {}}});
+  const std::vector<ShardGroup> groups(kShards);
+  std::vector<ShardEntry> entries;
   std::uint64_t id = 1;
-  for (std::uint64_t i = 0; i < kShards; ++i) entries.push_back({id += 1 + (i << 24), {i, i}});
+  for (std::uint64_t i = 0; i < kShards; ++i) {
+    entries.push_back({id += 1 + (i << 24), &owners, &groups[i]});
+  }
   const std::size_t before = mallinfo2().uordblks;
-  const auto table = Table::FromSorted(entries);
+  const auto table = ShardTable::FromSorted(entries);
   EXPECT_LT((mallinfo2().uordblks - before) / kShards, 400U) << "bytes each";
   EXPECT_EQ(table.size(), kShards);
-  EXPECT_EQ(*table.Find(id).own, kShards - 1);
+  EXPECT_EQ(table.Find(id).group, &groups.back());
 }
 
 TEST(Scale, DroppingAFullDatabaseTakesItsShardsOutOfTheIndex) {

@@ -78,16 +78,13 @@ std::vector<Node> NodesForNewShards(const std::vector<Node>& nodes, std::size_t 
   return heard.size() < replicas ? nodes : heard;
 }
 
-std::vector<std::vector<ShardOwner>> SpreadOwners(const std::vector<Node>& nodes,
-                                                  std::size_t shards, std::size_t replicas,
-                                                  std::size_t cursor) {
-  std::vector<std::vector<ShardOwner>> owners(shards);
-  for (std::vector<ShardOwner>& of_shard : owners) {
-    of_shard.reserve(replicas);
-    for (std::size_t i = 0; i < replicas; ++i) {
-      of_shard.push_back(ShardOwner{nodes[cursor % nodes.size()].id, {}});
-      ++cursor;
-    }
+std::vector<ShardOwners> SpreadOwners(const std::vector<Node>& nodes, std::size_t shards,
+                                      std::size_t replicas, std::size_t cursor) {
+  std::vector<ShardOwners> owners(shards);
+  std::vector<ShardOwner> next(replicas);
+  for (ShardOwners& of_shard : owners) {
+    for (ShardOwner& owner : next) owner.node_id = nodes[cursor++ % nodes.size()].id;
+    of_shard = ShardOwners::Of(next);
   }
   return owners;
 }

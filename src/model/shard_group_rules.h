@@ -48,9 +48,8 @@ inline constexpr UnixNanos kMaxPointTime = kMaxTime - 1;
 
 /// Owners for `shards` shards: consecutive nodes in stored order, from place `cursor` on and
 /// around.
-[[nodiscard]] std::vector<std::vector<ShardOwner>> SpreadOwners(const std::vector<Node>& nodes,
-                                                                std::size_t shards,
-                                                                std::size_t replicas,
-                                                                std::size_t cursor);
+[[nodiscard]] std::vector<ShardOwners> SpreadOwners(const std::vector<Node>& nodes,
+                                                    std::size_t shards, std::size_t replicas,
+                                                    std::size_t cursor);
 
 }  // namespace almanac::model

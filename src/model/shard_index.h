@@ -11,7 +11,7 @@
 
 #include "base/strong_id.h"
 #include "model/database.h"
-#include "model/id_table.h"
+#include "model/shard_table.h"
 
 namespace almanac::model {
 
@@ -30,8 +30,6 @@ struct ShardPlace {
 ///
 /// It has the shards' owners itself, and points to the groups of the databases that it belongs to,
 /// so that a look-up reads nothing but the index: whoever replaces a group there tells it here.
-/// That is what a look-up at random costs: the shards of a large cluster don't fit into a
-/// processor's cache unless they stand close together.
 ///
 /// Shard ids are unique unless SetData brought others; then the index is given up, and look-ups
 /// scan in stored order, until it is built anew from a state without duplicates. Thread-compatible.
@@ -51,40 +49,15 @@ class ShardIndex {
   void RemoveAll(Ordinal database, Ordinal policy);
 
   /// Shards; 0 once it has been given up.
-  [[nodiscard]] std::size_t size() const { return slots_.size(); }
+  [[nodiscard]] std::size_t size() const { return table_.size(); }
 
   /// Whether ids are unique, so that look-ups are logarithmic.
   [[nodiscard]] bool is_exact() const { return is_exact_; }
 
  private:
-  /// Small: see above.
-  struct Slot {
-    ShardOwners owners;
-    const ShardGroup* group = nullptr;
-  };
-  /// What the shards of neighbouring groups tend to have in common.
-  class Home {
-   public:
-    Home(Ordinal database, Ordinal policy, bool is_live);
-    [[nodiscard]] Ordinal database() const { return Ordinal{database_}; }
-    [[nodiscard]] Ordinal policy() const { return Ordinal{policy_}; }
-    [[nodiscard]] bool is_live() const { return is_live_ != 0; }
-    friend bool operator==(const Home&, const Home&) = default;
-    /// Ordinals are small until some billions have been made.
-    [[nodiscard]] static bool Fits(Ordinal database, Ordinal policy);
-
-   private:
-    static constexpr unsigned kDatabaseBits = 31;
-    static constexpr unsigned kPolicyBits = 32;
-
-    std::uint64_t database_ : kDatabaseBits;
-    std::uint64_t policy_ : kPolicyBits;
-    std::uint64_t is_live_ : 1;
-  };
-  using Slots = IdTable<Slot, Home>;
   void GiveUp();
 
-  Slots slots_;
+  ShardTable table_;
   bool is_exact_ = true;
 };
 

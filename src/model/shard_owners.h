@@ -8,6 +8,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -29,6 +31,8 @@ class ShardOwners {
  public:
   ShardOwners() = default;
   ShardOwners(std::vector<ShardOwner> owners);  // NOLINT(google-explicit-constructor): the same.
+  /// The same without an allocation, for usual owners.
+  [[nodiscard]] static ShardOwners Of(std::span<const ShardOwner> owners);
   ShardOwners(const ShardOwners& other)
       : word_(other.is_listed() ? Listed(other.listed()) : other.word_) {}
   ShardOwners(ShardOwners&& other) noexcept : word_(std::exchange(other.word_, 0)) {}
@@ -73,6 +77,11 @@ class ShardOwners {
   friend bool operator==(const ShardOwners& a, const ShardOwners& b) {
     return a.word_ == b.word_ || (a.is_listed() && b.is_listed() && *a.listed() == *b.listed());
   }
+  /// Equal, as far as a few steps can tell: long or unusual lists are only if one is the other's
+  /// copy.
+  [[nodiscard]] bool IsPlainlyEqual(const ShardOwners& other) const {
+    return word_ == other.word_ || (is_listed() && other.is_listed() && IsPlainlyListedAs(other));
+  }
 
  private:
   using List = Shared<std::vector<ShardOwner>>;
@@ -86,6 +95,10 @@ class ShardOwners {
   [[nodiscard]] bool is_listed() const { return (word_ & 1) != 0; }
   /// Only if is_listed().
   [[nodiscard]] const List& listed() const { return *reinterpret_cast<const List*>(word_ - 1); }
+  /// Both are listed.
+  [[nodiscard]] bool IsPlainlyListedAs(const ShardOwners& other) const;
+  /// The word for usual owners; without a value for others.
+  static std::optional<std::uint64_t> Packed(std::span<const ShardOwner> owners);
   /// The word for a list.
   static std::uint64_t Listed(List list) {
     return reinterpret_cast<std::uintptr_t>(new List(std::move(list))) + 1;
