@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <iostream>
+#include <iterator>
 #include <map>
-#include <optional>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -47,8 +47,12 @@ const std::map<unsigned, std::string> kSnapshotLogBytes = {
 /// seconds. Longer rounds follow these while snapshots are lacking.
 constexpr std::size_t kRoundsInTurn = 7;
 constexpr seconds kRound{1};
-constexpr seconds kExtraRound{5};
-constexpr seconds kCaseTimeMax{400};
+constexpr seconds kExtraRound{10};
+constexpr seconds kCaseTimeMax{900};
+/// With the most connections the sizes are compared, so they are measured in turn, there and back:
+/// the machine's speed changes by more than their goal allows.
+constexpr unsigned kMostConnections = 256;
+constexpr int kPasses = 4;
 
 /// A share of `whole` as a percentage.
 double Percent(double part, double whole) { return whole > 0 ? 100 * part / whole : 0; }
@@ -63,6 +67,11 @@ struct Case {
   std::string load;
   int groups = 0;  ///< At its start.
   unsigned connections = 0;
+
+  [[nodiscard]] std::string name() const {
+    return load + ", " + std::to_string(groups) + " groups, " + std::to_string(connections) +
+           (connections == 1 ? " connection" : " connections");
+  }
 };
 
 /// One window.
@@ -78,6 +87,23 @@ double SnapshotsIn(const std::vector<Row>& rows) {
   double snapshots = 0;
   for (const Row& row : rows) snapshots += row.snapshots;
   return snapshots;
+}
+
+/// The commands of all windows by the time of all.
+double RateOf(const std::vector<Row>& rows) {
+  double made = 0;
+  double taken = 0;
+  for (const Row& row : rows) {
+    made += static_cast<double>(row.result.counted);
+    taken += row.result.seconds;
+  }
+  return made / taken;
+}
+
+double MeanPings(const std::vector<Row>& rows) {
+  double pings = 0;
+  for (const Row& row : rows) pings += row.floors.pings;
+  return pings / static_cast<double>(rows.size());
 }
 
 /// In percent: the commands of all windows, those with snapshots and stalls too, beside what a
@@ -112,37 +138,57 @@ class WritesBench {
     const auto one = MeasureDiskRates(directory_.path(), 1, seconds(2), clock_);
     if (!one) return tl::unexpected(one.error());
     report_.Figure("floor: fdatasync/s, one writer", one->in_place, "/s");
-    std::istringstream sizes(options_.groups.empty() ? "0,1000,10000,100000" : options_.groups);
-    for (std::string size; std::getline(sizes, size, ',');) {
-      if (Status done = MeasureSize(std::stoi(size)); !done) return done;
-    }
-    JudgeFlatness();
-    return {};
-  }
-  [[nodiscard]] int Finish() { return report_.Finish(); }
-
- private:
-  Status MeasureSize(int groups) {
-    report_.Note(std::to_string(groups) + " shard groups");
-    std::printf("  %-7s %6s %9s %8s %8s %9s %9s %6s %9s %9s\n", "load", "conns", "writes/s",
-                "p50 ms", "p99 ms", "leader us", "follow us", "snaps", "disk/s x3", "ping/s");
     for (const auto& [connections, log_bytes] : kSnapshotLogBytes) {
       for (const std::string load : {"admin", "groups"}) {
         if (options_.connections != 0 && options_.connections != static_cast<int>(connections))
           continue;
         if (!options_.loads.empty() && options_.loads != load) continue;
-        if (Status done = MeasureCase({load, groups, connections}, log_bytes); !done) return done;
+        if (Status done = MeasureSizes(load, connections); !done) return done;
       }
     }
     return {};
   }
+  [[nodiscard]] int Finish() { return report_.Finish(); }
+
+ private:
+  [[nodiscard]] std::vector<int> Sizes() const {
+    std::vector<int> sizes;
+    std::istringstream list(options_.groups.empty() ? "0,1000,10000,100000" : options_.groups);
+    for (std::string size; std::getline(list, size, ',');) sizes.push_back(std::stoi(size));
+    return sizes;
+  }
+
+  Status MeasureSizes(const std::string& load, unsigned connections) {
+    std::printf("  %-7s %7s %6s %9s %8s %8s %9s %9s %6s %9s %9s\n", "load", "groups", "conns",
+                "writes/s", "p50 ms", "p99 ms", "leader us", "follow us", "snaps", "disk/s x3",
+                "ping/s");
+    std::vector<int> sizes = Sizes();
+    std::map<int, std::vector<Row>> rows_of_size;
+    for (int pass = 0; pass < (connections == kMostConnections ? kPasses : 1); ++pass) {
+      for (const int groups : sizes) {
+        const Case what{load, groups, connections};
+        const auto rows = MeasureCase(what);
+        if (!rows) return tl::unexpected(rows.error());
+        if (const double snapshots = SnapshotsIn(*rows); snapshots < kSnapshotsMin) {
+          report_.AtLeast(what.name() + ": snapshots in the window", snapshots, kSnapshotsMin, "");
+        }
+        std::ranges::copy(*rows, std::back_inserter(rows_of_size[groups]));
+      }
+      std::ranges::reverse(sizes);
+    }
+    for (const auto& [groups, rows] : rows_of_size) Judge({load, groups, connections}, rows);
+    if (connections == kMostConnections) JudgeFlatness(load, rows_of_size);
+    return {};
+  }
 
   /// On servers of its own: a load of new groups leaves the next one a state of another size.
-  Status MeasureCase(const Case& what, const std::string& log_bytes) {
+  Result<std::vector<Row>> MeasureCase(const Case& what) {
     auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, {});
     if (!group) return tl::unexpected(group.error());
-    if (Status filled = (*group)->Fill(what.groups); !filled) return filled;
-    if (Status up = (*group)->RestartWith("snapshot-log-bytes", log_bytes); !up) return up;
+    Status up = (*group)->Fill(what.groups);
+    if (up)
+      up = (*group)->RestartWith("snapshot-log-bytes", kSnapshotLogBytes.at(what.connections));
+    if (!up) return tl::unexpected(up.error());
     const auto pings = MeasurePings(**group, what.connections);
     if (!pings) return tl::unexpected(pings.error());
     NewGroups new_groups(static_cast<std::uint64_t>(what.groups));
@@ -156,6 +202,8 @@ class WritesBench {
       plan.window = what.connections > 1 ? seconds(options_.seconds)
                     : is_extra           ? kExtraRound
                                          : kRound;
+      // A snapshot that is waited for must not fall into a warm-up.
+      plan.warm_up = milliseconds(is_extra ? 0 : 700);
       plan.request = [&](std::uint64_t n) {
         return what.load == "admin" ? toggles_.Next(n) : new_groups.Next();
       };
@@ -166,8 +214,7 @@ class WritesBench {
       rows.push_back(std::move(*row));
     } while (what.connections == 1 && clock_.Now() < latest &&
              (rows.size() < kRoundsInTurn || SnapshotsIn(rows) < kSnapshotsMin));
-    Judge(what, rows);
-    return {};
+    return rows;
   }
 
   Result<double> MeasurePings(LocalGroup& group, unsigned connections) {
@@ -193,7 +240,7 @@ class WritesBench {
     return Floors{*disk, pings, *relayed};
   }
 
-  /// `plan` has the requests and the window.
+  /// `plan` has the requests, the warm-up and the window.
   Result<Row> Measure(LocalGroup& group, const Case& what, HttpLoadPlan plan) {
     const auto leader = group.Leader();
     if (!leader) return tl::unexpected(leader.error());
@@ -207,7 +254,6 @@ class WritesBench {
     };
     plan.port = group.port(*leader);
     plan.connections = what.connections;
-    plan.warm_up = milliseconds(700);
     plan.on_begin = [&] { sample(-1); };
     // A snapshot of many groups is due only when the log has grown by twice its size.
     const Instant latest = clock_.Now() + kWindowMax;
@@ -254,17 +300,15 @@ class WritesBench {
   }
 
   static void Print(const Case& what, const Row& row) {
-    std::printf("  %-7s %6u %9.0f %8.3f %8.3f %9.1f %9.1f %6.0f %9.0f %9.0f\n", what.load.c_str(),
-                what.connections, row.result.per_second, row.result.p50_ms, row.result.p99_ms,
-                row.leader_us, row.follower_us, row.snapshots, row.floors.disk.growing,
-                row.floors.pings);
+    std::printf("  %-7s %7d %6u %9.0f %8.3f %8.3f %9.1f %9.1f %6.0f %9.0f %9.0f\n",
+                what.load.c_str(), what.groups, what.connections, row.result.per_second,
+                row.result.p50_ms, row.result.p99_ms, row.leader_us, row.follower_us, row.snapshots,
+                row.floors.disk.growing, row.floors.pings);
     std::fflush(stdout);
   }
 
   void Judge(const Case& what, const std::vector<Row>& rows) {
-    const std::string name = what.load + ", " + std::to_string(what.groups) + " groups, " +
-                             std::to_string(what.connections) +
-                             (what.connections == 1 ? " connection" : " connections");
+    const std::string name = what.name();
     if (what.connections == 1) {
       report_.AtLeast(name + ": share of fdatasync/s of each of 3 writers",
                       ShareOfDisk(rows, &DiskRates::growing), 100 * kDiskShareGoal, "%");
@@ -272,25 +316,19 @@ class WritesBench {
                      ShareOfDisk(rows, &DiskRates::in_place), "%");
       report_.Figure(name + ": the same share of three bare processes that pass on and write",
                      BareShareOfDisk(rows), "%");
-    } else if (what.connections == 256) {
-      const Row& row = rows.front();
-      report_.AtLeast(name + ": writes/s", row.result.per_second,
-                      std::min(kRateGoal, kPingShareGoal * row.floors.pings), "/s");
-      at_most_connections_[what.load].push_back(row.result.per_second);
-    }
-    if (const double snapshots = SnapshotsIn(rows); snapshots < kSnapshotsMin) {
-      report_.Note(name + ": fewer than two snapshots in the window (" +
-                   std::to_string(static_cast<int>(snapshots)) + ")");
+    } else if (what.connections == kMostConnections) {
+      report_.AtLeast(name + ": writes/s", RateOf(rows),
+                      std::min(kRateGoal, kPingShareGoal * MeanPings(rows)), "/s");
     }
   }
 
-  void JudgeFlatness() {
-    for (const auto& [load, rates] : at_most_connections_) {
-      if (rates.size() < 2) continue;
-      const auto [low, high] = std::ranges::minmax(rates);
-      report_.AtLeast(load + ", 256 connections: slowest size beside the fastest",
-                      Percent(low, high), 100 * kFlatGoal, "%");
-    }
+  void JudgeFlatness(const std::string& load, const std::map<int, std::vector<Row>>& rows_of_size) {
+    std::vector<double> rates;
+    for (const auto& [groups, rows] : rows_of_size) rates.push_back(RateOf(rows));
+    if (rates.size() < 2) return;
+    const auto [low, high] = std::ranges::minmax(rates);
+    report_.AtLeast(load + ", 256 connections: slowest size beside the fastest", Percent(low, high),
+                    100 * kFlatGoal, "%");
   }
 
   const RunOptions options_;
@@ -298,7 +336,6 @@ class WritesBench {
   const testing::TemporaryDirectory directory_;
   const AdminToggles toggles_;
   Report report_;
-  std::map<std::string, std::vector<double>> at_most_connections_;
 };
 
 }  // namespace
