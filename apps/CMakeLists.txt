@@ -18,13 +18,7 @@ string(REPLACE "aarch64" "arm64" ALMANAC_PLATFORM "${ALMANAC_PLATFORM}")
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/gen/apps/version.h @ONLY)
 include_directories(${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/gen)
 
-almanac_library(influxd_meta
-  SOURCES influxd_meta/admin_parts.cc influxd_meta/command_line.cc influxd_meta/data_node_parts.cc influxd_meta/directory_watch.cc
-          influxd_meta/meta_node.cc influxd_meta/membership_parts.cc
-          influxd_meta/meta_server.cc influxd_meta/raft_replicas.cc influxd_meta/read_parts.cc
-          influxd_meta/tls_parts.cc
-          influxd_meta/import.cc influxd_meta/offline.cc influxd_meta/recover.cc influxd_meta/usage.cc
-  DEPS almanac_admin almanac_server_config almanac_server_api almanac_raft_node)
+almanac_library(influxd_meta SOURCES influxd_meta/command_line.cc influxd_meta/usage.cc DEPS almanac_daemon)
 almanac_program(influxd-meta SOURCES influxd_meta/main.cc DEPS almanac_influxd_meta)
 if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its own.
   target_link_libraries(influxd-meta PRIVATE mimalloc)
@@ -46,8 +40,5 @@ add_custom_command(TARGET influxd-ctl POST_BUILD
   WORKING_DIRECTORY ${share} VERBATIM)
 # How a program uses the metadata client; the demo's fourth process.
 almanac_program(almanac-example SOURCES almanac_example/main.cc DEPS almanac)
-almanac_test(recover_unit_test
-  SOURCES influxd_meta/command_line_test.cc influxd_meta/directory_watch_test.cc influxd_meta/import_test.cc
-          influxd_meta/recover_test.cc influxd_meta/stop_limit_test.cc
-          influxd_meta/tick_pace_test.cc influxd_meta/usage_test.cc
-  DEPS almanac_influxd_meta almanac_testing almanac_wire)
+almanac_test(command_line_test SOURCES influxd_meta/command_line_test.cc influxd_meta/usage_test.cc
+  DEPS almanac_influxd_meta almanac_testing)

@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 namespace almanac::bench {
 

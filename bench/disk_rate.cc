@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "base/socket.h"
-#include "base/thread.h"
+#include "base/os/socket.h"
+#include "base/os/thread.h"
 
 namespace almanac::bench {
 namespace {

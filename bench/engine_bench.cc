@@ -13,8 +13,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "base/go_flags.h"
-#include "base/posix_file_system.h"
+#include "base/go/go_flags.h"
+#include "base/os/posix_file_system.h"
 #include "bench/child_process.h"
 #include "bench/disk_rate.h"
 #include "bench/workload.h"

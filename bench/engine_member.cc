@@ -10,10 +10,10 @@
 #include <memory>
 #include <sstream>
 
-#include "base/await.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "base/posix_file_system.h"
+#include "base/os/await.h"
+#include "base/os/posix_file_system.h"
 #include "bench/load.h"
 #include "bench/workload.h"
 #include "consensus/raft/node/member_files.h"

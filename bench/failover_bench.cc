@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "base/await.h"
 #include "base/clock.h"
+#include "base/os/await.h"
 #include "bench/benchmarks.h"
 #include "bench/loads.h"
 #include "bench/local_group.h"

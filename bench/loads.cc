@@ -4,8 +4,8 @@
 
 #include "bench/local_group.h"
 #include "bench/raw_connection.h"
+#include "model/apply/retention_rules.h"
 #include "model/commands.h"
-#include "model/retention_rules.h"
 #include "wire/command_codec.h"
 
 namespace almanac::bench {

@@ -11,7 +11,7 @@
 
 #include <unistd.h>
 
-#include "base/go_flags.h"
+#include "base/go/go_flags.h"
 #include "bench/benchmarks.h"
 #include "bench/engine_bench.h"
 #include "bench/engine_member.h"

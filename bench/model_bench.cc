@@ -16,17 +16,17 @@
 #include <vector>
 
 #include "almanac/metadata.h"
-#include "base/await.h"
 #include "base/clock.h"
-#include "base/thread.h"
+#include "base/os/await.h"
+#include "base/os/thread.h"
 #include "bench/benchmarks.h"
 #include "bench/local_group.h"
 #include "bench/report.h"
-#include "client/snapshot_answer.h"
-#include "client/snapshot_cell.h"
+#include "client/cache/snapshot_answer.h"
+#include "client/cache/snapshot_cell.h"
 #include "http/rope_gzip.h"
-#include "model/apply.h"
-#include "model/retention_rules.h"
+#include "model/apply/apply.h"
+#include "model/apply/retention_rules.h"
 #include "wire/data_codec.h"
 
 namespace {

@@ -14,7 +14,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "bench/pollers.h"
 
 namespace almanac::bench {

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "bench/raw_connection.h"
 
 namespace almanac::bench {

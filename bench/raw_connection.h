@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 namespace almanac::bench {
 

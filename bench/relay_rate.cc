@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "base/posix_file_system.h"
-#include "base/socket.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/socket.h"
 
 namespace almanac::bench {
 namespace {

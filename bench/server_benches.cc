@@ -11,9 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/await.h"
 #include "base/clock.h"
-#include "base/go_time.h"
+#include "base/go/go_time.h"
+#include "base/os/await.h"
 #include "bench/benchmarks.h"
 #include "bench/http_load.h"
 #include "bench/loads.h"

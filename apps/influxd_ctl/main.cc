@@ -12,10 +12,10 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
+#include "ctl/output/terminal_text.h"
 #include "ctl/prompt_input.h"
 #include "ctl/run.h"
-#include "ctl/terminal_text.h"
 
 namespace {
 

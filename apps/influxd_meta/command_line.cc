@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/go_flags.h"
+#include "base/go/go_flags.h"
 
 namespace almanac::apps {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "server/config/config.h"
+#include "config/config.h"
 
 namespace almanac::apps {
 

@@ -17,18 +17,18 @@
 #include <unistd.h>
 
 #include "apps/influxd_meta/command_line.h"
-#include "apps/influxd_meta/import.h"
-#include "apps/influxd_meta/meta_server.h"
-#include "apps/influxd_meta/recover.h"
-#include "apps/influxd_meta/stop_limit.h"
-#include "apps/influxd_meta/tick_pace.h"
 #include "apps/influxd_meta/usage.h"
 #include "apps/version.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/service_manager.h"
 #include "base/random.h"
-#include "base/service_manager.h"
+#include "daemon/meta_server.h"
+#include "daemon/stop_limit.h"
+#include "daemon/tick_pace.h"
+#include "offline/import.h"
+#include "offline/recover.h"
 
 namespace {
 

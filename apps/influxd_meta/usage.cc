@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/roff.h"
+#include "base/text/roff.h"
 
 namespace almanac::apps {
 namespace {

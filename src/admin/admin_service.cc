@@ -10,7 +10,7 @@
 #include "admin/remove_meta_node.h"
 #include "almanac/meta_client.h"
 #include "base/limits.h"
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "http/error_body.h"
 
 namespace almanac::admin {

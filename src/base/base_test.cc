@@ -11,10 +11,10 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/digest.h"
-#include "base/hex.h"
-#include "base/loopback.h"
+#include "base/os/loopback.h"
 #include "base/random.h"
 #include "base/strong_id.h"
+#include "base/text/hex.h"
 
 namespace almanac {
 namespace {

@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "base/thread.h"
+#include "base/os/thread.h"
 
 namespace almanac {
 

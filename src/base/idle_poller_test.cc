@@ -14,7 +14,7 @@
 
 #include <sched.h>
 
-#include "base/await.h"
+#include "base/os/await.h"
 #include "testing/manual_clock.h"
 
 namespace almanac {

@@ -17,7 +17,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/check.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 
 namespace almanac::log {
 namespace {

@@ -6,7 +6,7 @@
 // Layer: base.
 #pragma once
 
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 
 namespace almanac {
 

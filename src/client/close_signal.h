@@ -10,7 +10,7 @@
 #include <mutex>
 
 #include "base/clock.h"
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 
 namespace almanac::client {
 

@@ -10,11 +10,11 @@
 #include "almanac/client_io.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
+#include "client/cache/snapshot_answer.h"
 #include "client/client_errors.h"
 #include "client/json_answers.h"
-#include "client/shared_connections.h"
-#include "client/snapshot_answer.h"
+#include "client/rpc/shared_connections.h"
 #include "http/url.h"
 
 namespace almanac::client {

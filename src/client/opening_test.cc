@@ -18,9 +18,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/posix_file_system.h"
-#include "base/scheduler.h"
-#include "client/client_test_kit.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/scheduler.h"
+#include "testing/kits/client_test_kit.h"
 #include "testing/temporary_directory.h"
 #include "wire/data_codec.h"
 

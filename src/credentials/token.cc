@@ -12,8 +12,8 @@
 #include <openssl/hmac.h>
 #include <boost/json.hpp>
 
-#include "base/base64.h"
 #include "base/check.h"
+#include "base/text/base64.h"
 
 namespace almanac::credentials {
 namespace {

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 #include <openssl/hmac.h>
 
-#include "base/base64.h"
 #include "base/random.h"
+#include "base/text/base64.h"
 
 namespace almanac::credentials {
 namespace {

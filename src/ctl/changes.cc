@@ -3,7 +3,7 @@
 #include "ctl/changes.h"
 
 #include "base/numbers.h"
-#include "ctl/plans.h"
+#include "ctl/dry_run/plans.h"
 
 namespace almanac::ctl {
 namespace {

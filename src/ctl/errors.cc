@@ -6,7 +6,7 @@
 #include <ostream>
 
 #include "ctl/commands.h"
-#include "ctl/table.h"
+#include "ctl/output/table.h"
 
 namespace almanac::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/go_flags.h"
+#include "base/go/go_flags.h"
 
 namespace almanac::ctl {
 

@@ -6,11 +6,11 @@
 #include <istream>
 #include <ostream>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "credentials/token.h"
 #include "ctl/json_answers.h"
+#include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
-#include "ctl/table.h"
 #include "http/url.h"
 
 namespace almanac::ctl {

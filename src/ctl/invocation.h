@@ -17,10 +17,10 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/file_system.h"
 #include "base/limits.h"
+#include "base/os/file_system.h"
 #include "ctl/flag_table.h"
-#include "ctl/json_object.h"
+#include "ctl/output/json_object.h"
 #include "http/client/client.h"
 
 namespace almanac::ctl {

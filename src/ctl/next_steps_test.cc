@@ -6,8 +6,8 @@
 // Layer: ctl (test).
 #include <gtest/gtest.h>
 
-#include "ctl/run_test_kit.h"
 #include "testing/answering_node.h"
+#include "testing/kits/run_test_kit.h"
 
 namespace almanac::ctl {
 namespace {

@@ -15,7 +15,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ctl/terminal_text.h"
+#include "ctl/output/terminal_text.h"
 
 namespace almanac::ctl {
 namespace {

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "ctl/commands.h"
-#include "ctl/local_nodes.h"
+#include "ctl/commands/local_nodes.h"
+#include "ctl/dry_run/plans.h"
 #include "ctl/lost_quorum.h"
-#include "ctl/plans.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {

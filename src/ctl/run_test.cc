@@ -9,7 +9,7 @@
 
 #include "credentials/token.h"
 #include "ctl/commands.h"
-#include "ctl/run_test_kit.h"
+#include "testing/kits/run_test_kit.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::ctl {

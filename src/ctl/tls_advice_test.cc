@@ -6,11 +6,11 @@
 // Layer: ctl (test).
 #include <gtest/gtest.h>
 
-#include "base/socket.h"
-#include "ctl/run_test_kit.h"
-#include "http/socket_test_kit.h"
+#include "base/os/socket.h"
 #include "testing/answering_node.h"
-#include "tls/certificate_test_kit.h"
+#include "testing/kits/certificate_test_kit.h"
+#include "testing/kits/run_test_kit.h"
+#include "testing/kits/socket_test_kit.h"
 
 namespace almanac::ctl {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <ostream>
 
-#include "base/await.h"
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
+#include "base/os/await.h"
 #include "ctl/survey.h"
 
 namespace almanac::ctl {

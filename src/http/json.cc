@@ -6,7 +6,7 @@
 #include <charconv>
 #include <optional>
 
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "http/message.h"
 
 namespace almanac::http {

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 namespace almanac::http {
 

@@ -14,12 +14,12 @@
 
 #include "base/digest.h"
 #include "base/strong_id.h"
+#include "model/containers/name_index.h"
+#include "model/containers/persistent_map.h"
+#include "model/containers/ref.h"
+#include "model/containers/sequence_digest.h"
 #include "model/entry_context.h"
-#include "model/name_index.h"
 #include "model/outcome.h"
-#include "model/persistent_map.h"
-#include "model/ref.h"
-#include "model/sequence_digest.h"
 
 namespace almanac::model {
 

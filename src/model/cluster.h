@@ -16,10 +16,10 @@
 #include "model/client_sessions.h"
 #include "model/database.h"
 #include "model/group_id.h"
+#include "model/index/shard_index.h"
 #include "model/lease.h"
 #include "model/node.h"
 #include "model/removal_job.h"
-#include "model/shard_index.h"
 #include "model/user.h"
 
 namespace almanac::model {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/digest.h"
-#include "model/named_list.h"
+#include "model/containers/named_list.h"
 #include "model/shard_group.h"
 #include "model/unknown_fields.h"
 

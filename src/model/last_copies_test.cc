@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "model/apply.h"
+#include "model/apply/apply.h"
 
 namespace almanac::model {
 namespace {

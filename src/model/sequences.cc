@@ -4,8 +4,8 @@
 // The code of the state's sequences, for every file that says `extern` to it.
 //
 // Layer: model.
+#include "model/containers/name_index.h"
 #include "model/database.h"
-#include "model/name_index.h"
 #include "model/shard_group.h"
 #include "model/user.h"
 

@@ -16,9 +16,9 @@
 
 #include "base/digest.h"
 #include "base/strong_id.h"
-#include "model/persistent_sequence.h"
-#include "model/ref.h"
-#include "model/sequence_digest.h"
+#include "model/containers/persistent_sequence.h"
+#include "model/containers/ref.h"
+#include "model/containers/sequence_digest.h"
 #include "model/shard_owners.h"
 #include "model/unknown_fields.h"
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "base/digest.h"
-#include "model/named_list.h"
-#include "model/persistent_map.h"
-#include "model/sequence_digest.h"
+#include "model/containers/named_list.h"
+#include "model/containers/persistent_map.h"
+#include "model/containers/sequence_digest.h"
 #include "model/unknown_fields.h"
 
 namespace almanac::model {

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "base/await.h"
 #include "base/limits.h"
+#include "base/os/await.h"
 
 namespace almanac::store {
 namespace {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "store/node_file.h"
 
 namespace almanac::store {

@@ -8,7 +8,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
 #include "consensus/state_files.h"
 #include "testing/faulty_file_system.h"
 #include "testing/temporary_directory.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/strong_id.h"
 #include "model/cluster.h"
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/strong_id.h"
 #include "model/cluster.h"
 

@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/planted.h"
-#include "model/apply.h"
+#include "model/apply/apply.h"
 #include "wire/command_codec.h"
 #include "wire/entry_codec.h"
 #include "wire/snapshot_codec.h"

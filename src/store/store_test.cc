@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "model/retention_rules.h"
+#include "model/apply/retention_rules.h"
 #include "testing/manual_clock.h"
 #include "testing/single_node_consensus.h"
 #include "wire/command_codec.h"

@@ -22,7 +22,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/random.h"
 
 namespace almanac::testing {

@@ -11,7 +11,7 @@
 #include <sstream>
 #include <string>
 
-#include "base/hex.h"
+#include "base/text/hex.h"
 #include "consensus/raft/log/segmented_log.h"
 #include "consensus/raft/snapshot/file_snapshot_store.h"
 #include "consensus/state_files.h"

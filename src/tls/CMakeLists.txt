@@ -5,5 +5,5 @@ almanac_library(tls
   DEPS almanac_base
   PRIVATE_DEPS OpenSSL::SSL OpenSSL::Crypto)
 almanac_test(tls_test
-  SOURCES certificate_test_kit.cc tls_test.cc
-  DEPS almanac_tls OpenSSL::SSL OpenSSL::Crypto)
+  SOURCES tls_test.cc
+  DEPS almanac_kit_certificates almanac_tls OpenSSL::SSL OpenSSL::Crypto)

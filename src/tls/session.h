@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 struct ssl_st;
 

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tls/certificate_test_kit.h"
+#include "testing/kits/certificate_test_kit.h"
 #include "tls/context.h"
 
 namespace almanac::tls {

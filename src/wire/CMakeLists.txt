@@ -1,9 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(wire
-  SOURCES backward_writer.cc command_codec.cc data_codec.cc data_conversions.cc data_node_codec.cc
-          data_reader.cc entry_codec.cc field_reader.cc layout.cc response_codec.cc
-          snapshot_decoder.cc snapshot_encoder.cc value.cc
+  SOURCES protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
+          data_reader.cc entry_codec.cc protobuf/field_reader.cc protobuf/layout.cc response_codec.cc
+          snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc
   DEPS almanac_base almanac_model)
 
 # Code that protoc makes of proto/almanac. The tables of the codecs do without it: it is the second opinion that the
@@ -30,11 +30,11 @@ if(ALMANAC_TESTS)
   almanac_test(wire_test
     SOURCES codec_properties_test.cc command_codec_test.cc data_codec_test.cc
             data_node_codec_test.cc data_reader_test.cc entry_codec_test.cc
-            field_reader_test.cc samples.cc schema_test.cc shared_encoding_test.cc
-            snapshot_codec_test.cc ../model/random_commands.cc
-    DEPS almanac_wire almanac_schema Boost::json rapidcheck)
-  almanac_test(recordings_test SOURCES recordings_test.cc recorded_state.cc
-               DEPS almanac_wire almanac_schema Boost::json)
+            protobuf/field_reader_test.cc schema/schema_test.cc shared_encoding_test.cc
+            snapshot_codec_test.cc
+    DEPS almanac_kit_samples almanac_kit_random_commands almanac_wire almanac_schema Boost::json rapidcheck)
+  almanac_test(recordings_test SOURCES recordings_test.cc
+               DEPS almanac_kit_recorded_state almanac_wire almanac_schema Boost::json)
   foreach(test wire_test recordings_test)
     target_compile_definitions(${test}
       PRIVATE ALMANAC_CONFORMANCE_DIR="${CMAKE_SOURCE_DIR}/tests/conformance")

@@ -17,13 +17,13 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "base/hex.h"
-#include "model/apply.h"
+#include "base/text/hex.h"
+#include "model/apply/apply.h"
 #include "model/cluster.h"
+#include "testing/kits/samples.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
 #include "wire/entry_codec.h"
-#include "wire/samples.h"
 #include "wire/snapshot_codec.h"
 
 namespace almanac::wire {

@@ -10,9 +10,9 @@
 #include <utility>
 #include <variant>
 
-#include "wire/command_layouts.h"
 #include "wire/data_codec.h"
-#include "wire/data_conversions.h"
+#include "wire/schema/command_layouts.h"
+#include "wire/schema/data_conversions.h"
 
 namespace almanac::wire {
 namespace {

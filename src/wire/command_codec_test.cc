@@ -15,11 +15,11 @@
 #include <gtest/gtest.h>
 #include <boost/json.hpp>
 
-#include "base/hex.h"
-#include "wire/backward_writer.h"
-#include "wire/command_layouts.h"
+#include "base/text/hex.h"
 #include "wire/data_codec.h"
+#include "wire/protobuf/backward_writer.h"
 #include "wire/response_codec.h"
+#include "wire/schema/command_layouts.h"
 
 namespace almanac::wire {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "wire/data_conversions.h"
+#include "wire/schema/data_conversions.h"
 
 namespace almanac::wire {
 namespace {

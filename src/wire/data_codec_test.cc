@@ -13,8 +13,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "wire/data_conversions.h"
-#include "wire/samples.h"
+#include "testing/kits/samples.h"
+#include "wire/schema/data_conversions.h"
 
 namespace almanac::wire {
 namespace {

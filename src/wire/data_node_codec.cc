@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "wire/layout.h"
+#include "wire/protobuf/layout.h"
 
 namespace almanac::wire {
 

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/hex.h"
+#include "base/text/hex.h"
 
 namespace almanac::wire::data_node {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "wire/data_codec.h"
-#include "wire/data_conversions.h"
+#include "wire/schema/data_conversions.h"
 
 namespace almanac::wire {
 namespace {

@@ -14,9 +14,9 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "model/apply.h"
-#include "model/random_commands.h"
-#include "model/retention_rules.h"
+#include "model/apply/apply.h"
+#include "model/apply/retention_rules.h"
+#include "testing/kits/random_commands.h"
 #include "wire/data_codec.h"
 
 namespace almanac::wire {

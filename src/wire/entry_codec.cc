@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "wire/command_layouts.h"
+#include "wire/schema/command_layouts.h"
 
 namespace almanac::wire {
 namespace {

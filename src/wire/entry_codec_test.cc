@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/hex.h"
+#include "base/text/hex.h"
 
 namespace almanac::wire {
 namespace {

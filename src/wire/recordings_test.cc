@@ -18,12 +18,12 @@
 #include <gtest/gtest.h>
 #include <boost/json.hpp>
 
-#include "base/hex.h"
-#include "model/apply.h"
+#include "base/text/hex.h"
+#include "model/apply/apply.h"
 #include "model/cluster.h"
+#include "testing/kits/recorded_state.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
-#include "wire/recorded_state.h"
 #include "wire/response_codec.h"
 #include "wire/snapshot_codec.h"
 

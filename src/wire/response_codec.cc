@@ -4,7 +4,7 @@
 
 #include <tuple>
 
-#include "wire/layout.h"
+#include "wire/protobuf/layout.h"
 
 namespace almanac::wire {
 

@@ -18,9 +18,9 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
+#include "testing/kits/samples.h"
 #include "wire/data_codec.h"
-#include "wire/data_layouts.h"
-#include "wire/samples.h"
+#include "wire/schema/data_layouts.h"
 
 namespace almanac::wire {
 namespace {

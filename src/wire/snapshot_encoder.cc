@@ -9,9 +9,9 @@
 
 #include "base/limits.h"
 #include "base/planted.h"
-#include "wire/data_conversions.h"
+#include "wire/schema/data_conversions.h"
+#include "wire/schema/snapshot_layouts.h"
 #include "wire/snapshot_codec.h"
-#include "wire/snapshot_layouts.h"
 
 namespace almanac::wire {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
 #include "consensus/raft/node/member_files.h"
 #include "wire/entry_codec.h"
 

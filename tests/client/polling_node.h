@@ -15,8 +15,8 @@
 #include <thread>
 #include <utility>
 
-#include "base/await.h"
 #include "base/clock.h"
+#include "base/os/await.h"
 #include "http/client/client.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"

@@ -12,11 +12,11 @@
 #include <set>
 #include <utility>
 
-#include "base/await.h"
 #include "base/clock.h"
-#include "base/posix_file_system.h"
+#include "base/os/await.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "consensus/raft/node/member_files.h"
 #include "consensus/raft/node/raft_node.h"
 #include "contract_group.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "fuzz_target.h"
 #include "http/url.h"
 

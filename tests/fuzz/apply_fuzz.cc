@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "fuzz_target.h"
-#include "model/apply.h"
+#include "model/apply/apply.h"
 #include "model/cluster.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/cache/snapshot_answer.h"
 #include "client/json_answers.h"
-#include "client/snapshot_answer.h"
 #include "fuzz_target.h"
 #include "http/gzip.h"
 #include "http/url.h"

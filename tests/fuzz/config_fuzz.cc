@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "config/config.h"
 #include "fuzz_target.h"
-#include "server/config/config.h"
 
 namespace almanac::fuzz {
 void RunOne(std::string_view input) {

@@ -11,11 +11,11 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/socket.h"
-#include "base/thread.h"
+#include "base/os/socket.h"
+#include "base/os/thread.h"
 #include "fuzz_target.h"
 #include "http/client/client.h"
-#include "http/socket_test_kit.h"
+#include "testing/kits/socket_test_kit.h"
 
 namespace almanac::fuzz {
 namespace {

@@ -8,7 +8,7 @@
 #include "fuzz_target.h"
 #include "server/announcements/announcement.h"
 #include "server/api/user_operation.h"
-#include "server/membership/membership_json.h"
+#include "server/membership/peer/membership_json.h"
 
 namespace almanac::fuzz {
 void RunOne(std::string_view input) {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/go_duration.h"
-#include "base/go_time.h"
+#include "base/go/go_duration.h"
+#include "base/go/go_time.h"
 #include "base/limits.h"
 #include "fuzz_target.h"
 #include "http/form.h"

@@ -3,6 +3,5 @@
 #
 # The HTTP client and the HTTP server, which don't know each other, over TLS.
 almanac_test(M25_https_test
-  SOURCES https_test.cc ${CMAKE_SOURCE_DIR}/src/http/server/server_test_kit.cc
-          ${CMAKE_SOURCE_DIR}/src/http/socket_test_kit.cc ${CMAKE_SOURCE_DIR}/src/tls/certificate_test_kit.cc
-  DEPS almanac_http_client almanac_http_server OpenSSL::Crypto)
+  SOURCES https_test.cc
+  DEPS almanac_kit_http_server almanac_kit_sockets almanac_kit_certificates almanac_http_client almanac_http_server OpenSSL::Crypto)

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "http/client/client.h"
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -12,7 +12,7 @@
 #include <sstream>
 #include <string>
 
-#include "server/config/config.h"
+#include "config/config.h"
 
 namespace almanac::server {
 namespace {

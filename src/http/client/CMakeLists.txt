@@ -5,5 +5,5 @@ almanac_library(http_client
   DEPS almanac_http
   PRIVATE_DEPS CURL::libcurl OpenSSL::Crypto almanac_tls)
 almanac_test(http_client_test
-  SOURCES ../socket_test_kit.cc client_test.cc
-  DEPS almanac_http_client almanac_tls)
+  SOURCES client_test.cc
+  DEPS almanac_kit_sockets almanac_http_client almanac_tls)

@@ -11,9 +11,9 @@
 
 #include <curl/curl.h>
 
-#include "base/await.h"
 #include "base/check.h"
-#include "base/thread.h"
+#include "base/os/await.h"
+#include "base/os/thread.h"
 #include "http/client/tls.h"
 #include "http/client/transfer.h"
 

@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <system_error>
 
-#include "base/scheduler.h"
-#include "http/socket_test_kit.h"
+#include "base/os/scheduler.h"
+#include "testing/kits/socket_test_kit.h"
 #include "tls/context.h"
 
 namespace almanac::http {

@@ -11,7 +11,7 @@
 
 #include <curl/curl.h>
 
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 namespace almanac::http {
 

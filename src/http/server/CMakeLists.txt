@@ -9,12 +9,12 @@ almanac_library(http_server
 target_compile_definitions(almanac_http_server
   PRIVATE BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 almanac_test(http_server_test
-  SOURCES ../socket_test_kit.cc ../../tls/certificate_test_kit.cc answer_head_test.cc request_reader_test.cc server_limits_test.cc server_stop_test.cc
-          server_test.cc server_test_kit.cc server_tls_test.cc
-  DEPS almanac_http_server OpenSSL::Crypto)
+  SOURCES answer_head_test.cc request_reader_test.cc server_limits_test.cc server_stop_test.cc
+          server_test.cc server_tls_test.cc
+  DEPS almanac_kit_sockets almanac_kit_certificates almanac_kit_http_server almanac_http_server OpenSSL::Crypto)
 almanac_test(http_server_attack_test
-  SOURCES ../socket_test_kit.cc ../../tls/certificate_test_kit.cc server_attack_test.cc server_test_kit.cc
-  DEPS almanac_http_server OpenSSL::Crypto)
+  SOURCES server_attack_test.cc
+  DEPS almanac_kit_sockets almanac_kit_certificates almanac_kit_http_server almanac_http_server OpenSSL::Crypto)
 # Whatever holds for plain connections holds for those with TLS.
 if(ALMANAC_TESTS)
   foreach(test http_server_test http_server_attack_test)

@@ -15,7 +15,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "http/server/server_loop.h"
 #include "http/server/stream.h"
 

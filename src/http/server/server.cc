@@ -12,7 +12,7 @@
 #include <boost/system/system_error.hpp>
 
 #include "base/check.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "http/server/acceptor.h"
 #include "http/server/server_loop.h"
 

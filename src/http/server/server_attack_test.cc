@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/random.h"
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <fstream>
 
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -7,7 +7,7 @@
 #include <future>
 #include <thread>
 
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -4,7 +4,7 @@
 // What only TLS brings: handshakes that don't end, plain HTTP, and bytes that wait in a session.
 #include <gtest/gtest.h>
 
-#include "http/server/server_test_kit.h"
+#include "testing/kits/server_test_kit.h"
 
 namespace almanac::http {
 namespace {

@@ -15,7 +15,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "tls/context.h"
 
 namespace almanac::http {

@@ -6,7 +6,7 @@
 
 #include <boost/json.hpp>
 
-#include "base/go_time.h"
+#include "base/go/go_time.h"
 #include "base/limits.h"
 #include "http/error_body.h"
 #include "http/json.h"

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "http/client/client.h"
 #include "server/announcements/announcement_table.h"
 #include "server/auth/internal_credential.h"

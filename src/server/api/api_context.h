@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "server/announcements/announcement_table.h"
 #include "server/api/shared_question.h"
 #include "server/auth/authenticator.h"
@@ -19,10 +19,10 @@
 #include "server/datanode/shard_moves.h"
 #include "server/health/gather.h"
 #include "server/leases/leases.h"
-#include "server/membership/admission.h"
+#include "server/membership/join/admission.h"
 #include "server/membership/member.h"
-#include "server/membership/removal.h"
-#include "server/membership/retirement.h"
+#include "server/membership/remove/removal.h"
+#include "server/membership/remove/retirement.h"
 #include "server/metrics/metrics_text.h"
 #include "server/watch/departed_hosts.h"
 #include "server/watch/encoded_view.h"

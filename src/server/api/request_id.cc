@@ -5,7 +5,7 @@
 #include <array>
 #include <string_view>
 
-#include "base/hex.h"
+#include "base/text/hex.h"
 
 namespace almanac::server {
 

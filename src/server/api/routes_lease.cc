@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/go_time.h"
+#include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "http/error_body.h"
 #include "http/url.h"

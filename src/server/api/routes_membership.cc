@@ -9,7 +9,7 @@
 #include "model/group_id.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
-#include "server/membership/membership_json.h"
+#include "server/membership/peer/membership_json.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/hex.h"
+#include "base/text/hex.h"
 #include "http/error_body.h"
 #include "server/api/routes.h"
 #include "server/membership/cluster_members.h"

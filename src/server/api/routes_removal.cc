@@ -8,9 +8,9 @@
 #include "base/numbers.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
-#include "server/membership/membership_json.h"
-#include "server/membership/removal.h"
-#include "server/membership/retirement.h"
+#include "server/membership/peer/membership_json.h"
+#include "server/membership/remove/removal.h"
+#include "server/membership/remove/retirement.h"
 
 namespace almanac::server::routes {
 namespace {

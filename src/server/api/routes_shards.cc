@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
 #include "base/numbers.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"

@@ -10,8 +10,8 @@
 
 #include "base/log.h"
 #include "http/error_body.h"
+#include "model/apply/rejections.h"
 #include "model/lookups.h"
-#include "model/rejections.h"
 #include "server/api/caught_up.h"
 #include "server/api/routes.h"
 #include "server/api/user_operation.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "base/go_time.h"
+#include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "http/error_body.h"
 

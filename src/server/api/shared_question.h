@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 
 namespace almanac::server {
 

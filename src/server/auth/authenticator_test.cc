@@ -11,8 +11,8 @@
 
 #include <gtest/gtest.h>
 
-#include "base/base64.h"
 #include "base/check.h"
+#include "base/text/base64.h"
 #include "credentials/password.h"
 #include "credentials/token.h"
 #include "testing/manual_clock.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "http/form.h"
 
 namespace almanac::server {

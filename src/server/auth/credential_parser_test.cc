@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "base/base64.h"
 #include "base/random.h"
+#include "base/text/base64.h"
 
 namespace almanac::server {
 namespace {

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 
 namespace almanac::server {
 

@@ -4,7 +4,7 @@ almanac_library(server_datanode
   SOURCES data_node_rpc.cc data_node_status.cc data_nodes.cc departing_copies.cc held_shards.cc inventory.cc shard_moves.cc
   DEPS almanac_wire almanac_http_client almanac_server_membership
   PRIVATE_DEPS almanac_http_json)
-almanac_test(data_node_rpc_test SOURCES data_node_rpc_test.cc ../../http/socket_test_kit.cc
-             DEPS almanac_server_datanode LABELS concurrent)
+almanac_test(data_node_rpc_test SOURCES data_node_rpc_test.cc
+             DEPS almanac_kit_sockets almanac_server_datanode LABELS concurrent)
 almanac_test(shard_moves_test SOURCES data_nodes_test.cc shard_moves_test.cc
              DEPS almanac_server_datanode almanac_testing LABELS unit)

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "base/socket.h"
+#include "base/os/socket.h"
 
 namespace almanac::server {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "http/socket_test_kit.h"
+#include "testing/kits/socket_test_kit.h"
 
 namespace almanac::server {
 namespace {

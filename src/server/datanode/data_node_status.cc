@@ -4,7 +4,7 @@
 
 #include <boost/json.hpp>
 
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "http/json.h"
 
 namespace almanac::server {

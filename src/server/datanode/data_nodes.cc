@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/await.h"
 #include "base/log.h"
+#include "base/os/await.h"
 #include "model/lookups.h"
 #include "store/execute_and_wait.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "model/node.h"
 #include "server/datanode/data_node_rpc.h"
 #include "server/datanode/data_node_status.h"

@@ -14,8 +14,8 @@
 
 #include <gtest/gtest.h>
 
-#include "base/await.h"
-#include "server/membership/removal_test_kit.h"
+#include "base/os/await.h"
+#include "testing/kits/removal_test_kit.h"
 
 namespace almanac::server {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "model/node.h"
 
 namespace almanac::server {

@@ -12,8 +12,8 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/os/thread.h"
 #include "base/strong_id.h"
-#include "base/thread.h"
 #include "server/datanode/data_node_rpc.h"
 #include "store/store.h"
 

@@ -13,8 +13,8 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/os/thread.h"
 #include "base/strong_id.h"
-#include "base/thread.h"
 #include "model/node.h"
 #include "server/datanode/data_node_rpc.h"
 #include "server/datanode/departing_copies.h"

@@ -14,8 +14,8 @@
 #include <gtest/gtest.h>
 
 #include "model/lookups.h"
-#include "server/membership/removal_test_kit.h"
 #include "store/execute_and_wait.h"
+#include "testing/kits/removal_test_kit.h"
 
 namespace almanac::server {
 namespace {

@@ -13,7 +13,7 @@
 #include "server/announcements/announcement_table.h"
 #include "server/health/health.h"
 #include "server/membership/member.h"
-#include "server/membership/peer_api.h"
+#include "server/membership/peer/peer_api.h"
 #include "store/store.h"
 
 namespace almanac::server {

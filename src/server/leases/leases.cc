@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "model/apply/rejections.h"
 #include "model/lookups.h"
-#include "model/rejections.h"
 
 namespace almanac::server {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "model/cluster.h"
-#include "server/membership/peer_api.h"
+#include "server/membership/peer/peer_api.h"
 
 namespace almanac::server {
 

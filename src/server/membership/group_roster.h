@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/membership/peer_api.h"
+#include "server/membership/peer/peer_api.h"
 #include "store/store.h"
 
 namespace almanac::server {

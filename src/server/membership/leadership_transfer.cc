@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/await.h"
-#include "base/loopback.h"
+#include "base/os/await.h"
+#include "base/os/loopback.h"
 #include "consensus/consensus.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/waiting.h"

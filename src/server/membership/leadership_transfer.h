@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "server/membership/member.h"
-#include "server/membership/peer_api.h"
+#include "server/membership/peer/peer_api.h"
 #include "store/store.h"
 
 namespace almanac::server {

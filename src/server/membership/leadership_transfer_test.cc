@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "server/membership/removal_test_kit.h"
+#include "testing/kits/removal_test_kit.h"
 
 namespace almanac::server {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <utility>
 
-#include "base/await.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/os/await.h"
 #include "base/planted.h"
 #include "server/membership/cluster_members.h"
 

@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/thread.h"
+#include "base/os/waiting.h"
 #include "base/random.h"
-#include "base/thread.h"
-#include "base/waiting.h"
 #include "server/membership/catch_up.h"
 #include "server/membership/errand.h"
 #include "server/membership/group_roster.h"
-#include "server/membership/peer_api.h"
+#include "server/membership/peer/peer_api.h"
 #include "server/membership/replica.h"
 #include "store/meta_directory.h"
 #include "store/node_file.h"

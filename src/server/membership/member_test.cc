@@ -10,7 +10,7 @@
 #include <set>
 
 #include "consensus/state_files.h"
-#include "server/membership/removal_test_kit.h"
+#include "testing/kits/removal_test_kit.h"
 
 namespace almanac::server {
 namespace {

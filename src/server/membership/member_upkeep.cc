@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/membership/asking.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/member.h"
+#include "server/membership/peer/asking.h"
 
 namespace almanac::server {
 namespace {

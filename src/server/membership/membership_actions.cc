@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "base/await.h"
+#include "base/os/await.h"
 #include "server/membership/waiting.h"
 #include "store/execute_and_wait.h"
 

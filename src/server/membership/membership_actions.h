@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "store/store.h"
 
 namespace almanac::server {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "base/loopback.h"
-#include "base/socket.h"
+#include "base/os/loopback.h"
+#include "base/os/socket.h"
 
 namespace almanac::server {
 namespace {

@@ -12,10 +12,10 @@
 
 #include <gtest/gtest.h>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "http/gzip.h"
-#include "model/apply.h"
-#include "model/retention_rules.h"
+#include "model/apply/apply.h"
+#include "model/apply/retention_rules.h"
 #include "wire/data_codec.h"
 
 namespace almanac::server {

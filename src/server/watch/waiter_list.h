@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "store/view.h"
 
 namespace almanac::server {

@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "server/watch/waiter_list.h"
 #include "store/store.h"
 

@@ -5,8 +5,7 @@
 if(ALMANAC_TESTS)
   almanac_library(test_cluster
     SOURCES fault_proxy.cc free_port.cc meta_server_process.cc process.cc
-            ${CMAKE_SOURCE_DIR}/src/http/socket_test_kit.cc
-    DEPS almanac_base almanac_http almanac_http_client almanac_testing
+    DEPS almanac_kit_sockets almanac_base almanac_http almanac_http_client almanac_testing
     PRIVATE_DEPS Boost::json GTest::gtest)
   almanac_test(free_port_test SOURCES free_port_test.cc DEPS almanac_test_cluster)
 endif()

@@ -20,10 +20,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/socket.h"
 #include "base/random.h"
-#include "base/socket.h"
-#include "http/socket_test_kit.h"
 #include "testing/cluster/meta_server_process.h"
+#include "testing/kits/socket_test_kit.h"
 
 namespace almanac::testing {
 

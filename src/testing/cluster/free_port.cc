@@ -5,8 +5,8 @@
 #include <sys/socket.h>
 
 #include "base/check.h"
+#include "base/os/socket.h"
 #include "base/random.h"
-#include "base/socket.h"
 
 namespace almanac::testing {
 namespace {

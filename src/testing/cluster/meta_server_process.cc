@@ -13,8 +13,8 @@
 #include <gtest/gtest.h>
 #include <boost/json.hpp>
 
-#include "base/await.h"
 #include "base/check.h"
+#include "base/os/await.h"
 #include "testing/cluster/free_port.h"
 
 namespace almanac::testing {

@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/await.h"
 #include "base/check.h"
-#include "base/socket.h"
+#include "base/os/await.h"
+#include "base/os/socket.h"
 
 namespace almanac::testing {
 namespace {

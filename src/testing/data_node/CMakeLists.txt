@@ -15,9 +15,9 @@ if(ALMANAC_TESTS)
     PRIVATE_DEPS tomlplusplus::tomlplusplus)
   almanac_program(almanac-fake-data-node SOURCES main.cc DEPS almanac_fake_data_node)
 endif()
-almanac_test(data_node_test SOURCES data_node_test.cc data_node_test_kit.cc
-             DEPS almanac_test_data_node almanac_testing)
+almanac_test(data_node_test SOURCES data_node_test.cc
+             DEPS almanac_kit_data_node almanac_test_data_node almanac_testing)
 almanac_test(data_node_live_test
-  SOURCES live_data_node_test.cc data_node_test_kit.cc ../../tls/certificate_test_kit.cc
-  DEPS almanac_test_data_node almanac_test_cluster almanac_testing almanac_server_datanode OpenSSL::Crypto
+  SOURCES live_data_node_test.cc
+  DEPS almanac_kit_data_node almanac_kit_certificates almanac_test_data_node almanac_test_cluster almanac_testing almanac_server_datanode OpenSSL::Crypto
   LABELS concurrent)

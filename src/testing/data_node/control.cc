@@ -7,8 +7,8 @@
 #include <charconv>
 #include <string>
 
-#include "base/hex.h"
 #include "base/numbers.h"
+#include "base/text/hex.h"
 #include "http/form.h"
 
 namespace almanac::testing {

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "base/go_time.h"
+#include "base/go/go_time.h"
 #include "testing/data_node/data_node.h"
 
 namespace almanac::testing {

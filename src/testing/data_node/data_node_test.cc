@@ -7,7 +7,7 @@
 #include <boost/json.hpp>
 
 #include "http/gzip.h"
-#include "testing/data_node/data_node_test_kit.h"
+#include "testing/kits/data_node_test_kit.h"
 #include "wire/command_codec.h"
 
 namespace almanac::testing {

@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/strong_id.h"
 
 namespace almanac::testing {

@@ -12,8 +12,8 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/file_system.h"
-#include "base/thread.h"
+#include "base/os/file_system.h"
+#include "base/os/thread.h"
 #include "http/client/client.h"
 
 namespace almanac::testing {

@@ -15,8 +15,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/event_loop.h"
-#include "base/posix_file_system.h"
+#include "base/os/event_loop.h"
+#include "base/os/posix_file_system.h"
 #include "http/client/byte_stream.h"
 #include "http/client/client.h"
 #include "http/server/server.h"

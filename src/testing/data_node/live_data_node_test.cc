@@ -5,14 +5,14 @@
 
 #include <gtest/gtest.h>
 
-#include "http/socket_test_kit.h"
 #include "server/datanode/data_node_rpc.h"
 #include "server/datanode/data_node_status.h"
 #include "testing/cluster/free_port.h"
 #include "testing/cluster/meta_server_process.h"
-#include "testing/data_node/data_node_test_kit.h"
+#include "testing/kits/certificate_test_kit.h"
+#include "testing/kits/data_node_test_kit.h"
+#include "testing/kits/socket_test_kit.h"
 #include "testing/temporary_directory.h"
-#include "tls/certificate_test_kit.h"
 #include "wire/command_codec.h"
 
 namespace almanac::testing {

@@ -13,7 +13,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "base/posix_file_system.h"
+#include "base/os/posix_file_system.h"
 #include "testing/data_node/control.h"
 #include "testing/data_node/options.h"
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/os/thread.h"
 #include "base/strong_id.h"
-#include "base/thread.h"
 #include "model/cluster.h"
 
 namespace almanac::testing {

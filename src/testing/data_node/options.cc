@@ -6,8 +6,8 @@
 
 #include <toml++/toml.h>
 
-#include "base/go_duration.h"
-#include "base/go_flags.h"
+#include "base/go/go_duration.h"
+#include "base/go/go_flags.h"
 
 namespace almanac::testing {
 namespace {

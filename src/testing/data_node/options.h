@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "testing/data_node/live_data_node.h"
 
 namespace almanac::testing {

@@ -11,7 +11,7 @@
 #include <memory>
 #include <string>
 
-#include "base/event_loop.h"
+#include "base/os/event_loop.h"
 #include "testing/data_node/rpc_session.h"
 #include "tls/context.h"
 

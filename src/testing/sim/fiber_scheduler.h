@@ -14,7 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/scheduler.h"
+#include "base/os/scheduler.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/fiber.h"
 

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/trace.h"
 

@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Whole clusters in one thread: the real server, the real client, simulated machines.
-include_directories(${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/..)
+include_directories(${CMAKE_CURRENT_SOURCE_DIR}/..)
 set(cluster_sources
   cluster_workload.cc history.cc raft_loop.cc raft_loop_peers.cc sim_announcer.cc sim_client.cc
   sim_operator.cc sim_probe.cc sim_recovery.cc sim_server.cc)
-set(cluster_deps almanac_influxd_meta almanac almanac_sim_http almanac_testing)
+set(cluster_deps almanac_daemon almanac almanac_sim_http almanac_testing)
 almanac_test(cluster_seeds_test SOURCES cluster_seeds_test.cc ../seeds_main.cc ${cluster_sources}
   DEPS ${cluster_deps} LABELS sim TIMEOUT 1800)
 if(ALMANAC_TESTS)

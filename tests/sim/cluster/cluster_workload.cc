@@ -10,7 +10,7 @@
 #include <array>
 #include <utility>
 
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 
 namespace almanac::testing::sim {
 namespace {

@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <variant>
 
-#include "model/apply.h"
-#include "model/rejections.h"
+#include "model/apply/apply.h"
+#include "model/apply/rejections.h"
 #include "wire/command_codec.h"
 #include "wire/entry_codec.h"
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 
 namespace almanac::testing::sim {
 

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/await.h"
+#include "base/os/await.h"
 #include "store/store.h"
 
 namespace almanac::testing::sim {

@@ -12,7 +12,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "listed_servers.h"
 #include "sim_client.h"
 

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "server/announcements/announcement.h"
 
 namespace almanac::testing::sim {

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "sim_server.h"
 
 namespace almanac::testing::sim {

@@ -8,7 +8,7 @@
 
 #include <utility>
 
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "client/core.h"
 #include "testing/faulty_file_system.h"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "almanac/meta_client.h"
-#include "base/thread.h"
+#include "base/os/thread.h"
 #include "sim_server.h"
 
 namespace almanac::testing::sim {

@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "sim_client.h"
 
 namespace almanac::testing::sim {

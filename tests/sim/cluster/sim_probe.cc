@@ -8,8 +8,8 @@
 
 #include <utility>
 
+#include "client/cache/snapshot_answer.h"
 #include "client/json_answers.h"
-#include "client/snapshot_answer.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"
 

@@ -5,7 +5,7 @@
 // simulated server, at times cut off by a power failure and run again.
 //
 // Layer: tests/sim.
-#include "apps/influxd_meta/recover.h"
+#include "offline/recover.h"
 #include "sim_server.h"
 
 namespace almanac::testing::sim {

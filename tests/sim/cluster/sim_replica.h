@@ -14,11 +14,11 @@
 #include <optional>
 #include <string>
 
-#include "apps/influxd_meta/replicas.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/random.h"
 #include "consensus/measurements.h"
 #include "consensus/raft/snapshot_store.h"
+#include "daemon/replicas.h"
 #include "history.h"
 #include "testing/sim/world.h"
 

@@ -11,11 +11,11 @@
 #include <optional>
 #include <utility>
 
-#include "apps/influxd_meta/meta_node.h"
-#include "apps/influxd_meta/tick_pace.h"
 #include "base/log.h"
-#include "base/waiting.h"
+#include "base/os/waiting.h"
 #include "consensus/state_files.h"
+#include "daemon/meta_node.h"
+#include "daemon/tick_pace.h"
 #include "process_files.h"
 #include "raft_loop.h"
 #include "store/meta_directory.h"

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "config/config.h"
 #include "history.h"
-#include "server/config/config.h"
 #include "sim_replica.h"
 #include "store/node_file.h"
 #include "testing/faulty_file_system.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "consensus/raft/log/block_writer.h"
 #include "consensus/raft/log/segment_format.h"
 #include "consensus/raft/log_storage.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 
 namespace almanac::consensus::raft {
 

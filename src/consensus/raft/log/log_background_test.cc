@@ -4,9 +4,9 @@
 // The log with a real thread that makes and deletes its segments.
 #include <gtest/gtest.h>
 
-#include "base/posix_file_system.h"
-#include "base/thread.h"
-#include "consensus/raft/log/log_test_kit.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/thread.h"
+#include "testing/kits/log_test_kit.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::consensus::raft {

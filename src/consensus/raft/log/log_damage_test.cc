@@ -6,8 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "consensus/raft/log/log_test_kit.h"
 #include "consensus/state_files.h"
+#include "testing/kits/log_test_kit.h"
 #include "testing/slowness.h"
 
 namespace almanac::consensus::raft {

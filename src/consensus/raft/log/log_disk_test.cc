@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/posix_file_system.h"
-#include "base/thread.h"
-#include "consensus/raft/log/log_test_kit.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/thread.h"
 #include "consensus/state_files.h"
+#include "testing/kits/log_test_kit.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::consensus::raft {

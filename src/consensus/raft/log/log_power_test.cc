@@ -4,7 +4,7 @@
 // A whole life of a log with the power cut, the disk full or broken at every single operation.
 #include <gtest/gtest.h>
 
-#include "consensus/raft/log/log_test_kit.h"
+#include "testing/kits/log_test_kit.h"
 
 namespace almanac::consensus::raft {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <cstdlib>
 
-#include "consensus/raft/log/log_test_kit.h"
+#include "testing/kits/log_test_kit.h"
 #include "testing/slowness.h"
 
 namespace almanac::consensus::raft {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "base/strong_id.h"
 #include "consensus/raft/log/active_segment.h"
 #include "consensus/raft/log/log_recovery.h"

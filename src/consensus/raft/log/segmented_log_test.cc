@@ -7,8 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "consensus/raft/log/log_test_kit.h"
 #include "consensus/state_files.h"
+#include "testing/kits/log_test_kit.h"
 
 namespace almanac::consensus::raft {
 namespace {

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "base/error.h"
-#include "base/file_system.h"
-#include "base/thread.h"
+#include "base/os/file_system.h"
+#include "base/os/thread.h"
 
 namespace almanac::consensus::raft {
 

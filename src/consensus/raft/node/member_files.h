@@ -12,9 +12,9 @@
 #include <string>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
+#include "base/os/thread.h"
 #include "base/strong_id.h"
-#include "base/thread.h"
 #include "consensus/raft/log_storage.h"
 #include "consensus/raft/snapshot_store.h"
 #include "consensus/state_machine.h"

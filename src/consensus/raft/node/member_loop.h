@@ -14,7 +14,7 @@
 #include <optional>
 #include <string>
 
-#include "base/event_loop.h"
+#include "base/os/event_loop.h"
 #include "consensus/measurements.h"
 #include "consensus/raft/node/commit_news.h"
 #include "consensus/raft/node/forwarding_state_machine.h"

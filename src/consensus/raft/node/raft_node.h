@@ -13,11 +13,11 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/event_loop.h"
-#include "base/file_system.h"
 #include "base/idle_poller.h"
+#include "base/os/event_loop.h"
+#include "base/os/file_system.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "consensus/consensus.h"
 #include "consensus/measurements.h"
 #include "consensus/raft/transport/peer_identity.h"

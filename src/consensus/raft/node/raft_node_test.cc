@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <set>
 
-#include "consensus/raft/node/raft_node_test_kit.h"
+#include "testing/kits/raft_node_test_kit.h"
 
 namespace almanac::consensus::raft {
 namespace {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <utility>
 
-#include "consensus/raft/node/raft_node_test_kit.h"
+#include "testing/kits/raft_node_test_kit.h"
 
 namespace almanac::consensus::raft {
 namespace {

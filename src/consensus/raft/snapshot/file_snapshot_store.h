@@ -12,7 +12,7 @@
 #include <string>
 
 #include "base/error.h"
-#include "base/file_system.h"
+#include "base/os/file_system.h"
 #include "consensus/raft/snapshot_store.h"
 
 namespace almanac::consensus::raft {

@@ -10,8 +10,8 @@ almanac_library(raft_transport
   PRIVATE_DEPS OpenSSL::Crypto)
 almanac_test(raft_transport_test
   SOURCES dial_test.cc frame_test.cc handshake_test.cc snapshot_stream_test.cc tcp_transport_test.cc
-          tls_transport_test.cc ../../../tls/certificate_test_kit.cc
-  DEPS almanac_raft_transport OpenSSL::Crypto
+          tls_transport_test.cc
+  DEPS almanac_kit_certificates almanac_raft_transport OpenSSL::Crypto
   LABELS unit concurrent)
 # Whatever holds between peers over TCP holds over TLS.
 if(ALMANAC_TESTS)

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/socket.h"
+#include "base/os/socket.h"
 #include "tls/context.h"
 
 namespace almanac::consensus::raft {

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "base/event_loop.h"
+#include "base/os/event_loop.h"
+#include "base/os/thread.h"
 #include "base/random.h"
-#include "base/thread.h"
 #include "consensus/raft/transport/byte_stream.h"
 #include "consensus/raft/transport/handshake_io.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/hex.h"
+#include "base/text/hex.h"
 
 namespace almanac::consensus::raft {
 namespace {

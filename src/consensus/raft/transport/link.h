@@ -11,7 +11,7 @@
 #include <memory>
 #include <string_view>
 
-#include "base/event_loop.h"
+#include "base/os/event_loop.h"
 #include "consensus/raft/transport/byte_stream.h"
 #include "consensus/raft/transport/frame.h"
 

@@ -10,8 +10,8 @@
 #include <functional>
 #include <memory>
 
-#include "base/event_loop.h"
-#include "base/thread.h"
+#include "base/os/event_loop.h"
+#include "base/os/thread.h"
 #include "consensus/raft/raft_core.h"
 
 namespace almanac::consensus::raft {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "consensus/raft/transport/transport_test_kit.h"
+#include "testing/kits/transport_test_kit.h"
 
 namespace almanac::consensus::raft {
 namespace {

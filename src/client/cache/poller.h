@@ -1,0 +1,79 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the metadata fresh: one long poll at a time, at one server, until it fails.
+//
+// Layer: client.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "base/clock.h"
+#include "base/os/thread.h"
+#include "client/cache/snapshot_cell.h"
+#include "client/close_signal.h"
+#include "client/rpc/router.h"
+#include "client/rpc/server_list.h"
+#include "wire/data_reader.h"
+
+namespace almanac::client {
+
+/// The close signal and the transport end it.
+class Poller {
+ public:
+  /// All outlive the poller.
+  Poller(const Clock& clock, Router& router, const ServerList& servers, SnapshotCell& cell,
+         CloseSignal& closing)
+      : clock_(clock), router_(router), servers_(servers), cell_(cell), closing_(closing) {}
+
+  /// Once. Where it throws std::system_error there is no thread, and it may be tried again.
+  void Start();
+  /// Waits for the end, if it was started. By the thread that started it, or after it.
+  void Join();
+
+  /// Of the last attempt; empty after a success. Thread-safe.
+  [[nodiscard]] std::string last_error() const;
+  [[nodiscard]] bool is_marked_stale() const { return is_marked_stale_.load(); }
+  /// Notes what another request has learned. Thread-safe.
+  void MarkStale(bool is_stale) { is_marked_stale_.store(is_stale); }
+
+ private:
+  enum class Step { kGood, kBad };
+
+  void Run();
+  /// One poll at `server_`, answered or not.
+  [[nodiscard]] Step Poll();
+  [[nodiscard]] Step TakeAnswer(const http::ClientResponse& response);
+  /// Is the server alive, of our group, and are we where it is? Asked of each new one, since a poll
+  /// at one of another group may be held for long, and of one that has said nothing for long.
+  [[nodiscard]] Step CheckServer();
+  void NextServer();
+  void Failed(std::string error);
+
+  const Clock& clock_;
+  Router& router_;
+  const ServerList& servers_;
+  SnapshotCell& cell_;
+  CloseSignal& closing_;
+  std::atomic<bool> is_marked_stale_{false};
+
+  mutable std::mutex mutex_;
+  std::string last_error_;  ///< Guarded by mutex_.
+
+  // Confined to the thread.
+  wire::DataReader reader_;
+  std::string server_;
+  bool is_checked_ = false;    ///< server_ was, since it became that.
+  bool asks_for_all_ = false;  ///< The server is of another group: index 0 tells its state at once.
+  int failures_ = 0;           ///< In a row.
+  bool is_behind_ = false;     ///< The server that was checked last has more.
+  int unfinished_ = 0;         ///< Answers in a row that were not through in time.
+  Instant next_complaint_ = Instant::min();
+
+  std::unique_ptr<Thread> thread_;  ///< Last: it uses all of the above. Confined to Start and Join.
+};
+
+}  // namespace almanac::client

@@ -1,0 +1,356 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "client/rpc/router.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/os/await.h"
+#include "base/planted.h"
+#include "client/cache/snapshot_answer.h"
+#include "client/client_errors.h"
+#include "client/json_answers.h"
+#include "http/url.h"
+
+namespace almanac::client {
+namespace {
+
+constexpr int kRedirectsMax = 10;
+constexpr std::chrono::milliseconds kPauseMin{20};
+constexpr std::chrono::milliseconds kPauseMax{1000};
+constexpr std::chrono::milliseconds kAttemptMin{250};
+constexpr std::chrono::milliseconds kConnectMin{1500};
+/// 6 s: a first name server that is dead costs 5.
+constexpr int kConnectDoublingsMax = 2;
+constexpr Duration kPingPatience = std::chrono::seconds(1);
+/// For a state, and for what the other members say of it.
+constexpr Duration kFollowPatience = std::chrono::seconds(4);
+
+bool IsDenial(const http::ClientResponse& response) {
+  return response.status == 401 || response.status == 403;
+}
+
+/// What web servers and nodes of no cluster say to anything.
+bool IsStrangersRefusal(const http::ClientResponse& response) {
+  return GroupOf(response) == model::GroupId{} &&
+         (IsDenial(response) || response.status == 400 || response.status == 404);
+}
+
+bool IsRedirect(int status) {
+  return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
+}
+
+}  // namespace
+
+Verdict JudgeRead(const http::ClientResponse& response) {
+  switch (response.status) {
+    case 400:
+    case 401:
+    case 403:
+    case 404:
+    case 409:
+    case 413:
+      return Verdict::kFinal;
+    default:
+      return response.status / 100 == 2 ? Verdict::kFinal : Verdict::kNotDone;
+  }
+}
+
+bool SaysNotDone(const http::ClientResponse& response) {
+  return response.status == 503 && response.headers.Get("Influxdb-Metaindex") &&
+         !ErrorTextOf(response).starts_with("outcome unknown");
+}
+
+/// What the attempts so far have come to.
+struct Router::Progress {
+  std::string last_error;
+  bool has_heard = false;  ///< Some server gave some answer, or refused the connection.
+  bool may_have_run = false;
+  bool is_full = false;      ///< The rest of the round would hear the same.
+  bool has_group = false;    ///< Some server of this round named its group in its answer.
+  bool is_answered = false;  ///< The last one asked is of ours, and sent nobody elsewhere.
+  bool has_looked = false;   ///< In this round, whether our cluster has become another group.
+  /// Of servers that name none, which wait to be added, or are none of ours at all: the first one
+  /// of this round, and how many they are.
+  std::optional<Answer> refusal;
+  int refusals = 0;
+  /// The first 401 or 403 of this round by any other server. One that is set up wrongly, or whose
+  /// clock is, must not speak for all.
+  std::optional<Answer> denial;
+};
+
+Result<http::ClientResponse> Router::SendOnce(const Ask& ask, const std::string& server,
+                                              Deadline deadline) {
+  http::ClientRequest request;
+  request.method = ask.method;
+  request.url = parts_.scheme + "://" + server + ask.target;
+  request.headers.Set("User-Agent", "InfluxDB Meta Client");
+  if (ask.accepts_gzip) request.headers.Set("Accept-Encoding", "gzip");
+  if (!ask.content_type.empty()) request.headers.Set("Content-Type", ask.content_type);
+  if (std::string value = parts_.authorization.Value(); !value.empty()) {
+    request.headers.Set("Authorization", std::move(value));
+  }
+  // A member's address may be another cluster's by now, whose servers refuse what isn't for them.
+  if (const model::GroupId ours = parts_.servers.OurGroup();
+      ask.prefers_leader && ours != model::GroupId{}) {
+    request.headers.Set("Almanac-Group", model::GroupIdText(ours));
+  }
+  request.body = ask.body;
+  request.max_response_bytes = ask.max_response_bytes;
+  request.changes_something = ask.changes_something;
+  request.deadline = deadline;
+  request.connect_timeout = ConnectPatience();
+  auto response = Await<http::ClientResponse>(
+      [&](http::Client::Done done) { parts_.transport.Send(std::move(request), std::move(done)); },
+      http::OutcomeBy(deadline), "HTTP request");
+  if (response) {
+    CountReached(true);
+    const model::GroupId group = GroupOf(*response);
+    parts_.servers.LearnMembers(group, MembersOf(*response));
+    if (group != model::GroupId{} && !parts_.servers.MayBeOurGroup(group)) {
+      parts_.servers.ForgetLeader(server);
+    }
+  } else if (response.error().code == ErrorCode::kTimeout ||
+             response.error().code == ErrorCode::kUnavailable) {
+    CountReached(false);
+  }
+  return response;
+}
+
+void Router::CountReached(bool is_reached) {
+  // Up to the longest patience, and back as slowly: what took so long does so again.
+  const int before = unreached_.load();
+  unreached_.store(is_reached ? std::max(before - 1, 0)
+                              : std::min(before + 1, kConnectDoublingsMax));
+}
+
+Duration Router::ConnectPatience() const { return kConnectMin * (1 << unreached_.load()); }
+
+Duration Router::PauseAfter(int round) {
+  const auto top = std::min<Duration>(kPauseMax, kPauseMin * (1 << std::min(round, 10)));
+  const auto half = static_cast<std::uint64_t>(top.count()) / 2;
+  return Duration(static_cast<std::int64_t>(half + RandomBelow(half)));
+}
+
+std::uint64_t Router::RandomBelow(std::uint64_t bound) { return parts_.random.Below(bound); }
+
+std::vector<std::string> Router::Order(const Ask& ask) {
+  std::vector<std::string> servers = parts_.servers.Members();
+  if (!servers.empty()) {
+    const auto start = static_cast<std::ptrdiff_t>(RandomBelow(servers.size()));
+    std::rotate(servers.begin(), servers.begin() + start, servers.end());
+  }
+  AddNew(servers, parts_.servers.All());
+  if (!ask.prefers_leader) return servers;
+  const auto leader = std::find(servers.begin(), servers.end(), parts_.servers.leader());
+  if (leader != servers.end()) std::rotate(servers.begin(), leader, leader + 1);
+  return servers;
+}
+
+bool Router::FollowRecovery(const std::string& server, const http::ClientResponse& refusal,
+                            const Ask& ask, Progress& progress) {
+  const model::GroupId group = GroupOf(refusal);
+  const ServerList& servers = parts_.servers;
+  const bool may_be = refusal.status == 503 && group != model::GroupId{} &&
+                      !servers.MayBeOurGroup(group) && servers.IsMember(server);
+  if (!may_be || std::exchange(progress.has_looked, true)) return false;
+  const Instant now = parts_.clock.Now();
+  const Duration share = (ask.deadline - now) / ask.attempt_share;
+  const Deadline until = now + std::min<Duration>(share, kFollowPatience);
+  // First of all, so that a stranger's state isn't even asked for.
+  return IsSuccessor(server, group, IndexOf(refusal).value_or(MetaIndex()), until) &&
+         parts_.follow(server, until);
+}
+
+std::optional<std::string> Router::RedirectTarget(const Ask& ask,
+                                                  const http::ClientResponse& response,
+                                                  Progress& progress) const {
+  const auto target =
+      http::ParseRedirect(response.headers.Get("Location").value_or(""), parts_.scheme);
+  if (!target) {
+    progress.last_error = "a redirect leads nowhere: " + target.error().message;
+    return std::nullopt;
+  }
+  // Whoever can make a server answer with a redirect must not get our credentials by it.
+  if (!parts_.servers.Knows(target->address)) {
+    progress.last_error = "a redirect leads to " + target->address + ", which is no member";
+    return std::nullopt;
+  }
+  if (target->target.substr(0, target->target.find('?')) !=
+      ask.target.substr(0, ask.target.find('?'))) {
+    progress.last_error = "a redirect leads to another path";
+    return std::nullopt;
+  }
+  return target->address;
+}
+
+Expected<Answer> Router::FinalAnswer(const Ask& ask, Answer answer,
+                                     const Progress& progress) const {
+  if (IsDenial(answer.response)) {
+    if (progress.may_have_run) return GivingUp(ask, progress);
+    return ClientError{ClientErrorCode::kUnauthorized, ErrorTextOf(answer.response)};
+  }
+  if (ask.prefers_leader && parts_.servers.MayBeOurGroup(GroupOf(answer.response))) {
+    parts_.servers.SetLeader(answer.server);
+  }
+  answer.may_have_run_before = progress.may_have_run;
+  return answer;
+}
+
+/// Asks `server`, and whoever it redirects to. Nothing: the next one, please.
+std::optional<Expected<Answer>> Router::TryChain(const Ask& ask, std::string server,
+                                                 Progress& progress) {
+  for (int hop = 0; hop <= kRedirectsMax; ++hop) {
+    if (parts_.closing.is_closed()) return GivingUp(ask, progress);
+    const bool is_too_late = ask.repeatable_until && parts_.clock.WallNow() > *ask.repeatable_until;
+    if (progress.may_have_run && is_too_late) return GivingUp(ask, progress);
+    const Instant now = parts_.clock.Now();
+    if (now >= ask.deadline) return std::nullopt;
+    const Duration left = ask.deadline - now;
+    const Duration share = std::max<Duration>(
+        left / ask.attempt_share, unreached_.load() == 0 ? kAttemptMin : ConnectPatience());
+    auto response = SendOnce(ask, server, now + std::min(left, share));
+    if (!response) {
+      parts_.servers.ForgetLeader(server);
+      const ErrorCode code = response.error().code;
+      // The last attempt is often cut short by the deadline: what was said before tells more.
+      if (code != ErrorCode::kTimeout || progress.last_error.empty())
+        progress.last_error = response.error().message;
+      const bool may_have_run = code == ErrorCode::kUnknownOutcome ||
+                                code == ErrorCode::kExhausted || code == ErrorCode::kClosed;
+      progress.may_have_run |= may_have_run && !PLANTED(LostAnswerMeansNotDone);
+      progress.has_heard |= code == ErrorCode::kUnavailable;
+      if (may_have_run && !ask.is_repeatable) return GivingUp(ask, progress);
+      return std::nullopt;
+    }
+    progress.has_heard = true;
+    const model::GroupId group = GroupOf(*response);
+    progress.has_group |= group != model::GroupId{};
+    progress.is_answered = group != model::GroupId{} && parts_.servers.MayBeOurGroup(group);
+    if (FollowRecovery(server, *response, ask, progress)) continue;
+    if (IsRedirect(response->status)) {
+      progress.is_answered = false;
+      const auto target = RedirectTarget(ask, *response, progress);
+      if (!target || *target == server) return std::nullopt;
+      server = *target;
+      parts_.servers.SetLeader(server);
+      continue;
+    }
+    const Verdict verdict = ask.judge ? ask.judge(*response) : JudgeRead(*response);
+    if (verdict == Verdict::kFinal) {
+      if (IsDenial(*response)) progress.last_error = ErrorTextOf(*response);
+      const bool is_strange = IsStrangersRefusal(*response);
+      Answer answer{server, std::move(*response)};
+      if (is_strange && ask.is_repeatable) {
+        ++progress.refusals;
+        if (!progress.refusal) progress.refusal = std::move(answer);
+        return std::nullopt;
+      }
+      if (!IsDenial(answer.response)) return FinalAnswer(ask, std::move(answer), progress);
+      if (!progress.denial) progress.denial = std::move(answer);
+      return std::nullopt;
+    }
+    if (verdict == Verdict::kFull) {
+      progress.last_error = server + ": " + ask.full_text;
+      progress.is_full = true;
+      return std::nullopt;
+    }
+    progress.last_error = server + ": " + ErrorTextOf(*response);
+    parts_.servers.ForgetLeader(server);
+    progress.may_have_run |= verdict == Verdict::kMaybeDone;
+    if (verdict == Verdict::kMaybeDone && !ask.is_repeatable) return GivingUp(ask, progress);
+    return std::nullopt;
+  }
+  progress.last_error = "redirects in a circle";
+  return std::nullopt;
+}
+
+ClientError Router::GivingUp(const Ask& ask, const Progress& progress) const {
+  const std::string last = progress.last_error.empty() ? "" : ": " + progress.last_error;
+  if (ask.changes_something && progress.may_have_run) {
+    return ClientError{ClientErrorCode::kUnknownOutcome, "outcome unknown" + last};
+  }
+  if (parts_.closing.is_closed()) return ClosedError();
+  if (!progress.has_heard && !parts_.servers.All().empty()) {
+    return ClientError{ClientErrorCode::kTimeout, "no meta server answered in time" + last};
+  }
+  return ClientError{ClientErrorCode::kUnavailable, "meta service unavailable" + last};
+}
+
+Result<http::ClientResponse> Router::Ping(const std::string& server, Deadline deadline) {
+  Ask ping;
+  ping.target = "/ping";
+  return SendOnce(ping, server, std::min<Deadline>(deadline, parts_.clock.Now() + kPingPatience));
+}
+
+bool Router::IsSuccessor(const std::string& server, const model::GroupId& group, MetaIndex index,
+                         Deadline deadline) {
+  const ServerList& servers = parts_.servers;
+  if (!servers.KnowsGroup() || servers.IsOurGroup(group) || group == model::GroupId{}) {
+    return servers.IsMember(server);
+  }
+  std::vector<std::string> members = servers.Members();
+  if (members.empty()) members = servers.All();  // After a start nobody has named them yet.
+  if (std::find(members.begin(), members.end(), server) == members.end()) return false;
+  std::size_t gone = 1;
+  for (const std::string& member : members) {
+    if (member == server) continue;
+    if (parts_.clock.Now() >= deadline) return false;
+    const auto answer = Ping(member, deadline);
+    if (!answer) continue;
+    if (servers.IsOurGroup(GroupOf(*answer)) && !KnowsNoLeader(*answer)) return false;
+    if (GroupOf(*answer) == group) ++gone;
+  }
+  return 2 * gone >= members.size() || servers.IsRecovered(index);
+}
+
+/// Commands, leases and consistent reads must not go to another cluster. What else is read there is
+/// judged by who takes it.
+bool Router::IsStranger(const Ask& ask, const std::string& server) {
+  if (!ask.prefers_leader || !parts_.servers.KnowsGroup()) return false;
+  if (parts_.clock.Now() >= ask.deadline) return true;
+  const auto response = Ping(server, ask.deadline);
+  return !response || !parts_.servers.IsOurGroup(GroupOf(*response));
+}
+
+Expected<Answer> Router::Send(const Ask& ask) {
+  Progress progress;
+  if (parts_.servers.All().empty()) return GivingUp(ask, progress);
+  for (int round = 0; !ask.rounds_max || round < *ask.rounds_max; ++round) {
+    progress.is_full = false;
+    progress.has_group = false;
+    progress.has_looked = false;
+    progress.refusal.reset();
+    progress.refusals = 0;
+    progress.denial.reset();
+    int asked = 0;
+    bool has_member = false;
+    for (const std::string& server : Order(ask)) {
+      // Others where no member answers: an address may be another cluster's by now.
+      const bool is_member = parts_.servers.IsMember(server);
+      if (!is_member && has_member) continue;
+      ++asked;
+      if (!is_member && IsStranger(ask, server)) continue;
+      progress.is_answered = false;
+      if (auto answer = TryChain(ask, server, progress)) return std::move(*answer);
+      if (progress.is_full) break;
+      has_member = has_member || (is_member && progress.is_answered);
+    }
+    if (progress.denial && !progress.is_full) {
+      return FinalAnswer(ask, std::move(*progress.denial), progress);
+    }
+    // Those of our group may only be away.
+    const bool is_agreed = progress.refusals == asked || !parts_.servers.KnowsGroup();
+    if (progress.refusal && !progress.has_group && is_agreed) {
+      return FinalAnswer(ask, std::move(*progress.refusal), progress);
+    }
+    const Instant now = parts_.clock.Now();
+    if (now >= ask.deadline ||
+        !parts_.closing.PauseUntil(std::min(ask.deadline, now + PauseAfter(round)))) {
+      break;
+    }
+  }
+  return GivingUp(ask, progress);
+}
+
+}  // namespace almanac::client

@@ -1,0 +1,69 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Which listeners other machines can reach, and what protects them there (contracts 33).
+#include <string>
+#include <string_view>
+
+#include "base/os/loopback.h"
+#include "config/config.h"
+
+namespace almanac::server {
+namespace {
+
+/// host:port that only this machine can reach.
+bool IsLoopback(std::string_view address) {
+  return IsLoopbackHost(address.substr(0, address.rfind(':')));
+}
+
+/// The sentence about one listener; empty: it is protected.
+std::string Exposure(std::string_view key, std::string_view address, bool has_tls,
+                     std::string_view other_protection, bool has_other) {
+  if (IsLoopback(address) || (has_tls && has_other)) return "";
+  std::string missing = has_tls ? "" : "TLS";
+  if (!has_other) missing += (missing.empty() ? "" : " and ") + std::string(other_protection);
+  return std::string(key) + " \"" + std::string(address) +
+         "\" can be reached from other machines, without " + missing;
+}
+
+}  // namespace
+
+std::string Config::RaftSecret() const {
+  if (!meta.raft_shared_secret.empty()) return meta.raft_shared_secret;
+  return meta.internal_shared_secret.empty() ? "" : "raft " + meta.internal_shared_secret;
+}
+
+std::string Config::AdminBindAddress() const {
+  if (!admin.bind_address.empty()) return admin.bind_address;
+  const std::string& http = meta.http_bind_address;
+  return (IsLoopback(http) ? http.substr(0, http.rfind(':')) : "127.0.0.1") + ":8084";
+}
+
+Warnings FindExposures(const Config& config) {
+  const MetaConfig& meta = config.meta;
+  Warnings out;
+  const auto add = [&](std::string sentence) {
+    if (!sentence.empty()) out.push_back(std::move(sentence));
+  };
+  constexpr std::string_view kAuthentication = "authentication (auth-enabled)";
+  add(Exposure("http-bind-address", meta.http_bind_address, meta.https_enabled, kAuthentication,
+               meta.auth_enabled));
+  add(Exposure("bind-address", config.RaftBindAddress(), meta.https_enabled,
+               "a secret (raft-shared-secret)", !config.RaftSecret().empty()));
+  // Unset, it is a loopback address.
+  if (config.admin.enabled && !config.admin.bind_address.empty()) {
+    add(Exposure("[admin] bind-address", config.admin.bind_address, meta.https_enabled,
+                 kAuthentication, meta.auth_enabled));
+  }
+  return out;
+}
+
+Status CheckExposure(const Config& config) {
+  const Warnings exposures = FindExposures(config);
+  if (exposures.empty() || config.meta.allow_insecure) return {};
+  return Fail(ErrorCode::kPrecondition,
+              exposures.front() +
+                  "; protect it, bind to a loopback address such as 127.0.0.1:8091, or accept "
+                  "that with allow-insecure = true in [meta]");
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,82 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// The table of keys.
+#include "config/config.h"
+
+namespace almanac::server {
+namespace {
+
+/// A key whose value is the member that `path` walks to.
+#define ALMANAC_KEY(section, name, path)                                       \
+  ConfigKey {                                                                  \
+    section, name, [](Config& c) { return ConfigKey::Target(&c.path); }, false \
+  }
+#define ALMANAC_SECRET(section, name, path)                                   \
+  ConfigKey {                                                                 \
+    section, name, [](Config& c) { return ConfigKey::Target(&c.path); }, true \
+  }
+
+std::vector<ConfigKey> MakeKeys() {
+  return {
+      ALMANAC_KEY("", "reporting-disabled", reporting_disabled),
+      ALMANAC_KEY("", "bind-address", bind_address),
+      ALMANAC_KEY("", "hostname", hostname),
+      ALMANAC_KEY("meta", "dir", meta.dir),
+      ALMANAC_KEY("meta", "bind-address", meta.bind_address),
+      ALMANAC_KEY("meta", "http-bind-address", meta.http_bind_address),
+      ALMANAC_KEY("meta", "retention-autocreate", meta.retention_autocreate),
+      ALMANAC_KEY("meta", "logging-enabled", meta.logging_enabled),
+      ALMANAC_KEY("meta", "auth-enabled", meta.auth_enabled),
+      ALMANAC_KEY("meta", "ldap-allowed", meta.ldap_allowed),
+      ALMANAC_KEY("meta", "https-enabled", meta.https_enabled),
+      ALMANAC_KEY("meta", "https-certificate", meta.https_certificate),
+      ALMANAC_KEY("meta", "https-private-key", meta.https_private_key),
+      ALMANAC_KEY("meta", "https-insecure-tls", meta.https_insecure_tls),
+      ALMANAC_KEY("meta", "data-use-tls", meta.data_use_tls),
+      ALMANAC_KEY("meta", "data-insecure-tls", meta.data_insecure_tls),
+      ALMANAC_KEY("meta", "gossip-frequency", meta.gossip_frequency),
+      ALMANAC_KEY("meta", "announcement-expiration", meta.announcement_expiration),
+      ALMANAC_KEY("meta", "election-timeout", meta.election_timeout),
+      ALMANAC_KEY("meta", "heartbeat-timeout", meta.heartbeat_timeout),
+      ALMANAC_KEY("meta", "leader-lease-timeout", meta.leader_lease_timeout),
+      ALMANAC_KEY("meta", "commit-timeout", meta.commit_timeout),
+      ALMANAC_KEY("meta", "consensus-timeout", meta.consensus_timeout),
+      ALMANAC_KEY("meta", "cluster-tracing", meta.cluster_tracing),
+      ALMANAC_KEY("meta", "pprof-enabled", meta.pprof_enabled),
+      ALMANAC_KEY("meta", "lease-duration", meta.lease_duration),
+      ALMANAC_SECRET("meta", "shared-secret", meta.shared_secret),
+      ALMANAC_SECRET("meta", "internal-shared-secret", meta.internal_shared_secret),
+      ALMANAC_KEY("meta", "join", meta.join),
+      ALMANAC_KEY("meta", "https-ca-certificate", meta.https_ca_certificate),
+      ALMANAC_KEY("meta", "snapshot-log-bytes", meta.snapshot_log_bytes),
+      ALMANAC_KEY("meta", "idle-poll-time", meta.idle_poll_time),
+      ALMANAC_SECRET("meta", "raft-shared-secret", meta.raft_shared_secret),
+      ALMANAC_KEY("meta", "allow-insecure", meta.allow_insecure),
+      ALMANAC_KEY("admin", "enabled", admin.enabled),
+      ALMANAC_KEY("admin", "bind-address", admin.bind_address),
+      ALMANAC_KEY("logging", "format", logging.format),
+      ALMANAC_KEY("logging", "level", logging.level),
+      ALMANAC_KEY("logging", "suppress-logo", logging.suppress_logo),
+      ALMANAC_KEY("tls", "ciphers", tls.ciphers),
+      ALMANAC_KEY("tls", "min-version", tls.min_version),
+      ALMANAC_KEY("tls", "max-version", tls.max_version),
+  };
+}
+
+#undef ALMANAC_KEY
+#undef ALMANAC_SECRET
+
+}  // namespace
+
+const std::vector<ConfigKey>& ConfigKeys() {
+  static const std::vector<ConfigKey> keys = MakeKeys();
+  return keys;
+}
+
+bool IsDataNodeKey(std::string_view section, std::string_view name) {
+  return section == "meta" &&
+         (name == "meta-tls-enabled" || name == "meta-insecure-tls" ||
+          name == "meta-auth-enabled" || name == "meta-internal-shared-secret");
+}
+
+}  // namespace almanac::server

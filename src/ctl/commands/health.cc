@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl health: how the server of -bind is, and what to do about it. Not in the original.
+#include <ostream>
+#include <string>
+
+#include "ctl/commands.h"
+#include "ctl/json_answers.h"
+#include "ctl/output/table.h"
+
+namespace almanac::ctl {
+namespace {
+
+constexpr std::size_t kPlainLineMax = 100;
+
+void Print(const ShownHealth& health, std::ostream& out) {
+  out << health.verdict << ": " << (health.is_ready ? "ready" : "not ready") << "\n";
+  for (const ShownReason& reason : health.reasons) {
+    out << "  " << reason.verdict << " " << reason.code << ": " << PrintableText(reason.text)
+        << "\n";
+    if (!reason.advice.empty()) out << "    " << PrintableText(reason.advice) << "\n";
+  }
+}
+
+}  // namespace
+
+CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
+                         const Arguments& arguments) {
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  Question question;
+  question.address = invocation.flags().bind;
+  question.path = "/health";
+  question.or_expected = 503;  // The verdict is an answer, whatever it is.
+  const auto body = invocation.Ask(question);
+  if (!body) return NewError(Failed(invocation, body.error()).value());
+  const auto health = ParseHealth(*body);
+  if (!health) {
+    // In its first moments a server says in a plain line that it isn't open yet.
+    const std::string line = body->substr(0, body->find('\n'));
+    const bool is_plain = !line.empty() && line.size() <= kPlainLineMax;
+    return NewError(OperationError(is_plain ? invocation.flags().bind + " answers: " + line
+                                            : health.error().message)
+                        .value());
+  }
+  invocation.SetAnswer(*body);
+  Print(*health, invocation.out());
+  if (health->is_ready) return {};
+  if (health->reasons.empty()) {
+    return NewError(
+        {false, invocation.flags().bind + " is not ready",
+         "it says why to who is let in: " +
+             invocation.RunHereAs(
+                 " -auth-type jwt -secret-file <a file with internal-shared-secret>", "health")});
+  }
+  return NewError(OperationError(invocation.flags().bind + " is not ready").value());
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,31 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl leases: which data node does what only one shall do. Not in the original.
+#include <ostream>
+#include <string>
+
+#include "ctl/commands.h"
+#include "ctl/json_answers.h"
+#include "ctl/output/table.h"
+
+namespace almanac::ctl {
+
+CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
+                         const Arguments& arguments) {
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  const auto body = invocation.Get(invocation.flags().bind, "/leases");
+  if (!body) return NewError(Failed(invocation, body.error()).value());
+  const auto leases = ParseLeases(*body);
+  if (!leases) return NewError(OperationError(leases.error().message).value());
+  invocation.SetAnswer(*body);
+  std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires"}};
+  for (const ShownLease& lease : *leases) {
+    rows.push_back({lease.name, std::to_string(lease.owner), std::to_string(lease.token),
+                    lease.is_held ? "held" : "run out", lease.expiration});
+  }
+  invocation.out() << "Leases\n==========\n";
+  PrintSpaceTable(rows, invocation.out());
+  return {};
+}
+
+}  // namespace almanac::ctl

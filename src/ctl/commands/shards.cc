@@ -1,0 +1,70 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl copy-shard, remove-shard, truncate-shards.
+#include "base/go/go_duration.h"
+#include "base/numbers.h"
+#include "ctl/commands.h"
+#include "ctl/survey.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// What is moved is data of any size, and the server answers when it is done.
+constexpr std::chrono::hours kMovePatience{24};
+
+std::uint64_t ShardId(const std::string& checked) { return ParseUnsigned(checked).value_or(0); }
+
+CommandResult PostChange(Invocation& invocation, std::string path, FormFields form,
+                         Duration patience) {
+  const auto body = invocation.Ask(
+      Question{"POST", invocation.flags().bind, std::move(path), std::move(form), 204, patience});
+  if (!body) return Failed(invocation, body.error());
+  return {};
+}
+
+}  // namespace
+
+CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
+                        const Arguments& arguments) {
+  const std::string& from = arguments[0];
+  const std::string& to = arguments[1];
+  const std::string id = std::to_string(ShardId(arguments[2]));
+  const CommandResult copied = PostChange(
+      invocation, "/copy-shard", {{"dest", to}, {"shard", id}, {"src", from}}, kMovePatience);
+  if (!copied) return copied;
+  invocation.Report("Copied shard " + id + " from " + from + " to " + to,
+                    JsonObject().Raw("shard", id).Text("src", from).Text("dest", to));
+  return {};
+}
+
+CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
+                          const Arguments& arguments) {
+  const std::string& from = arguments[0];
+  const std::string id = std::to_string(ShardId(arguments[1]));
+  if (!flags.force) {
+    auto checked =
+        CheckCopiesElsewhere(invocation, invocation.flags().bind, from, ShardId(arguments[1]));
+    if (!checked) return checked;
+  }
+  // Looked at again there, where all removals are known.
+  FormFields form = {{"shard", id}, {"src", from}};
+  form.emplace_back("force", flags.force ? "true" : "false");
+  const CommandResult removed =
+      PostChange(invocation, "/remove-shard", std::move(form), kMovePatience);
+  if (!removed) return removed;
+  invocation.Report("Removed shard " + id + " from " + from,
+                    JsonObject().Raw("shard", id).Text("src", from));
+  return {};
+}
+
+CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
+                             const Arguments& /*arguments*/) {
+  const std::string delay = FormatGoDuration(flags.delay);
+  const CommandResult truncated =
+      PostChange(invocation, "/truncate-shards", {{"delay", delay}}, kRequestPatience);
+  if (!truncated) return truncated;
+  invocation.Report("Truncated shards.", JsonObject().Text("delay", delay));
+  return {};
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,48 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl show: the nodes of the cluster, as the server behind -bind knows them.
+#include <ostream>
+#include <string>
+
+#include "ctl/commands.h"
+#include "ctl/json_answers.h"
+#include "ctl/lost_quorum.h"
+#include "ctl/output/table.h"
+
+namespace almanac::ctl {
+namespace {
+
+void PrintNodes(std::string_view title, const std::vector<ShownNode>& nodes, bool meta,
+                std::ostream& out) {
+  std::vector<TableRow> rows = {{"ID", "TCP Address", "Version"}};
+  for (const ShownNode& node : nodes) {
+    // The column is named for data nodes; meta nodes stand there with their HTTP address, as in the
+    // original.
+    rows.push_back({std::to_string(node.id), meta ? node.address : node.tcp_address, node.version});
+  }
+  out << title << "\n==========\n";
+  PrintTabTable(rows, out);
+}
+
+}  // namespace
+
+CommandResult Show(Invocation& invocation, const CommandFlags& /*flags*/,
+                   const Arguments& arguments) {
+  if (!arguments.empty()) return ExtraArguments(arguments);
+  const std::string& bind = invocation.flags().bind;
+  const auto body = invocation.uses_admin() ? invocation.Get(invocation.flags().admin, "/show")
+                                            : invocation.Get(bind, "/show-cluster");
+  if (!body) return Failed(invocation, body.error());
+  const auto cluster = ParseCluster(*body);
+  if (!cluster) return OperationError(cluster.error().message);
+  if (cluster->meta.empty() && !invocation.uses_admin()) {
+    if (auto led = CheckIsLed(invocation); !led) return led;
+  }
+  invocation.SetAnswer(*body);
+  PrintNodes("Data Nodes", cluster->data, false, invocation.out());
+  invocation.out() << "\n";
+  PrintNodes("Meta Nodes", cluster->meta, true, invocation.out());
+  return {};
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,151 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl watch: prints what changes in the metadata, as it comes. Not in the original.
+#include <algorithm>
+#include <ostream>
+
+#include "base/os/await.h"
+#include "client/cache/snapshot_answer.h"
+#include "client/cache/snapshot_cell.h"
+#include "client/rpc/server_list.h"
+#include "ctl/commands.h"
+#include "ctl/output/metadata_changes.h"
+#include "ctl/output/table.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// Servers hold polls. One that has died unnoticed looks the same, so after this long another one
+/// is asked.
+constexpr std::chrono::seconds kPollSpan{25};
+constexpr std::chrono::seconds kFirstPatience{10};
+constexpr std::chrono::seconds kPingPatience{5};
+constexpr std::chrono::milliseconds kPause{500};
+
+/// Follows the metadata from server to server; see client::SnapshotCell for what counts as newer.
+class Watcher {
+ public:
+  explicit Watcher(Invocation& invocation)
+      : invocation_(invocation),
+        servers_(cell_, {invocation.flags().bind}),
+        server_(invocation.flags().bind) {}
+
+  /// The first version; afterwards nothing ends it but the process.
+  [[nodiscard]] CommandResult Start() {
+    const auto first = Poll(kFirstPatience);
+    if (!first) return NewError(Failed(invocation_, first.error()).value());
+    Print(cell_.Load()->index(), {"metadata", server_, "watched", ""});
+    return {};
+  }
+
+  void Step() {
+    const Duration patience = failures_ == 0 ? Duration(kPollSpan) : Duration(kFirstPatience);
+    const auto before = cell_.Load();
+    const auto polled = Poll(patience);
+    if (polled) {
+      failures_ = 0;
+      if (*polled == client::Installed::kReset) {
+        Print(cell_.Load()->index(), {"metadata", server_, "replaced", "by another history"});
+      }
+      PrintChanges(before->public_state(), cell_.Load()->public_state());
+      return;
+    }
+    MoveOn(polled.error());
+  }
+
+ private:
+  /// An answer that is not older than what is known here; anything else is a failure of the server.
+  tl::expected<client::Installed, Refusal> Poll(Duration patience) {
+    Question question;
+    question.address = server_;
+    question.path = "/?index=" + std::to_string(is_first_ ? 0 : cell_.Load()->index().value());
+    question.patience = patience;
+    question.max_response_bytes = client::kSnapshotBytesMax;
+    auto response = invocation_.Send(question);
+    if (!response) return tl::unexpected(response.error());
+    auto answer = client::ParseSnapshot(*response);
+    if (!answer) return tl::unexpected(Refusal{200, answer.error().message, server_});
+    const auto installed =
+        cell_.Install(std::move(answer->cluster), invocation_.environment().clock.Now(),
+                      /*is_from_member=*/true);
+    if (installed == client::Installed::kOlder) {
+      return tl::unexpected(Refusal{200, "it lags behind", server_});
+    }
+    if (installed == client::Installed::kOtherGroup) {
+      return tl::unexpected(Refusal{200, "it belongs to no cluster, or to another", server_});
+    }
+    servers_.LearnMembers(client::GroupOf(*response), client::MembersOf(*response));
+    is_first_ = false;
+    return installed;
+  }
+
+  /// Servers that live hold a poll for as long as nothing changes.
+  [[nodiscard]] bool IsQuiet(const Refusal& refusal) {
+    if (refusal.code != ErrorCode::kTimeout) return false;
+    Question question;
+    question.address = server_;
+    question.path = "/ping";
+    question.or_expected = 204;  // To who shows no credentials.
+    question.patience = kPingPatience;
+    question.is_probe = true;
+    return invocation_.Ask(question).has_value();
+  }
+
+  /// To the next server; after each round of failures a pause, and once a warning.
+  void MoveOn(const Refusal& refusal) {
+    failures_ = IsQuiet(refusal) ? 0 : failures_ + 1;
+    const std::vector<std::string> all = servers_.All();
+    const auto at = std::ranges::find(all, server_);
+    server_ = at == all.end() || at + 1 == all.end() ? all.front() : *(at + 1);
+    const auto round = static_cast<int>(all.size());
+    if (failures_ == 0 || failures_ % round != 0) return;
+    if (failures_ == 2 * round) {
+      invocation_.Warn("no server answers; the last: " + refusal.node + ": " + refusal.message);
+    }
+    const Clock& clock = invocation_.environment().clock;
+    static_cast<void>(PollUntil(clock, clock.Now() + kPause, kPause, [] { return false; }));
+  }
+
+  void PrintChanges(const model::PublicState& before, const model::PublicState& after) {
+    for (const MetadataChange& change : ChangesBetween(before, after)) Print(after.index, change);
+  }
+
+  void Print(MetaIndex index, const MetadataChange& change) {
+    std::ostream& out = invocation_.environment().out;
+    if (invocation_.output() == Output::kJson) {
+      out << JsonObject()
+                 .Number("index", index.value())
+                 .Text("kind", change.kind)
+                 .Text("name", change.name)
+                 .Text("change", change.what)
+                 .TextIfAny("detail", change.detail)
+                 .ToString();
+    } else {
+      // Names and queries may have anything in them, and are one line here all the same.
+      out << PrintableText(std::to_string(index.value()) + " " + change.kind + " " + change.name +
+                           " " + change.what + (change.detail.empty() ? "" : ": ") + change.detail);
+    }
+    out << "\n" << std::flush;
+  }
+
+  Invocation& invocation_;
+  client::SnapshotCell cell_;
+  client::ServerList servers_;  ///< Whom credentials may be shown to.
+  std::string server_;
+  bool is_first_ = true;
+  int failures_ = 0;
+};
+
+}  // namespace
+
+CommandResult Watch(Invocation& invocation, const CommandFlags& /*flags*/,
+                    const Arguments& arguments) {
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (invocation.environment().end_on_interrupt) invocation.environment().end_on_interrupt();
+  Watcher watcher(invocation);
+  if (auto started = watcher.Start(); !started) return started;
+  while (invocation.environment().out.good()) watcher.Step();
+  return NewError(OperationError("what changes can't be printed any more").value());
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,90 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/data_node_parts.h"
+
+#include <utility>
+
+#include "base/os/socket.h"
+
+namespace almanac::apps {
+namespace {
+
+constexpr unsigned kRequestThreads = 16;
+constexpr unsigned kCopyThreads = 16;
+constexpr unsigned kCallThreads = 16;
+constexpr std::size_t kQueueMax = 256;
+/// As long as the reference waits for a data node's port.
+constexpr std::chrono::seconds kConnectTimeout{1};
+
+http::ClientTls TlsOf(const server::MetaConfig& config) {
+  http::ClientTls tls;
+  if (!config.data_use_tls) return tls;
+  tls.insecure = config.data_insecure_tls;
+  tls.ca_file = config.https_ca_certificate;
+  return tls;
+}
+
+http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
+  return {config.data_use_tls, TlsOf(config), kConnectTimeout};
+}
+
+}  // namespace
+
+server::DepartedHosts::Addresses AddressesOf(const std::string& host) {
+  server::DepartedHosts::Addresses out;
+  const auto found = Resolve(HostPort{host, 0});
+  if (!found) return out;
+  for (const SocketAddress& address : *found) {
+    const auto text = ParseHostPort(address.ToString());
+    if (text) out.push_back(text->host);
+  }
+  return out;
+}
+
+Result<std::unique_ptr<http::Client>> MakeDataNodeClient(const server::MetaConfig& config,
+                                                         const Clock& clock) {
+  http::ClientOptions options;
+  options.tls = TlsOf(config);
+  options.connect_timeout = kConnectTimeout;
+  options.name = "data-probe";
+  auto client = http::Client::Create(clock, std::move(options));
+  // Of the options only that file can be wrong; anything else is the machine's.
+  if (!client && client.error().code == ErrorCode::kInvalid) {
+    return Annotate(client.error(), "https-ca-certificate");
+  }
+  return client;
+}
+
+DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnvironment& env)
+    : pool_("data-request", kRequestThreads, kQueueMax),
+      copies_("data-copy", kCopyThreads, kQueueMax),
+      calls_("data-call", kCallThreads, kQueueMax),
+      client_(env.client),
+      rpc_(env.clock, StreamOptions(config), stop_.get_token()),
+      probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
+      departing_(env.store),
+      nodes_({env.store, env.member, rpc_, probe_, departing_, calls_, env.clock}),
+      shards_({env.store, rpc_, departing_, calls_, env.clock}),
+      held_(
+          [this] { return std::make_shared<const Result<server::HeldCopies>>(shards_.ListAll()); },
+          pool_),
+      departed_(
+          env.store,
+          [this, look_up = env.look_up](
+              std::string host, std::function<void(server::DepartedHosts::Addresses)> found) {
+            // Where there is no time to look it up, its polls go on as those of others do.
+            (void)calls_.Submit([look_up, host = std::move(host), found = std::move(found)] {
+              found(look_up(host));
+            });
+          },
+          env.clock) {}
+
+void DataNodeParts::Stop() {
+  stop_.request_stop();
+  client_.Stop();
+  pool_.Stop();
+  copies_.Stop();
+  calls_.Stop();
+}
+
+}  // namespace almanac::apps

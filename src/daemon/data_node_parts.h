@@ -1,0 +1,79 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a metadata server has for its data nodes, put together.
+//
+// Layer: apps.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/os/thread.h"
+#include "config/config.h"
+#include "http/client/client.h"
+#include "server/api/api_context.h"
+#include "server/datanode/data_nodes.h"
+#include "server/datanode/departing_copies.h"
+#include "server/datanode/shard_moves.h"
+#include "server/watch/departed_hosts.h"
+
+namespace almanac::apps {
+
+/// How data nodes are asked for their status.
+[[nodiscard]] Result<std::unique_ptr<http::Client>> MakeDataNodeClient(
+    const server::MetaConfig& config, const Clock& clock);
+/// As a peer's address shows itself on a connection; blocks on a name server.
+[[nodiscard]] server::DepartedHosts::Addresses AddressesOf(const std::string& host);
+
+/// Everything around it; outlives it.
+struct DataNodeEnvironment {
+  store::Store& store;
+  server::Member& member;
+  http::Sender& client;
+  const Clock& clock;
+  /// AddressesOf; runs on a worker.
+  std::function<server::DepartedHosts::Addresses(const std::string&)> look_up;
+};
+
+/// Thread-safe once made.
+class DataNodeParts {
+ public:
+  DataNodeParts(const server::MetaConfig& config, const DataNodeEnvironment& environment);
+  DataNodeParts(const DataNodeParts&) = delete;
+  DataNodeParts& operator=(const DataNodeParts&) = delete;
+
+  [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
+  [[nodiscard]] server::ShardMoves& shards() { return shards_; }
+  [[nodiscard]] server::HeldCopiesQuestion& held() { return held_; }
+  [[nodiscard]] const server::DepartedHosts& departed() const { return departed_; }
+  /// For requests that wait for data nodes.
+  [[nodiscard]] WorkerPool& pool() { return pool_; }
+  /// For copies of shards, each of which holds a thread for as long as it takes.
+  [[nodiscard]] WorkerPool& copies() { return copies_; }
+
+  /// Ends what waits for data nodes, and returns when nothing of it runs.
+  void Stop();
+
+ private:
+  std::stop_source stop_;
+  /// Requests wait in one pool for the calls in the other: with one, they could wait for
+  /// themselves.
+  WorkerPool pool_;
+  WorkerPool copies_;
+  WorkerPool calls_;
+  http::Sender& client_;
+  server::TcpDataNodeRpc rpc_;
+  server::HttpDataNodeProbe probe_;
+  server::DepartingCopies departing_;
+  server::DataNodes nodes_;
+  server::ShardMoves shards_;
+  server::HeldCopiesQuestion held_;
+  server::DepartedHosts departed_;
+};
+
+}  // namespace almanac::apps

@@ -1,0 +1,36 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/membership_parts.h"
+
+namespace almanac::apps {
+
+MembershipParts::MembershipParts(const server::MemberOptions& self,
+                                 const MembershipEnvironment& env)
+    : member_(self, {env.store, env.replicas, env.directory, env.node_file, env.peers, env.pool,
+                     env.clock, env.random}),
+      actions_(env.store, env.clock),
+      admission_(
+          {actions_, env.store, member_, env.peers, env.clock, env.random, env.resolve, env.probe}),
+      joiner_(self.join,
+              {env.store, member_, admission_, env.peers, env.pool, env.clock, env.random}),
+      removals_({actions_, env.store, member_, env.peers, env.pool, env.clock, env.random}),
+      retirement_({env.store, member_, env.peers, env.pool, env.clock}) {
+  env.replicas.SetPeerCheck([this](RaftId peer) { return member_.CheckPeer(peer); });
+  env.replicas.SetOnRefused([this](RaftId peer, bool as_removed, const std::string& reason) {
+    retirement_.OnRefused(peer, as_removed, reason);
+  });
+}
+
+void MembershipParts::Tick() {
+  member_.Tick();
+  joiner_.Tick();
+  removals_.Tick();
+  retirement_.Tick();
+}
+
+void MembershipParts::Stop(Deadline handover) {
+  joiner_.Stop();
+  member_.Stop(handover);
+}
+
+}  // namespace almanac::apps

@@ -1,0 +1,255 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/meta_node.h"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/limits.h"
+#include "daemon/data_node_parts.h"
+#include "daemon/membership_parts.h"
+#include "daemon/read_parts.h"
+#include "daemon/tick_pace.h"
+#include "server/announcements/gossip.h"
+#include "server/api/api.h"
+#include "server/leases/leases.h"
+#include "server/membership/cluster_members.h"
+#include "server/membership/peer/http_peer_api.h"
+#include "store/store.h"
+
+namespace almanac::apps {
+namespace {
+
+server::MemberOptions MemberOf(const MetaNodeOptions& options, std::vector<std::string> join) {
+  server::MemberOptions out;
+  out.http_address = options.http_address;
+  out.raft_address = options.raft_address;
+  out.single_server = options.single_server;
+  out.join = std::move(join);
+  return out;
+}
+
+server::Announcement OwnAnnouncement(const MetaNodeOptions& options) {
+  server::Announcement own;
+  own.tcp_address = options.raft_address;
+  own.http_address = options.http_address;
+  own.http_scheme = options.scheme;
+  own.node_type = "meta";
+  own.version = options.version;
+  return own;
+}
+
+server::AnnouncementTable::Addresses AddressesIn(const model::Cluster& cluster) {
+  server::AnnouncementTable::Addresses out;
+  for (const model::Node& node : server::MetaNodesOf(cluster)) out.insert(node.tcp_address);
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    out.insert(node.tcp_address);
+  }
+  return out;
+}
+
+}  // namespace
+
+http::Response NotOpenYet() {
+  http::Response response;
+  response.status = 503;
+  response.headers.Set("Influxdb-Metaindex", "0");
+  response.body = http::Body(std::string("not open yet\n"));
+  return response;
+}
+
+/// In the order of construction. Members are destroyed in reverse.
+struct MetaNode::Parts {
+  Parts(const server::Config& server_config, MetaNodeOptions node_options,
+        const MetaNodeEnvironment& env);
+
+  [[nodiscard]] server::HealthSources HealthFrom();
+  [[nodiscard]] server::MetricsSources MetricsFrom();
+  [[nodiscard]] std::vector<NodeId> SilentDataNodes(const model::Cluster& cluster) const;
+  [[nodiscard]] Duration PauseAfterTick();
+
+  const server::Config& config;
+  const MetaNodeOptions options;
+  const MetaNodeEnvironment environment;
+  server::InternalCredential credential;  ///< Shown to other nodes.
+  server::HttpPeerApi peers;
+  store::Store store;
+  server::PasswordChecks passwords;
+  server::Authenticator auth;
+  server::AnnouncementTable announcements;
+  MembershipParts membership;
+  ReadParts reads;
+  server::Leases leases;
+  DataNodeParts data_nodes;
+  server::Gossip gossip;
+  server::RequestCounters requests;
+  server::Api api;
+  std::atomic<bool> open{false};
+  TickPace pace;  ///< Confined to the thread of Tick().
+
+  std::mutex mutex;
+  Status resumed;  ///< Guarded by mutex.
+};
+
+MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node_options,
+                       const MetaNodeEnvironment& env)
+    : config(server_config),
+      options(std::move(node_options)),
+      environment(env),
+      credential(config.meta.internal_shared_secret, env.clock),
+      peers(env.peers, options.scheme, credential),
+      store({config.meta.retention_autocreate,
+             [this](const model::Cluster& cluster) { return SilentDataNodes(cluster); }},
+            env.clock, env.random),
+      passwords(env.pools.passwords, env.random),
+      auth({config.meta.auth_enabled, config.meta.shared_secret, config.meta.internal_shared_secret,
+            config.Names()},
+           {store, passwords, env.clock}),
+      announcements(options.raft_address, config.meta.announcement_expiration, env.clock,
+                    [this] { return AddressesIn(*store.view()->cluster); }),
+      membership(MemberOf(options, config.meta.join),
+                 {store, env.replicas, env.directory, env.node_file, peers, env.pools.own,
+                  env.clock, env.random, env.resolve, env.probe}),
+      reads({store, membership.member(), peers, env.pools.questions, env.clock}, env.loops),
+      leases(store, config.meta.lease_duration, env.clock),
+      data_nodes(config.meta, {store, membership.member(), env.data_nodes, env.clock, env.look_up}),
+      gossip({OwnAnnouncement(options), options.scheme, config.meta.gossip_frequency},
+             {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
+      requests(env.clock),
+      api(server::ApiContext{
+          .store = store,
+          .member = membership.member(),
+          .membership = {membership.admission(), membership.removals(), membership.retirement(),
+                         peers},
+          .reads = {reads.hub(), reads.first_reads(), reads.group_index(), data_nodes.departed(),
+                    reads.encoded(), reads.encoded_for_users()},
+          .access = {auth, passwords},
+          .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases},
+          .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
+          .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
+                      data_nodes.copies()},
+          .clock = env.clock,
+          .random = env.random,
+          .version = options.version,
+          .scheme = options.scheme,
+      }) {}
+
+server::HealthSources MetaNode::Parts::HealthFrom() {
+  return {store,
+          membership.member(),
+          announcements,
+          environment.measurements,
+          peers,
+          environment.clock,
+          environment.is_directory_gone};
+}
+
+server::MetricsSources MetaNode::Parts::MetricsFrom() {
+  return {store,
+          membership.member(),
+          reads.hub(),
+          announcements,
+          environment.measurements,
+          requests,
+          environment.open_connections,
+          options.version,
+          environment.clock.WallNow()};
+}
+
+std::vector<NodeId> MetaNode::Parts::SilentDataNodes(const model::Cluster& cluster) const {
+  std::vector<NodeId> silent;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    if (announcements.IsGone(node.tcp_address)) silent.push_back(node.id);
+  }
+  return silent;
+}
+
+Duration MetaNode::Parts::PauseAfterTick() {
+  const server::Member& member = membership.member();
+  const Instant now = environment.clock.Now();
+  const Duration longest =
+      pace.PauseAfter({member.identity(), member.leadership(), member.configuration()}, now);
+  if (reads.first_reads().waiting() > 0) return TickPace::kBrisk;
+  return std::clamp<Duration>(gossip.next_round() - now, TickPace::kBrisk, longest);
+}
+
+MetaNode::MetaNode(const server::Config& config, MetaNodeOptions options,
+                   const MetaNodeEnvironment& environment)
+    : parts_(std::make_unique<Parts>(config, std::move(options), environment)) {}
+
+MetaNode::~MetaNode() = default;
+
+Status MetaNode::Load() { return parts_->membership.member().Load(); }
+
+void MetaNode::Resume() {
+  // Waits for the log of this member, and with -single-server for a leader: not on the main thread,
+  // which takes signals.
+  const bool submitted = parts_->environment.pools.own.Submit([&parts = *parts_] {
+    server::Member& member = parts.membership.member();
+    const bool founds = member.IsUnjoined();
+    Status started = member.Start();
+    // A single server that founds its group now shows nothing of a node without one before; one
+    // that waits for other voters must be seen.
+    if (started && !founds) parts.open.store(true, std::memory_order_release);
+    if (started) started = member.RegisterSingleServer(Deadline::max());
+    if (started) parts.open.store(true, std::memory_order_release);
+    const std::lock_guard lock(parts.mutex);
+    parts.resumed = std::move(started);
+  });
+  if (submitted) return;
+  const std::lock_guard lock(parts_->mutex);
+  parts_->resumed = Fail(ErrorCode::kInternal, "no worker");
+}
+
+Result<Duration> MetaNode::Tick() {
+  parts_->store.ExpireProposals();
+  parts_->membership.Tick();
+  parts_->reads.Tick();
+  parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
+  const Duration pause = parts_->PauseAfterTick();
+  const std::lock_guard lock(parts_->mutex);
+  if (!parts_->resumed) return tl::unexpected(parts_->resumed.error());
+  return pause;
+}
+
+void MetaNode::Handle(std::shared_ptr<http::Exchange> exchange) {
+  if (is_open()) {
+    parts_->api.Handle(std::move(exchange));
+  } else {
+    exchange->Respond(NotOpenYet());
+  }
+}
+
+bool MetaNode::is_open() const { return parts_->open.load(std::memory_order_acquire); }
+
+std::optional<std::string> MetaNode::WhyNotUp() const {
+  // Whatever the member could do already: nobody is let in before that.
+  if (!is_open()) return "starting";
+  const server::HealthFacts facts = server::GatherHealth(parts_->HealthFrom());
+  const bool is_alone = facts.has_started && parts_->membership.member().IsUnjoined();
+  const auto reason = server::WhyNotReady(facts);
+  if (!reason || is_alone) return std::nullopt;
+  return reason->text;
+}
+
+server::Authenticator& MetaNode::auth() { return parts_->auth; }
+
+server::Member& MetaNode::member() { return parts_->membership.member(); }
+
+store::Store& MetaNode::store() { return parts_->store; }
+
+void MetaNode::BeginStop() {
+  // First: writers are sent to the successor until they are told that this server is closed.
+  parts_->membership.Stop(parts_->environment.clock.Now() + limits::kHandoverTimeout);
+  parts_->api.BeginClosing();
+  parts_->passwords.Close();
+  parts_->reads.Close();
+}
+
+void MetaNode::EndCalls() { parts_->data_nodes.Stop(); }
+
+}  // namespace almanac::apps

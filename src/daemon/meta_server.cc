@@ -1,0 +1,270 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/meta_server.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/idle_poller.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/socket.h"
+#include "base/processor_quota.h"
+#include "base/random.h"
+#include "daemon/admin_parts.h"
+#include "daemon/data_node_parts.h"
+#include "daemon/directory_watch.h"
+#include "daemon/meta_node.h"
+#include "daemon/raft_replicas.h"
+#include "daemon/tls_parts.h"
+#include "daemon/worker_pools.h"
+#include "http/client/client.h"
+#include "http/server/server.h"
+#include "offline/offline.h"
+#include "store/meta_directory.h"
+#include "store/node_file.h"
+
+namespace almanac::apps {
+namespace {
+
+constexpr std::chrono::seconds kDrainTimeout{1};
+
+/// Under a quota, polling would take from the server's own threads.
+Duration IdlePollTime(const server::Config& config, FileSystem& files) {
+  if (config.meta.idle_poll_time == Duration::zero() || !HasProcessorQuota(files)) {
+    return config.meta.idle_poll_time;
+  }
+  log::Info("No idle polling: there is a quota on this process's processor time");
+  return Duration::zero();
+}
+
+[[noreturn]] void EndProcess(const Error& error) {
+  log::Failure("This member can't go on", {{"error", error.message}});
+  std::_Exit(1);
+}
+
+/// Polls have none, and would hold it for as long as they are held.
+constexpr std::size_t kPollBodyBytesMax = 4 * limits::kKiB;
+
+/// What clients leave of the process's files to its log, its peers and its own calls: a log that
+/// can't open its next segment ends the server.
+constexpr std::size_t kOwnFilesMax = 512;
+
+std::size_t ConnectionsMax() {
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return limits::kConnectionsMax;
+  const std::size_t all = files.rlim_cur;
+  return std::min(all - std::min(all / 2, kOwnFilesMax), limits::kConnectionsMax);
+}
+
+std::size_t BodyBytesMax(std::string_view path) {
+  if (path == "/") return kPollBodyBytesMax;
+  return path == "/execute" ? limits::kExecuteBodyBytesMax : limits::kBodyBytesMax;
+}
+
+/// Of a Raft address that a member is about to move to.
+Status Probe(const SocketAddress& address) { return ProbeTcp(address, std::chrono::seconds(1)); }
+
+}  // namespace
+
+/// In the order of construction. Members are destroyed in reverse.
+struct MetaServer::Parts {
+  explicit Parts(const server::Config& server_config) : config(server_config) {}
+  /// Whatever was opened of it: no worker and no loop runs while the rest is destroyed.
+  ~Parts() { Stop(); }
+  Parts(const Parts&) = delete;
+  Parts& operator=(const Parts&) = delete;
+
+  const server::Config config;
+  SystemClock clock;
+  SystemRandom random;
+  PosixFileSystem files;
+  TlsParts tls;
+  std::unique_ptr<store::MetaDirectory> directory;
+  std::optional<store::NodeFile> node_file;
+  std::optional<DirectoryWatch> directory_watch;
+  consensus::Measurements measurements;
+  IdlePoller idle_poller{IdlePollTime(config, files), clock};
+  WorkerPools pools;
+  std::unique_ptr<http::Client> client;
+  std::unique_ptr<http::Client> data_client;
+  std::unique_ptr<consensus::raft::PeerListener> listener;
+  std::optional<RaftReplicas> replicas;
+  std::optional<MetaNode> node;
+  std::atomic<bool> is_composed{false};  ///< node is there.
+  std::unique_ptr<http::Server> http;
+  std::unique_ptr<admin::AdminService> admin;  ///< Null: off, or its default port is taken.
+
+  bool stopped = false;
+
+  [[nodiscard]] Status OpenFiles();
+  [[nodiscard]] Status OpenNetwork();
+  [[nodiscard]] Status Compose(bool single_server, std::string version);
+  void Stop();
+};
+
+Status MetaServer::Parts::OpenFiles() {
+  // Tried out as root once, the server's own user could not start it any more. One that root has
+  // begun is root's.
+  const auto existing = files.Stat(config.meta.dir);
+  const auto marker = files.Stat(JoinPath(config.meta.dir, store::MetaDirectory::kMarkerName));
+  const bool is_anothers =
+      existing && existing->kind == FileKind::kDirectory && !existing->owned_by_self;
+  const bool is_begun = marker && marker->kind != FileKind::kNone && marker->owned_by_self;
+  if (is_anothers && !is_begun && ::geteuid() == 0) {
+    return tl::unexpected(BelongsToAnother(config.meta.dir, "run"));
+  }
+  auto opened = store::MetaDirectory::Open(files, config.meta.dir);
+  if (!opened) return tl::unexpected(opened.error());
+  directory = std::move(*opened);
+  node_file.emplace(files, directory->path());
+  directory_watch.emplace(*directory, pools.own, clock);
+  log::Info("Using data dir", {{"path", directory->path()}});
+  return {};
+}
+
+Status MetaServer::Parts::OpenNetwork() {
+  http::ClientOptions calls;
+  calls.tls = tls.http;
+  auto made = http::Client::Create(clock, std::move(calls));
+  if (!made) return tl::unexpected(made.error());
+  client = std::move(*made);
+  auto for_data_nodes = MakeDataNodeClient(config.meta, clock);
+  if (!for_data_nodes) return tl::unexpected(for_data_nodes.error());
+  data_client = std::move(*for_data_nodes);
+  auto raft = consensus::raft::PeerListener::Open(config.RaftBindAddress(), config.RaftSecret(),
+                                                  clock, random, {tls.server, tls.peers});
+  if (!raft) return Annotate(raft.error(), "listen for peers");
+  listener = std::move(*raft);
+  log::Info("Listening on TCP",
+            {{"addr", server::WithPort(config.RaftBindAddress(), listener->port())},
+             {"tls", tls.server != nullptr}});
+
+  http::ServerOptions options;
+  options.address = config.meta.http_bind_address;
+  options.body_bytes_max = BodyBytesMax;
+  options.tls = tls.server;
+  options.connections_max = ConnectionsMax();
+  auto served =
+      http::Server::Listen(options, clock, [this](const std::shared_ptr<http::Exchange>& exchange) {
+        if (is_composed.load(std::memory_order_acquire)) {
+          node->Handle(exchange);
+        } else {
+          exchange->Respond(NotOpenYet());
+        }
+      });
+  if (!served) return Annotate(served.error(), "listen for HTTP");
+  http = std::move(*served);
+  log::Info("Listening on HTTP",
+            {{"addr", server::WithPort(config.meta.http_bind_address, http->local_port())},
+             {"https", tls.server != nullptr}});
+  return {};
+}
+
+Status MetaServer::Parts::Compose(bool single_server, std::string version) {
+  MetaNodeOptions self;
+  self.http_address = server::WithPort(config.AdvertisedHttpAddress(), http->local_port());
+  self.raft_address = server::WithPort(config.AdvertisedRaftAddress(), listener->port());
+  self.single_server = single_server;
+  self.scheme = tls.scheme;
+  self.version = std::move(version);
+  replicas.emplace(RaftReplicaOptions{directory->raft_path(), config.meta.election_timeout,
+                                      config.meta.snapshot_log_bytes},
+                   RaftReplicaEnvironment{clock, random, files, pools.raft, pools.names, *listener,
+                                          EndProcess, &measurements, &idle_poller});
+  std::vector<Executor*> loops;
+  for (unsigned i = 0; i < http->loop_count(); ++i) loops.push_back(&http->executor(i));
+  node.emplace(config, std::move(self),
+               MetaNodeEnvironment{
+                   .clock = clock,
+                   .random = random,
+                   .directory = *directory,
+                   .node_file = *node_file,
+                   .pools = pools,
+                   .replicas = *replicas,
+                   .peers = *client,
+                   .data_nodes = *data_client,
+                   .loops = std::move(loops),
+                   .open_connections = [this] { return http->open_connections(); },
+                   .measurements = measurements,
+                   .is_directory_gone = [this] { return directory_watch->is_gone(); },
+                   .resolve = Resolve,
+                   .probe = Probe,
+                   .look_up = AddressesOf,
+               });
+  const Status loaded = node->Load();
+  is_composed.store(true, std::memory_order_release);
+  return loaded;
+}
+
+MetaServer::MetaServer(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+
+MetaServer::~MetaServer() { Stop(); }
+
+Result<std::unique_ptr<MetaServer>> MetaServer::Open(const server::Config& config,
+                                                     bool single_server, std::string version) {
+  if (const Status allowed = server::CheckExposure(config); !allowed) {
+    return tl::unexpected(allowed.error());
+  }
+  for (const std::string& exposure : server::FindExposures(config)) {
+    log::Warn("allow-insecure is set", {{"exposed", exposure}});
+  }
+  auto parts = std::make_unique<Parts>(config);
+  auto tls = LoadTls(parts->config, parts->clock);
+  if (!tls) return tl::unexpected(tls.error());
+  parts->tls = std::move(*tls);
+  if (const Status opened = parts->OpenFiles(); !opened) return tl::unexpected(opened.error());
+  if (const Status listening = parts->OpenNetwork(); !listening)
+    return tl::unexpected(listening.error());
+  if (const Status composed = parts->Compose(single_server, version); !composed) {
+    return tl::unexpected(composed.error());
+  }
+  auto admin =
+      StartAdmin(AdminEnvironment{parts->config, parts->tls, parts->node->auth(), parts->clock},
+                 parts->node->member().options().http_address, version);
+  if (!admin) return tl::unexpected(admin.error());
+  parts->admin = std::move(*admin);
+  parts->node->Resume();
+  return std::unique_ptr<MetaServer>(new MetaServer(std::move(parts)));
+}
+
+Result<Duration> MetaServer::Tick() {
+  parts_->directory_watch->Tick();
+  return parts_->node->Tick();
+}
+
+std::optional<std::string> MetaServer::WhyNotUp() const { return parts_->node->WhyNotUp(); }
+
+void MetaServer::ReloadCertificates() {
+  if (parts_->tls.server == nullptr) return;
+  const Status reloaded = parts_->tls.server->Reload();
+  if (reloaded) {
+    log::Info("Certificate read again", {{"file", parts_->config.meta.https_certificate}});
+  } else {
+    log::Warn("Certificate not read again: the one before stays in use",
+              {{"error", reloaded.error().message}});
+  }
+}
+
+void MetaServer::Stop() { parts_->Stop(); }
+
+void MetaServer::Parts::Stop() {
+  if (std::exchange(stopped, true)) return;
+  if (node) node->BeginStop();
+  if (admin != nullptr) admin->Stop(clock.Now() + kDrainTimeout);
+  if (client != nullptr) client->Stop();
+  if (data_client != nullptr) data_client->Stop();
+  if (node) node->EndCalls();
+  if (http != nullptr) http->Stop(clock.Now() + kDrainTimeout);
+  pools.Stop();
+}
+
+}  // namespace almanac::apps

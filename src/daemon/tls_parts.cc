@@ -1,0 +1,35 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/tls_parts.h"
+
+#include <utility>
+
+#include "base/log.h"
+#include "http/url.h"
+
+namespace almanac::apps {
+
+Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
+  const server::MetaConfig& meta = config.meta;
+  TlsParts parts;
+  if (!meta.https_enabled) return parts;
+  auto server = tls::ServerContext::Load(
+      {meta.https_certificate, meta.https_private_key, config.TlsPolicy()}, clock);
+  if (!server) return tl::unexpected(server.error());
+  auto peers = tls::ClientContext::Load({meta.https_insecure_tls, meta.https_ca_certificate});
+  if (!peers) return Annotate(peers.error(), "https-ca-certificate");
+  if (meta.https_insecure_tls) {
+    log::Warn("https-insecure-tls is set: certificates of other meta servers are not verified");
+  } else if (const auto address = http::ParseHostPort(config.AdvertisedHttpAddress())) {
+    if (const Status named = (*server)->CheckIsFor(address->host); !named) {
+      log::Warn("Others won't talk to this server", {{"error", named.error().message}});
+    }
+  }
+  parts.server = std::move(*server);
+  parts.peers = std::move(*peers);
+  parts.http = {meta.https_insecure_tls, meta.https_ca_certificate};
+  parts.scheme = "https";
+  return parts;
+}
+
+}  // namespace almanac::apps

@@ -1,0 +1,87 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands on databases, and SetData, which replaces them all.
+//
+// Layer: model.
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "model/apply/apply_to.h"
+#include "model/apply/rejections.h"
+#include "model/apply/retention_rules.h"
+
+namespace almanac::model {
+namespace {
+
+/// The policy that a database gets by itself where retention-autocreate is on.
+RetentionPolicySpec AutoCreatedPolicy(const Draft& draft) {
+  constexpr std::size_t kMaxReplicas = 3;
+  const std::size_t data_nodes = draft.state.data_nodes->nodes.size();
+  RetentionPolicySpec spec;
+  spec.name = "autogen";
+  spec.replica_n = static_cast<std::uint32_t>(std::clamp(data_nodes, std::size_t{1}, kMaxReplicas));
+  return spec;
+}
+
+}  // namespace
+
+// Creating a database that exists is no error, and still does what comes after: the autogen policy
+// may come back, or conflict.
+Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext& entry) {
+  if (command.name.empty()) return Rejected(text::kDatabaseNameRequired);
+  if (command.name.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
+  NamedList<Database>& databases = draft.state.databases;
+  std::optional<Ordinal> place = databases.OrdinalOf(command.name);
+  Database database;
+  if (place) {
+    database = *databases.Get(*place);
+  } else {
+    database.name = command.name;
+  }
+  std::string error;
+  if (command.retention_policy) {
+    error = CheckPolicySpec(*command.retention_policy);
+    if (error.empty()) error = AddPolicy(database, *command.retention_policy, true);
+    if (error == text::kPolicyExists) error = text::kPolicyConflicts;
+  } else if (entry.retention_autocreate) {
+    error = AddPolicy(database, AutoCreatedPolicy(draft), true);
+  }
+  if (!error.empty()) return Rejected(std::move(error));
+  if (place) {
+    databases.Replace(*place, std::move(database));
+  } else {
+    databases.Append(std::move(database));
+  }
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const DropDatabase& command, const EntryContext&) {
+  const std::optional<Ordinal> place = draft.state.databases.OrdinalOf(command.name);
+  if (!place) return {};
+  (void)draft.state.databases.Get(*place)->retention_policies.ForEachUntil(
+      [&](Ordinal policy_place, const RetentionPolicy& policy) {
+        draft.ForgetShardsOf(*place, policy_place, policy);
+        return false;
+      });
+  draft.state.databases.Erase(*place);
+  draft.state.users.Transform([&](const User& user) -> std::optional<User> {
+    if (user.grants.Find(command.name) == nullptr) return std::nullopt;
+    User next = user;
+    next.grants.Erase(command.name);
+    return next;
+  });
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext&) {
+  CHECK(command.state != nullptr);
+  draft.state = *command.state;  // Index and term are put right by Apply().
+  draft.shard_index = ShardIndex::Build(draft.state.databases);
+  return {};
+}
+
+}  // namespace almanac::model

@@ -1,0 +1,82 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// One overload a command: how it edits the draft. Defined in apply_<area>.cc; a missing one does
+// not compile.
+//
+// Layer: model. Inside of Apply(); nobody else includes it. On a rejection the draft's content
+// doesn't matter.
+#pragma once
+
+#include "model/apply/draft.h"
+#include "model/commands.h"
+#include "model/entry_context.h"
+#include "model/outcome.h"
+
+namespace almanac::model {
+
+// apply_database.cc
+Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropDatabase& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry);
+
+// apply_retention.cc
+Outcome ApplyTo(Draft& draft, const CreateRetentionPolicy& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropRetentionPolicy& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetDefaultRetentionPolicy& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const UpdateRetentionPolicy& command, const EntryContext& entry);
+
+// apply_shard_group.cc
+Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DeleteShardGroup& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const TruncateShardGroups& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const PruneShardGroups& command, const EntryContext& entry);
+
+// apply_shard.cc
+Outcome ApplyTo(Draft& draft, const DropShard& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const CopyShardOwner& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RemoveShardOwner& command, const EntryContext& entry);
+
+// apply_query.cc
+Outcome ApplyTo(Draft& draft, const CreateContinuousQuery& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropContinuousQuery& command, const EntryContext& entry);
+
+// apply_user.cc
+Outcome ApplyTo(Draft& draft, const CreateUser& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropUser& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const UpdateUser& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetPrivilege& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetAdminPrivilege& command, const EntryContext& entry);
+
+// apply_subscription.cc
+Outcome ApplyTo(Draft& draft, const CreateSubscription& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropSubscription& command, const EntryContext& entry);
+
+// apply_node.cc
+Outcome ApplyTo(Draft& draft, const CreateNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DeleteNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const UpdateNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RemovePeer& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const CreateMetaNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const CreateDataNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const UpdateDataNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DeleteMetaNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetMetaNode& command, const EntryContext& entry);
+// apply_delete_data_node.cc
+Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext& entry);
+
+// apply_member.cc
+Outcome ApplyTo(Draft& draft, const RegisterMember& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const UpdateMember& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const ForgetMember& command, const EntryContext& entry);
+
+// apply_removal.cc
+Outcome ApplyTo(Draft& draft, const BeginRemoval& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const ConfirmMemberOut& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const FinishRemoval& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const AbandonRemoval& command, const EntryContext& entry);
+
+// apply_lease.cc
+Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& entry);
+
+}  // namespace almanac::model

@@ -1,0 +1,9 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# `influxd-meta import` and `recover`: commands on the directory of a stopped server.
+almanac_library(offline
+  SOURCES import.cc offline.cc recover.cc
+  DEPS almanac_raft_node almanac_store
+  PRIVATE_DEPS almanac_wire)
+almanac_test(recover_unit_test SOURCES import_test.cc recover_test.cc DEPS almanac_offline almanac_testing almanac_wire)

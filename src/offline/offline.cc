@@ -1,0 +1,32 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "offline/offline.h"
+
+namespace almanac::apps {
+
+Error BelongsToAnother(const std::string& directory, std::string_view command) {
+  return {
+      ErrorCode::kPrecondition,
+      directory +
+          " belongs to another user, who could not read what is made here; run this as the user "
+          "of the server: runuser -u influxdb -- influxd-meta " +
+          std::string(command) + " .. Nothing has been changed"};
+}
+
+Result<std::unique_ptr<store::MetaDirectory>> OpenOffline(FileSystem& files,
+                                                          const std::string& meta_directory,
+                                                          std::string_view command) {
+  const auto status = files.Stat(meta_directory);
+  if (!status) return tl::unexpected(status.error());
+  if (status->kind == FileKind::kDirectory && !status->owned_by_self) {
+    return tl::unexpected(BelongsToAnother(meta_directory, command));
+  }
+  auto directory = store::MetaDirectory::Open(files, meta_directory);
+  if (!directory && directory.error().code == ErrorCode::kUnavailable) {
+    return Fail(ErrorCode::kUnavailable,
+                directory.error().message + "; stop it first. Nothing has been changed");
+  }
+  return directory;
+}
+
+}  // namespace almanac::apps

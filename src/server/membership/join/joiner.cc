@@ -1,0 +1,185 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/membership/join/joiner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "server/membership/cluster_members.h"
+
+namespace almanac::server {
+namespace {
+
+/// Enlisting, catching up and the changes around it (admission.cc), and somebody else's join
+/// before.
+constexpr std::chrono::seconds kJoinTimeout{90};
+constexpr std::chrono::seconds kPeerStatusTimeout{5};
+constexpr Duration kPauseMin = std::chrono::seconds(1);
+constexpr Duration kPauseMax = std::chrono::seconds(30);
+/// The join that made this node a member lists it right after.
+constexpr Duration kListedAfter = std::chrono::seconds(2);
+/// The server with the lowest address founds; each other one lets those before it try for so long.
+constexpr Duration kTurn = std::chrono::seconds(3);
+constexpr Duration kComplaintInterval = std::chrono::minutes(1);
+
+/// It has a leader. One without can't be told from an unjoined one by its status; it promises
+/// nothing.
+bool IsInCluster(const RemoteStatus& status) {
+  return !status.peers.empty() || (!status.leader.empty() && status.leader != status.raft_address);
+}
+
+bool IsRefusal(const Status& answer) {
+  return !answer && answer.error().code == ErrorCode::kRejected;
+}
+
+}  // namespace
+
+Joiner::Joiner(std::vector<std::string> peers, const JoinerEnvironment& environment)
+    : peer_addresses_(std::move(peers)),
+      store_(environment.store),
+      member_(environment.member),
+      admission_(environment.admission),
+      peers_(environment.peers),
+      pool_(environment.pool),
+      clock_(environment.clock),
+      random_(environment.random),
+      pause_(kPauseMin) {}
+
+Joiner::Want Joiner::FindWant() const {
+  const NodeIdentity self = member_.identity();
+  if (self.state == NodeState::kNew)
+    return peer_addresses_.empty() || !member_.has_started() ? Want::kNothing : Want::kJoin;
+  // Once it was listed, whoever takes it off the list means it (contracts 8).
+  const bool was_listed = self.state != NodeState::kMember || self.node_id != NodeId();
+  const auto configuration = member_.configuration();
+  if (was_listed || !configuration.HasVoter(self.raft_id)) return Want::kNothing;
+  // A single server lists itself whenever it starts, and only then.
+  if (member_.options().single_server && configuration.IsExactly(self.raft_id)) {
+    return Want::kNothing;
+  }
+  const auto view = store_.view();
+  const bool is_listed = std::ranges::any_of(MetaNodesOf(*view->cluster), [&](const auto& node) {
+    return node.http_address == member_.options().http_address;
+  });
+  const bool has_leader = member_.leadership().leader != RaftId();
+  return is_listed || !has_leader ? Want::kNothing : Want::kBeListed;
+}
+
+void Joiner::Tick() {
+  if (is_stopping_.load()) return;
+  const Want want = FindWant();
+  const Instant now = clock_.Now();
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_running_) return;
+    if (want != wanted_) {
+      wanted_ = want;
+      pause_ = kPauseMin;
+      next_attempt_ = now + (want == Want::kBeListed ? kListedAfter : Duration::zero());
+    }
+    if (want == Want::kNothing || now < next_attempt_) return;
+    is_running_ = true;
+  }
+  if (pool_.Submit([this, want] { Attempt(want); })) return;
+  const std::lock_guard lock(mutex_);
+  is_running_ = false;
+}
+
+void Joiner::Attempt(Want want) {
+  has_found_member_ = want == Want::kBeListed;
+  const Status done = want == Want::kJoin ? AskPeers() : AskLeader();
+  if (want == Want::kJoin) Report(done);
+  const std::lock_guard lock(mutex_);
+  is_running_ = false;
+  // Two nodes that ask each other at once both fail; another time they must not be at once.
+  const auto jitter = Duration(static_cast<Duration::rep>(
+      random_.Below(static_cast<std::uint64_t>(pause_.count()) / 2 + 1)));
+  next_attempt_ = clock_.Now() + std::min(pause_ + jitter, kPauseMax);
+  // A look costs little; a join that is refused costs the cluster something.
+  pause_ = done || !has_found_member_ ? kPauseMin : std::min(2 * pause_, kPauseMax);
+}
+
+Status Joiner::AskPeers() {
+  const std::string& self = member_.options().http_address;
+  Listed listed;
+  Status joined = Fail(ErrorCode::kUnavailable, "[meta] join names no other node");
+  for (const std::string& address : peer_addresses_) {
+    if (address == self) continue;
+    // Somebody else may have added it in the meantime.
+    if (is_stopping_.load() || member_.identity().state != NodeState::kNew) return {};
+    // A join may take long: one that hangs must not keep this node from the next peer.
+    auto status = peers_.GetStatus(address, clock_.Now() + kPeerStatusTimeout);
+    if (!status) {
+      listed.silent.push_back(address);
+    } else if (IsInCluster(*status)) {
+      listed.has_member = true;
+      const Status answer = peers_.Join(address, self, clock_.Now() + kJoinTimeout);
+      if (answer) {
+        log::Info("Joined through a join peer", {{"peer", address}});
+        return {};
+      }
+      // The first refusal counts, before any who only knows no leader.
+      if (IsRefusal(joined)) continue;
+      joined = Annotate(answer.error(), address + " is in a cluster and does not add this server");
+      // The next one may take long to say the same.
+      if (IsRefusal(joined)) Report(joined);
+    } else if (status->raft_address != member_.options().raft_address) {
+      listed.unjoined.push_back(std::move(*status));
+    }
+  }
+  has_found_member_ = listed.has_member;
+  return listed.has_member || (listed.unjoined.empty() && listed.silent.empty()) ? joined
+                                                                                 : Found(listed);
+}
+
+Status Joiner::Found(const Listed& listed) {
+  const std::size_t all = 1 + listed.unjoined.size() + listed.silent.size();
+  const std::size_t needed = all / 2 + 1;
+  if (1 + listed.unjoined.size() < needed) {
+    turn_since_.reset();
+    return Fail(ErrorCode::kUnavailable, "no cluster is there yet, and " + std::to_string(needed) +
+                                             " of the " + std::to_string(all) +
+                                             " servers must be up to found one; no answer from " +
+                                             listed.silent.front());
+  }
+  // Any one may, so that one without a list, or one that fails, keeps nobody waiting for ever.
+  const std::string& self = member_.options().http_address;
+  const auto before = std::ranges::count_if(
+      listed.unjoined, [&](const RemoteStatus& other) { return other.http_address < self; });
+  const Instant now = clock_.Now();
+  if (!turn_since_) turn_since_ = now;
+  if (now < *turn_since_ + before * kTurn)
+    return Fail(ErrorCode::kUnavailable, "another server is about to found the cluster");
+  const Status founded = admission_.FoundWith(listed.unjoined);
+  if (founded) log::Info("Founded the cluster of the join list", {{"servers", all}});
+  return founded;
+}
+
+void Joiner::Report(const Status& done) {
+  const std::string problem = done ? "" : done.error().message;
+  const Instant now = clock_.Now();
+  const bool is_news = problem != member_.join_problem() || now >= next_complaint_;
+  member_.SetJoinProblem(problem);
+  if (!is_news || done) return;
+  next_complaint_ = now + kComplaintInterval;
+  log::Warn("Can't join through a join peer yet", {{"error", problem}});
+}
+
+Status Joiner::AskLeader() {
+  const std::string& self = member_.options().http_address;
+  Status done;
+  if (member_.leadership().is_serving) {
+    const auto listed = admission_.Join(self);
+    done = listed ? Status{} : Status(tl::unexpected(listed.error()));
+  } else {
+    const std::string leader = member_.LeaderAddress().http;
+    if (leader.empty() || leader == self) return Fail(ErrorCode::kUnavailable, "no leader");
+    done = peers_.Join(leader, self, clock_.Now() + kJoinTimeout);
+  }
+  log::Info("A join was cut off before this member was listed; asked for it",
+            {{"error", done ? "" : done.error().message}});
+  return done;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,170 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/membership/peer/http_peer_api.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/limits.h"
+#include "http/url.h"
+#include "server/membership/peer/membership_json.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr int kRedirectsMax = 3;
+/// Only members of a cluster of ours answer with one; in a request: for this one alone.
+constexpr std::string_view kGroupHeader = "Almanac-Group";
+
+ErrorCode CodeOf(int status) {
+  if (status == 409) return ErrorCode::kExists;
+  return status == 503 ? ErrorCode::kUnavailable : ErrorCode::kRejected;
+}
+
+}  // namespace
+
+Result<http::ClientResponse> HttpPeerApi::SendOnce(const std::string& address, const Ask& ask,
+                                                   Deadline deadline) {
+  if (const auto parsed = http::ParseHostPort(address); !parsed)
+    return tl::unexpected(parsed.error());
+  http::ClientRequest request;
+  request.method = ask.method;
+  request.url = scheme_ + "://" + address + ask.path;
+  request.headers.Set("User-Agent", "InfluxDB Meta Service");
+  if (!ask.content_type.empty()) request.headers.Set("Content-Type", ask.content_type);
+  if (!ask.group.empty()) request.headers.Set(kGroupHeader, ask.group);
+  credential_.AddTo(request.headers);
+  request.body = ask.body;
+  request.deadline = deadline;
+  request.max_response_bytes = limits::kBodyBytesMax;
+  return http::Fetch(client_, std::move(request));
+}
+
+bool HttpPeerApi::IsMemberAccordingTo(const std::string& who, const std::string& address,
+                                      Deadline deadline) {
+  const auto response = SendOnce(who, Ask{"GET", "/debug/state", "", "", 0}, deadline);
+  if (!response || response->status != 200) return false;
+  const auto members = ParseMembers(response->body);
+  return members && std::ranges::any_of(*members, [&](const MemberAddress& member) {
+           return member.http == address;
+         });
+}
+
+Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const Ask& ask,
+                                               Deadline deadline) {
+  std::string address = first;
+  for (int redirects = 0;; ++redirects) {
+    auto response = SendOnce(address, ask, deadline);
+    if (!response) return tl::unexpected(response.error());
+    if (response->status >= 200 && response->status < 300) return response;
+    const auto location = response->headers.Get("Location");
+    if (response->status != 307 || !location || redirects >= ask.redirects) {
+      // Never without a text: one of no meta server may say nothing at all.
+      std::string text = ParseErrorText(response->body);
+      // A server that has no users yet says the latter of every token that isn't its own.
+      const bool is_token_refused =
+          response->status == 401 || text == "must create admin user first";
+      if (credential_.is_set() && is_token_refused) {
+        text = address + " refuses this cluster's token (" + text +
+               "): compare internal-shared-secret, and the clocks of both machines";
+      }
+      if (text.empty()) text = address + " answers " + std::to_string(response->status);
+      return Fail(CodeOf(response->status), std::move(text));
+    }
+    auto target = http::ParseRedirect(*location, scheme_);
+    if (!target) return tl::unexpected(target.error());
+    // The same question to another member; anything else is no answer of a peer. Whoever redirects
+    // has the credential already, and must at least name the other one as a member.
+    if (target->target != ask.path) {
+      return Fail(ErrorCode::kUnavailable, "redirected to a strange place");
+    }
+    if (credential_.is_set() && !IsMemberAccordingTo(address, target->address, deadline)) {
+      return Fail(ErrorCode::kUnavailable,
+                  address + " redirects to " + target->address + ", which is no member");
+    }
+    address = std::move(target->address);
+  }
+}
+
+Result<std::string> HttpPeerApi::Ping(const std::string& address, Deadline deadline) {
+  auto answer = Send(address, Ask{"GET", "/ping", "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  return std::move(answer->body);
+}
+
+Result<RemoteStatus> HttpPeerApi::GetStatus(const std::string& address, Deadline deadline) {
+  const auto answer = Send(address, Ask{"GET", "/status", "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  auto status = ParseRemoteStatus(answer->body);
+  if (!status) return Annotate(status.error(), address + "/status");
+  const auto group = model::ParseGroupId(answer->headers.Get(kGroupHeader).value_or(""));
+  status->group = group.value_or(GroupId{});
+  return status;
+}
+
+Status HttpPeerApi::Enlist(const std::string& address, const EnlistRequest& request,
+                           Deadline deadline) {
+  const auto answer =
+      Send(address, Ask{"POST", "/enlist", "application/json", FormatEnlistRequest(request), 0},
+           deadline);
+  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+}
+
+Status HttpPeerApi::Join(const std::string& address, const std::string& joining,
+                         Deadline deadline) {
+  const Ask ask{"POST", "/join", "application/x-www-form-urlencoded",
+                "group=any&addr=" + http::Escape(joining), kRedirectsMax};
+  const auto answer = Send(address, ask, deadline);
+  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+}
+
+Status HttpPeerApi::Remove(const std::string& address, const RemovalRequest& request,
+                           Deadline deadline) {
+  const std::string form =
+      "httpAddr=" + http::Escape(request.http_address) + (request.is_forced ? "&force=true" : "") +
+      (request.name.empty() ? "" : "&request=" + http::Escape(request.name)) +
+      (request.raft_id == RaftId() ? "" : "&raftId=" + std::to_string(request.raft_id.value())) +
+      (request.has_others ? "&others=true" : "");
+  Ask ask{"POST", "/remove", "application/x-www-form-urlencoded", form, kRedirectsMax};
+  if (request.group != GroupId{}) ask.group = model::GroupIdText(request.group);
+  const auto answer = Send(address, ask, deadline);
+  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+}
+
+Status HttpPeerApi::ConfirmRemoval(const std::string& address, const ConfirmRemovalRequest& request,
+                                   Deadline deadline) {
+  const Ask ask{"POST", "/confirm-removal", "application/json",
+                FormatConfirmRemovalRequest(request), kRedirectsMax};
+  const auto answer = Send(address, ask, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  // The address may be somebody else's by now, who says yes to anything: this deletes a log.
+  if (!answer->headers.Get(kGroupHeader)) {
+    return Fail(ErrorCode::kUnavailable, address + " is no member of a cluster");
+  }
+  return {};
+}
+
+Result<std::vector<MemberAddress>> HttpPeerApi::Readdress(const std::string& address,
+                                                          const ReaddressRequest& request,
+                                                          Deadline deadline) {
+  const Ask ask{"POST", "/readdress", "application/json", FormatReaddressRequest(request),
+                kRedirectsMax};
+  const auto answer = Send(address, ask, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  return ParseMembers(answer->body);
+}
+
+Result<RaftId> HttpPeerApi::WhoIsAt(const std::string& address, Deadline deadline) {
+  const auto answer = Send(address, Ask{"GET", "/debug/state", "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  return ParseStateRaftId(answer->body);
+}
+
+Result<MetaIndex> HttpPeerApi::BarrierIndex(const std::string& address, Deadline deadline) {
+  const auto answer =
+      Send(address, Ask{"GET", "/debug/state?consistent=true", "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  return ParseStateIndex(answer->body);
+}
+
+}  // namespace almanac::server

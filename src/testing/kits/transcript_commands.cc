@@ -1,0 +1,136 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "testing/kits/transcript_commands.h"
+
+#include <cstdint>
+#include <optional>
+#include <sstream>
+#include <string>
+
+namespace almanac::model::transcript {
+namespace {
+
+// One overload a command, as in Apply(): a command that can't be written in a transcript doesn't
+// compile.
+
+void Read(Line& l, CreateNode& c) { c = {l.Text("host"), l.NumberOr("rand", 0)}; }
+void Read(Line& l, DeleteNode& c) { c = {NodeId(l.Number("id")), l.Flag("force")}; }
+void Read(Line& l, UpdateNode& c) { c = {NodeId(l.Number("id")), l.Text("host")}; }
+
+RetentionPolicySpec ReadSpec(Line& l, std::string name) {
+  return {std::move(name), l.MaybeDuration("duration").value_or(0),
+          l.MaybeDuration("group-duration").value_or(0),
+          static_cast<std::uint32_t>(l.NumberOr("replicas", 1))};
+}
+void Read(Line& l, CreateDatabase& c) {
+  c.name = l.Text("name");
+  if (auto policy = l.MaybeText("policy")) c.retention_policy = ReadSpec(l, *policy);
+}
+void Read(Line& l, DropDatabase& c) { c = {l.Text("name")}; }
+void Read(Line& l, CreateRetentionPolicy& c) {
+  c.database = l.Text("db");
+  c.retention_policy = ReadSpec(l, l.Text("name"));
+  c.make_default = l.Flag("default");
+}
+void Read(Line& l, DropRetentionPolicy& c) { c = {l.Text("db"), l.Text("name")}; }
+void Read(Line& l, SetDefaultRetentionPolicy& c) { c = {l.Text("db"), l.Text("name")}; }
+void Read(Line& l, UpdateRetentionPolicy& c) {
+  c.database = l.Text("db");
+  c.name = l.Text("name");
+  c.new_name = l.MaybeText("new-name");
+  c.duration = l.MaybeDuration("duration");
+  c.shard_group_duration = l.MaybeDuration("group-duration");
+  if (auto replicas = l.MaybeNumber("replicas"))
+    c.replica_n = static_cast<std::uint32_t>(*replicas);
+  c.make_default = l.Flag("default");
+}
+
+void Read(Line& l, CreateShardGroup& c) { c = {l.Text("db"), l.Text("policy"), l.Time("time")}; }
+void Read(Line& l, DeleteShardGroup& c) {
+  c = {l.Text("db"), l.Text("policy"), ShardGroupId(l.Number("id"))};
+}
+void Read(Line& l, TruncateShardGroups& c) { c = {l.Time("time")}; }
+void Read(Line&, PruneShardGroups&) {}
+void Read(Line& l, DropShard& c) { c = {ShardId(l.Number("id"))}; }
+void Read(Line& l, CopyShardOwner& c) { c = {ShardId(l.Number("id")), NodeId(l.Number("node"))}; }
+void Read(Line& l, RemoveShardOwner& c) { c = {ShardId(l.Number("id")), NodeId(l.Number("node"))}; }
+
+void Read(Line& l, CreateContinuousQuery& c) { c = {l.Text("db"), l.Text("name"), l.Text("text")}; }
+void Read(Line& l, DropContinuousQuery& c) { c = {l.Text("db"), l.Text("name")}; }
+void Read(Line& l, CreateUser& c) { c = {l.Text("name"), l.Text("hash"), l.Flag("admin")}; }
+void Read(Line& l, DropUser& c) { c = {l.Text("name")}; }
+void Read(Line& l, UpdateUser& c) { c = {l.Text("name"), l.Text("hash")}; }
+void Read(Line& l, SetPrivilege& c) {
+  c = {l.Text("user"), l.Text("db"), static_cast<std::int32_t>(l.Number("privilege"))};
+}
+void Read(Line& l, SetAdminPrivilege& c) { c = {l.Text("user"), l.Flag("admin")}; }
+void Read(Line&, SetData&) {}
+void Read(Line& l, CreateSubscription& c) {
+  c = {l.Text("name"), l.Text("db"), l.Text("policy"), l.Text("mode"), l.Texts("to")};
+}
+void Read(Line& l, DropSubscription& c) { c = {l.Text("name"), l.Text("db"), l.Text("policy")}; }
+
+void Read(Line& l, RemovePeer& c) { c = {l.MaybeNumber("id"), l.Text("address")}; }
+void Read(Line& l, CreateMetaNode& c) {
+  c = {l.Text("http"), l.Text("tcp"), l.NumberOr("rand", 0)};
+}
+void Read(Line& l, SetMetaNode& c) { c = {l.Text("http"), l.Text("tcp"), l.NumberOr("rand", 0)}; }
+void Read(Line& l, DeleteMetaNode& c) { c = {NodeId(l.Number("id"))}; }
+void Read(Line& l, CreateDataNode& c) { c = {l.Text("http"), l.Text("tcp")}; }
+void Read(Line& l, UpdateDataNode& c) {
+  c = {NodeId(l.Number("id")), l.Text("http"), l.Text("tcp")};
+}
+void Read(Line& l, DeleteDataNode& c) { c = {NodeId(l.Number("id"))}; }
+
+void Read(Line& l, RegisterMember& c) {
+  c = {l.Text("http"), l.Text("raft"), NodeId(l.NumberOr("node", 0))};
+}
+void Read(Line& l, UpdateMember& c) {
+  c = {RaftId(l.Number("id")), l.Text("http"), l.Text("raft")};
+}
+void Read(Line& l, ForgetMember& c) { c = {RaftId(l.Number("id"))}; }
+void Read(Line& l, BeginRemoval& c) {
+  c = {RaftId(l.Number("id")), NodeId(l.NumberOr("node", 0)),      l.Text("http"), l.Text("raft"),
+       l.Flag("force"),        l.MaybeText("request").value_or("")};
+}
+void Read(Line& l, ConfirmMemberOut& c) { c = {RaftId(l.Number("id"))}; }
+void Read(Line& l, FinishRemoval& c) { c = {RaftId(l.Number("id"))}; }
+void Read(Line& l, AbandonRemoval& c) { c = {RaftId(l.Number("id"))}; }
+void Read(Line& l, AcquireLease& c) {
+  c = {l.Text("name"), NodeId(l.Number("owner")), l.MaybeDuration("for").value_or(0)};
+}
+
+/// Tries the alternatives of Command by name, from the first on.
+template <std::size_t kIndex = 0>
+Command ParseFrom(Line& line) {
+  if constexpr (kIndex == std::variant_size_v<Command>) {
+    throw ScriptError("unknown command: " + line.word());
+  } else {
+    using C = std::variant_alternative_t<kIndex, Command>;
+    if (line.word() != C::kName) return ParseFrom<kIndex + 1>(line);
+    C command;
+    Read(line, command);
+    return command;
+  }
+}
+
+}  // namespace
+
+std::optional<CommandId> ParseCommandId(const std::string& text) {
+  if (text == "none") return std::nullopt;
+  CommandId id;
+  std::istringstream in(text);
+  std::string part;
+  if (std::getline(in, part, '/')) id.client.back() = static_cast<std::uint8_t>(ParseNumber(part));
+  if (std::getline(in, part, '/')) id.sequence = ParseNumber(part);
+  if (std::getline(in, part, '/')) id.acked_below = ParseNumber(part);
+  return id;
+}
+
+Command ParseCommand(Line& line) {
+  Command command = ParseFrom(line);
+  line.ExpectAllUsed();
+  return command;
+}
+
+}  // namespace almanac::model::transcript

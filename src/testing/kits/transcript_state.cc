@@ -1,0 +1,284 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "testing/kits/transcript_state.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "testing/kits/transcript_text.h"
+
+namespace almanac::model::transcript {
+namespace {
+
+std::string Shown(const std::string& key, std::string_view value) {
+  return " " + key + "=" + Quote(value);
+}
+std::string Shown(const std::string& key, std::uint64_t value) {
+  return " " + key + "=" + std::to_string(value);
+}
+
+/// "database/policy", which is what the scripts' names allow.
+std::string PathOf(const Database& database, const RetentionPolicy& policy) {
+  return database.name + "/" + policy.name;
+}
+
+std::string GroupLine(const std::string& path, const ShardGroup& group) {
+  std::string line = "group" + Shown("in", path) + Shown("id", group.id.value()) +
+                     " start=" + FormatTime(group.start_time) +
+                     " end=" + FormatTime(group.end_time);
+  if (group.truncated_at) line += " truncated=" + FormatTime(*group.truncated_at);
+  if (group.deleted_at) line += " deleted=" + FormatTime(*group.deleted_at);
+  for (const Shard& shard : group.shards) {
+    line += " shard=" + std::to_string(shard.id.value()) + ":";
+    for (std::size_t i = 0; i < shard.owners.size(); ++i) {
+      line += (i > 0 ? "," : "") + std::to_string(shard.owners[i].node_id.value());
+    }
+  }
+  return line;
+}
+
+void DumpDatabase(const Database& database, std::vector<std::string>& lines) {
+  lines.push_back("database" + Shown("name", database.name) +
+                  Shown("default", database.default_retention_policy));
+  database.retention_policies.ForEach([&](const RetentionPolicy& policy) {
+    const std::string path = PathOf(database, policy);
+    lines.push_back("policy" + Shown("in", database.name) + Shown("name", policy.name) +
+                    " duration=" + FormatDuration(policy.duration) +
+                    " group-duration=" + FormatDuration(policy.shard_group_duration) +
+                    Shown("replicas", policy.replica_n));
+    policy.shard_groups.ForEach(
+        [&](const Ref<ShardGroup>& group) { lines.push_back(GroupLine(path, *group)); });
+    policy.subscriptions.ForEach([&](const Subscription& subscription) {
+      std::string line = "subscription" + Shown("in", path) + Shown("name", subscription.name) +
+                         Shown("mode", subscription.mode);
+      for (const std::string& url : subscription.destinations) line += Shown("to", url);
+      lines.push_back(line);
+    });
+  });
+  database.continuous_queries.ForEach([&](const ContinuousQuery& query) {
+    lines.push_back("query" + Shown("in", database.name) + Shown("name", query.name) +
+                    Shown("text", query.query));
+  });
+}
+
+std::string NodeLine(const std::string& kind, const Node& node) {
+  return kind + Shown("id", node.id.value()) + Shown("http", node.http_address) +
+         Shown("tcp", node.tcp_address);
+}
+
+// Parsing. Things come after what they are in.
+
+ShardGroup ParseGroup(Line& line) {
+  ShardGroup group;
+  group.id = ShardGroupId(line.Number("id"));
+  group.start_time = line.Time("start");
+  group.end_time = line.Time("end");
+  group.truncated_at = line.MaybeTime("truncated");
+  group.deleted_at = line.MaybeTime("deleted");
+  for (const std::string& text : line.Texts("shard")) {
+    const std::size_t colon = text.find(':');
+    Shard shard{ShardId(ParseNumber(text.substr(0, colon))), {}, {}};
+    std::vector<ShardOwner> listed;
+    std::string owners = text.substr(colon + 1);
+    while (!owners.empty()) {
+      const std::size_t comma = std::min(owners.find(','), owners.size());
+      listed.push_back(ShardOwner{NodeId(ParseNumber(owners.substr(0, comma))), {}});
+      owners.erase(0, comma + 1);
+    }
+    shard.owners = std::move(listed);
+    group.shards.push_back(std::move(shard));
+  }
+  return group;
+}
+
+Node ParseNode(Line& line) {
+  return Node{NodeId(line.Number("id")), line.Text("http"), line.Text("tcp"), {}};
+}
+
+User ParseUser(Line& line) {
+  User user;
+  user.name = line.Text("name");
+  user.hash = line.Text("hash");
+  user.admin = line.Flag("admin");
+  for (const std::string& grant : line.Texts("may")) {
+    const std::size_t colon = grant.rfind(':');
+    user.grants.Set(Grant{grant.substr(0, colon),
+                          static_cast<std::int32_t>(ParseNumber(grant.substr(colon + 1))),
+                          {}});
+  }
+  return user;
+}
+
+/// Collects parts in vectors, of which the persistent lists are made at the end of each thing.
+class StateParser {
+ public:
+  void Add(Line line) {
+    const std::string& word = line.word();
+    if (word == "cluster") {
+      AddCounters(line);
+    } else if (word == "meta") {
+      meta_.nodes.push_back(ParseNode(line));
+    } else if (word == "data") {
+      data_.nodes.push_back(ParseNode(line));
+    } else if (word == "user") {
+      users_.push_back(ParseUser(line));
+    } else if (word == "database") {
+      CloseDatabase();
+      database_ = Database{line.Text("name"), line.Text("default"), {}, {}, {}};
+    } else {
+      AddToDatabase(line);
+    }
+    line.ExpectAllUsed();
+  }
+
+  PublicState Finish() {
+    CloseDatabase();
+    state_.meta_nodes = Ref<NodeList>(std::move(meta_));
+    state_.data_nodes = Ref<NodeList>(std::move(data_));
+    state_.databases = NamedList<Database>::FromVector(std::move(databases_));
+    state_.users = Users::FromVector(std::move(users_));
+    return std::move(state_);
+  }
+
+ private:
+  void AddCounters(Line& line) {
+    state_.cluster_id = line.Number("id");
+    state_.max_node_id = NodeId(line.Number("max-node"));
+    state_.max_shard_group_id = ShardGroupId(line.Number("max-group"));
+    state_.max_shard_id = ShardId(line.Number("max-shard"));
+  }
+
+  void AddToDatabase(Line& line) {
+    if (!database_) throw ScriptError(line.word() + " comes before a database");
+    (void)line.Text("in");
+    if (line.word() == "policy") {
+      ClosePolicy();
+      policy_.emplace();
+      policy_->name = line.Text("name");
+      policy_->duration = line.MaybeDuration("duration").value_or(0);
+      policy_->shard_group_duration = line.MaybeDuration("group-duration").value_or(0);
+      policy_->replica_n = static_cast<std::uint32_t>(line.Number("replicas"));
+    } else if (line.word() == "query") {
+      database_->continuous_queries.Append({line.Text("name"), line.Text("text"), {}});
+    } else if (!policy_) {
+      throw ScriptError(line.word() + " comes before a policy, or is unknown");
+    } else if (line.word() == "group") {
+      groups_.push_back(ParseGroup(line));
+    } else if (line.word() == "subscription") {
+      policy_->subscriptions.Append({line.Text("name"), line.Text("mode"), line.Texts("to"), {}});
+    } else {
+      throw ScriptError("unknown thing: " + line.word());
+    }
+  }
+
+  void ClosePolicy() {
+    if (!policy_) return;
+    policy_->shard_groups = MakeShardGroups(std::exchange(groups_, {}));
+    database_->retention_policies.Append(*std::exchange(policy_, std::nullopt));
+  }
+  void CloseDatabase() {
+    ClosePolicy();
+    if (database_) databases_.push_back(*std::exchange(database_, std::nullopt));
+  }
+
+  PublicState state_;
+  NodeList meta_;
+  NodeList data_;
+  std::vector<User> users_;
+  std::vector<Database> databases_;
+  std::optional<Database> database_;
+  std::optional<RetentionPolicy> policy_;
+  std::vector<ShardGroup> groups_;
+};
+
+std::string SessionLine(const ClientSession& session) {
+  std::string line = "session" + Shown("client", session.client.back()) +
+                     Shown("used", FormatDuration(session.last_used)) +
+                     Shown("forgotten-below", session.forgotten_below);
+  for (const RecordedOutcome& recorded : session.outcomes) {
+    std::string outcome =
+        std::to_string(recorded.sequence) + ":" + std::to_string(recorded.index.value());
+    if (!recorded.outcome.ok()) outcome += ":" + recorded.outcome.error;
+    line += Shown("outcome", outcome);
+  }
+  return line;
+}
+
+}  // namespace
+
+std::vector<std::string> Dump(const Cluster& cluster) {
+  const PublicState& state = cluster.public_state();
+  std::vector<std::string> lines;
+  lines.push_back("cluster" + Shown("id", state.cluster_id) +
+                  Shown("max-node", state.max_node_id.value()) +
+                  Shown("max-group", state.max_shard_group_id.value()) +
+                  Shown("max-shard", state.max_shard_id.value()));
+  for (const Node& node : state.meta_nodes->nodes) lines.push_back(NodeLine("meta", node));
+  for (const Node& node : state.data_nodes->nodes) lines.push_back(NodeLine("data", node));
+  state.databases.ForEach([&](const Database& database) { DumpDatabase(database, lines); });
+  state.users.ForEach([&](const User& user) {
+    std::string line = "user" + Shown("name", user.name) + Shown("hash", user.hash);
+    if (user.admin) line += " admin=true";
+    user.grants.ForEach([&](const Grant& grant) {
+      line += Shown("may", grant.database + ":" + std::to_string(grant.privilege));
+    });
+    lines.push_back(line);
+  });
+  lines.push_back("members" + Shown("next", cluster.private_state().next_raft_id.value()));
+  for (const Member& member : cluster.private_state().members->members) {
+    lines.push_back("member" + Shown("raft-id", member.raft_id.value()) +
+                    Shown("http", member.http_address) + Shown("raft", member.raft_address) +
+                    Shown("node", member.node_id.value()));
+  }
+  cluster.private_state().sessions.ForEach(
+      [&](const ClientSession& session) { lines.push_back(SessionLine(session)); });
+  for (const Lease& lease : cluster.private_state().leases->leases) {
+    lines.push_back("lease" + Shown("name", lease.name) + Shown("owner", lease.owner.value()) +
+                    Shown("until", FormatDuration(lease.expires_at)) +
+                    Shown("token", lease.token.value()));
+  }
+  for (const RemovalJob& job : cluster.private_state().removals->jobs) {
+    lines.push_back("removal" + Shown("raft-id", job.raft_id.value()) +
+                    Shown("node", job.node_id.value()) + Shown("http", job.http_address) +
+                    Shown("raft", job.raft_address) +
+                    Shown("step", static_cast<std::uint64_t>(job.step)) +
+                    (job.is_forced ? " force=true" : "") + Shown("request", job.request));
+  }
+  return lines;
+}
+
+std::shared_ptr<const PublicState> ParseState(const std::vector<std::string>& lines) {
+  StateParser parser;
+  for (const std::string& line : lines) parser.Add(Line(line));
+  return std::make_shared<const PublicState>(parser.Finish());
+}
+
+std::vector<std::string> Difference(const std::vector<std::string>& before,
+                                    const std::vector<std::string>& after) {
+  // Longest common subsequence; scripts are small.
+  std::vector<std::vector<std::size_t>> common(before.size() + 1,
+                                               std::vector<std::size_t>(after.size() + 1, 0));
+  for (std::size_t i = before.size(); i-- > 0;) {
+    for (std::size_t j = after.size(); j-- > 0;) {
+      common[i][j] = before[i] == after[j] ? common[i + 1][j + 1] + 1
+                                           : std::max(common[i + 1][j], common[i][j + 1]);
+    }
+  }
+  std::vector<std::string> lines;
+  std::size_t i = 0;
+  std::size_t j = 0;
+  while (i < before.size() || j < after.size()) {
+    if (i < before.size() && j < after.size() && before[i] == after[j]) {
+      ++i;
+      ++j;
+    } else if (i < before.size() && (j == after.size() || common[i + 1][j] >= common[i][j + 1])) {
+      lines.push_back("- " + before[i++]);
+    } else {
+      lines.push_back("+ " + after[j++]);
+    }
+  }
+  return lines;
+}
+
+}  // namespace almanac::model::transcript

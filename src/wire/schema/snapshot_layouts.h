@@ -1,0 +1,137 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The messages of snapshots that are ours alone, as tables (layout.h), and the numbers of the
+// records.
+//
+// Layer: wire, private to the snapshot codec.
+#pragma once
+
+#include <cstdint>
+#include <tuple>
+#include <vector>
+
+#include "base/digest.h"
+#include "base/strong_id.h"
+#include "model/cluster.h"
+#include "model/node.h"
+#include "wire/protobuf/layout.h"
+
+namespace almanac::wire {
+
+/// Fields of almanac.schema.Snapshot.
+enum SnapshotField : std::uint32_t { kSnapshotVersionField = 1, kSnapshotRecordField = 2 };
+
+/// Fields of almanac.schema.SnapshotRecord: what a record holds.
+enum class RecordKind : std::uint32_t {
+  kData = 1,
+  kDatabase = 2,
+  kRetentionPolicy = 3,
+  kShardGroup = 4,
+  kUser = 5,
+  kPrivateState = 6,
+  kEnd = 15,
+  kClientSession = 20,
+  kLease = 21,
+  kRemovalJob = 22,
+};
+
+template <>
+struct Layout<model::Member> {
+  using T = model::Member;
+  static constexpr auto kRows = std::tuple{
+      Required(1, "raft_id", &T::raft_id), Required(2, "http_address", &T::http_address),
+      Required(3, "raft_address", &T::raft_address), Required(4, "node_id", &T::node_id)};
+};
+
+struct PrivateStateMessage {
+  model::GroupId group_id{};
+  std::int64_t cluster_time = 0;
+  RaftId next_raft_id;
+  std::vector<model::Member> members;
+};
+
+template <>
+struct Layout<PrivateStateMessage> {
+  using T = PrivateStateMessage;
+  static constexpr auto kRows = std::tuple{
+      Required(1, "group_id", &T::group_id), Required(2, "cluster_time", &T::cluster_time),
+      Required(3, "next_raft_id", &T::next_raft_id), Repeated(4, "members", &T::members)};
+};
+
+template <>
+struct Layout<model::Lease> {
+  using T = model::Lease;
+  static constexpr auto kRows = std::tuple{Required(1, "name", &T::name),
+                                           Required(2, "owner", &T::owner),
+                                           Required(3, "expires_at", &T::expires_at),
+                                           Required(4, "expires_wall", &T::expires_wall),
+                                           Required(5, "duration", &T::duration),
+                                           Required(6, "token", &T::token)};
+};
+
+template <>
+struct Value<model::RemovalStep> : Varint<model::RemovalStep> {};
+
+template <>
+struct Layout<model::RemovalJob> {
+  using T = model::RemovalJob;
+  static constexpr auto kRows = std::tuple{Required(1, "raft_id", &T::raft_id),
+                                           Required(2, "node_id", &T::node_id),
+                                           Required(3, "http_address", &T::http_address),
+                                           Required(4, "raft_address", &T::raft_address),
+                                           Required(5, "step", &T::step),
+                                           Required(6, "begun_at", &T::begun_at),
+                                           Required(7, "is_forced", &T::is_forced),
+                                           Required(8, "request", &T::request),
+                                           Required(9, "begun_wall", &T::begun_wall)};
+};
+
+template <>
+struct Layout<model::Outcome> {
+  using T = model::Outcome;
+  static constexpr auto kRows =
+      std::tuple{Defaulted(1, "error", &T::error), Defaulted(2, "value", &T::value)};
+};
+
+template <>
+struct Layout<model::RecordedOutcome> {
+  using T = model::RecordedOutcome;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "sequence", &T::sequence), Required(2, "index", &T::index),
+                 Required(3, "outcome", &T::outcome)};
+};
+
+template <>
+struct Layout<model::ClientSession> {
+  using T = model::ClientSession;
+  static constexpr auto kRows = std::tuple{
+      Required(1, "client", &T::client), Required(2, "last_used", &T::last_used),
+      Required(3, "forgotten_below", &T::forgotten_below), Repeated(4, "outcomes", &T::outcomes)};
+};
+
+struct SnapshotEndMessage {
+  std::uint64_t records = 0;
+  Digest full_digest;
+};
+
+template <>
+struct Value<Digest> {
+  static constexpr WireType kType = WireType::kFixed64;
+  static bool Decode(const Field& field, DecodeScope&, Digest* out) {
+    out->value = field.scalar;
+    return true;
+  }
+  static void Encode(std::uint32_t number, Digest value, BackwardWriter& out) {
+    out.Fixed64Field(number, value.value);
+  }
+};
+
+template <>
+struct Layout<SnapshotEndMessage> {
+  using T = SnapshotEndMessage;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "records", &T::records), Required(2, "full_digest", &T::full_digest)};
+};
+
+}  // namespace almanac::wire
