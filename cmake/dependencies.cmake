@@ -4,8 +4,7 @@
 # Every library we use, all from the distribution's packages (see docs/decisions).
 
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url program_options)
-find_package(Protobuf 3.21 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(CURL REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(ZLIB REQUIRED)
@@ -20,6 +19,7 @@ pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(crypt REQUIRED IMPORTED_TARGET libcrypt)
 pkg_check_modules(deflate REQUIRED IMPORTED_TARGET libdeflate)
 if(ALMANAC_TESTS)
+  find_package(Protobuf 3.21 REQUIRED)
   find_package(GTest CONFIG REQUIRED)
   find_package(rapidcheck CONFIG REQUIRED)
 endif()

@@ -134,10 +134,6 @@ inline constexpr std::size_t kPasswordChecksMax = 64;
 /// Callers that wait for these checks: as many as there can be connections.
 inline constexpr std::size_t kPasswordCallersMax = 16384;
 
-// Long polls.
-/// Held polls in one process.
-inline constexpr std::size_t kWaitersMax = 16384;
-
 // Starting, joining, stopping (contracts 16, 34, 35).
 inline constexpr std::chrono::seconds kCatchUpTimeout{30};
 /// At once, on one node; more are told to come again. Each holds one of eight workers.

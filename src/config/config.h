@@ -52,7 +52,7 @@ struct MetaConfig {
   std::vector<std::string> join;
   std::string https_ca_certificate;
   std::uint64_t snapshot_log_bytes = 16 * 1024 * 1024;
-  Duration idle_poll_time = std::chrono::microseconds(500);
+  Duration idle_poll_time = std::chrono::microseconds(500);  ///< Accepted; has no effect.
   std::string raft_shared_secret;
   bool allow_insecure = false;
 };

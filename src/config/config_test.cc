@@ -134,12 +134,9 @@ TEST(Config, ValuesThatCannotWorkNameTheLineAndWhatToWrite) {
   EXPECT_EQ(problems("[meta]\nhttp-bind-address = \":70000\"\n"),
             (Warnings{"key \"meta.http-bind-address\" in line 2: \":70000\" has no port from 0 to "
                       "65535"}));
-  for (const std::string time : {"1s", "-1ms"}) {
-    EXPECT_EQ(problems("[meta]\nidle-poll-time = \"" + time + "\"\n"),
-              (Warnings{"key \"meta.idle-poll-time\" in line 2: " + time +
-                        " is not from 0s (never) to 10ms"}));
+  for (const std::string time : {"0s", "500us", "1s"}) {
+    EXPECT_EQ(problems("[meta]\nidle-poll-time = \"" + time + "\"\n"), Warnings{});
   }
-  EXPECT_EQ(problems("[meta]\nidle-poll-time = \"0s\"\n"), Warnings{});
   for (const std::string host :
        {"", "meta1", "meta_1.example.com", "10.0.0.1", "[fd00::1]", "fd00::1"}) {
     EXPECT_EQ(problems("hostname = \"" + host + "\"\n"), Warnings{}) << host;

@@ -14,9 +14,6 @@
 namespace almanac::server {
 namespace {
 
-/// A disk that takes longer gains nothing from processors that are awake.
-constexpr Duration kIdlePollTimeMax = std::chrono::milliseconds(10);
-
 bool IsOneOf(char c, std::string_view others) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
          others.find(c) != std::string_view::npos;
@@ -113,12 +110,6 @@ std::optional<ValueProblem> FindValueProblem(std::string_view section, std::stri
     if (section != "meta" || name != key || colon == std::string::npos) continue;
     if (!IsPort(std::string_view(*address).substr(colon + 1)))
       return ValueProblem{InQuotes(*address) + " has no port from 0 to 65535"};
-  }
-  if (section == "meta" && name == "idle-poll-time") {
-    const Duration time = config.meta.idle_poll_time;
-    if (time >= Duration::zero() && time <= kIdlePollTimeMax) return std::nullopt;
-    return ValueProblem{FormatGoDuration(time) + " is not from 0s (never) to " +
-                        FormatGoDuration(kIdlePollTimeMax)};
   }
   if (section == "logging" && name == "level") {
     return CheckWord(config.logging.level, "info", {"debug", "info", "warn", "error"});

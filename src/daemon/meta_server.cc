@@ -12,12 +12,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/idle_poller.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/os/posix_file_system.h"
 #include "base/os/socket.h"
-#include "base/processor_quota.h"
 #include "base/random.h"
 #include "daemon/admin_parts.h"
 #include "daemon/data_node_parts.h"
@@ -36,15 +34,6 @@ namespace almanac::apps {
 namespace {
 
 constexpr std::chrono::seconds kDrainTimeout{1};
-
-/// Under a quota, polling would take from the server's own threads.
-Duration IdlePollTime(const server::Config& config, FileSystem& files) {
-  if (config.meta.idle_poll_time == Duration::zero() || !HasProcessorQuota(files)) {
-    return config.meta.idle_poll_time;
-  }
-  log::Info("No idle polling: there is a quota on this process's processor time");
-  return Duration::zero();
-}
 
 [[noreturn]] void EndProcess(const Error& error) {
   log::Failure("This member can't go on", {{"error", error.message}});
@@ -92,7 +81,6 @@ struct MetaServer::Parts {
   std::optional<store::NodeFile> node_file;
   std::optional<DirectoryWatch> directory_watch;
   consensus::Measurements measurements;
-  IdlePoller idle_poller{IdlePollTime(config, files), clock};
   WorkerPools pools;
   std::unique_ptr<http::Client> client;
   std::unique_ptr<http::Client> data_client;
@@ -179,7 +167,7 @@ Status MetaServer::Parts::Compose(bool single_server, std::string version) {
   replicas.emplace(RaftReplicaOptions{directory->raft_path(), config.meta.election_timeout,
                                       config.meta.snapshot_log_bytes},
                    RaftReplicaEnvironment{clock, random, files, pools.raft, pools.names, *listener,
-                                          EndProcess, &measurements, &idle_poller});
+                                          EndProcess, &measurements});
   std::vector<Executor*> loops;
   for (unsigned i = 0; i < http->loop_count(); ++i) loops.push_back(&http->executor(i));
   node.emplace(config, std::move(self),

@@ -79,8 +79,7 @@ Result<std::unique_ptr<server::Replica>> RaftReplicas::Start(
             refusal.is_authenticated && refusal.code == raft::RefusalCode::kRemovedMember;
         on_refused(peer, as_removed, std::string(raft::Name(refusal.code)) + ": " + refusal.text);
       },
-      environment_.measurements,
-      environment_.idle_poller};
+      environment_.measurements};
   auto node = raft::RaftNode::Start(options, environment);
   if (!node) return tl::unexpected(node.error());
   // Alone, there is nobody to wait for.

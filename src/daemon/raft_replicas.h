@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/idle_poller.h"
 #include "base/os/file_system.h"
 #include "base/os/thread.h"
 #include "base/random.h"
@@ -40,7 +39,6 @@ struct RaftReplicaEnvironment {
   /// The member can't go on: ends the process.
   std::function<void(const Error&)> on_fatal;
   consensus::Measurements* measurements = nullptr;
-  IdlePoller* idle_poller = nullptr;
 };
 
 class RaftReplicas final : public Replicas {

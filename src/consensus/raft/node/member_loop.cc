@@ -52,11 +52,7 @@ Status MemberLoop::Start() {
                                               static_cast<TransportEvents&>(*this));
   measured_log_ = std::make_unique<MeasuredLog>(*files_.log, loop_->clock(), measurements_,
                                                 published_.stall_watch());
-  log_ = std::make_unique<TurnLog>(*measured_log_, [this] {
-    SendQueued();
-    // The disk, the peers' answers and the next command come soon.
-    if (environment_.idle_poller != nullptr) environment_.idle_poller->OnWork();
-  });
+  log_ = std::make_unique<TurnLog>(*measured_log_, [this] { SendQueued(); });
   const RaftCoreEnvironment core{*log_,       *files_.snapshots,     *transport_,   state_machine_,
                                  background_, environment_.on_fatal, &measurements_};
   auto created = RaftCore::Create(CoreOptions(), core, std::move(files_.recovered));

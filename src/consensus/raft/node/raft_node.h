@@ -13,7 +13,6 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/idle_poller.h"
 #include "base/os/event_loop.h"
 #include "base/os/file_system.h"
 #include "base/os/thread.h"
@@ -64,8 +63,6 @@ struct RaftNodeEnvironment {
   std::function<void(RaftId, const Refusal&)> on_refused;
   /// What is counted; null: nobody looks.
   Measurements* measurements = nullptr;
-  /// Hears of each write of the log that has to be durable, before it begins; null: nobody does.
-  IdlePoller* idle_poller = nullptr;
 };
 
 struct StopOptions {
