@@ -45,6 +45,9 @@ elseif(ALMANAC_SANITIZE)
   message(FATAL_ERROR "ALMANAC_SANITIZE is '${ALMANAC_SANITIZE}'; use 'address', 'thread' or nothing")
 endif()
 
+# Programs name their sources relative to the checkout, so two checkouts compile to the same objects.
+add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
 find_program(ALMANAC_CCACHE ccache)
 if(ALMANAC_CCACHE)
   # hash_dir off, and paths below the sources relative: build trees share what they compiled, those of another clone

@@ -4,7 +4,7 @@
 # The standard library's headers and GoogleTest's, parsed once a build instead of once a file: a third of the time
 # that a full build takes. Nothing of ours is in there, so no change of ours compiles everything again.
 #
-# The debug and asan presets go further and compile files by the eight (CMAKE_UNITY_BUILD), which saves another third, and
+# The debug, release and asan presets go further and compile files by the eight (CMAKE_UNITY_BUILD), which saves another third, and
 # costs some seconds after a change. So the names of a folder's anonymous namespaces must differ.
 #
 # Each file still includes what it uses: the tsan build does without either, and has the warnings that are off here.
@@ -19,7 +19,7 @@ set(ALMANAC_COMMON_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <con
     <thread> <unordered_map> <utility> <variant> <vector> <tl/expected.hpp>)
 
 # almanac_precompile(TARGET like): TARGET takes the headers from `like`, which must be compiled with the same options:
-# almanac_common_headers for libraries, almanac_test_headers for what links GoogleTest.
+# almanac_common_headers for libraries, almanac_test_headers or almanac_optimized_test_headers for tests.
 function(almanac_precompile target like)
   if(ALMANAC_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM ${like})
@@ -38,9 +38,12 @@ if(ALMANAC_PRECOMPILE)
   target_compile_options(almanac_common_headers PRIVATE ${ALMANAC_WARNINGS})
   target_precompile_headers(almanac_common_headers PRIVATE ${ALMANAC_COMMON_HEADERS})
   if(ALMANAC_TESTS)
-    add_executable(almanac_test_headers ${CMAKE_BINARY_DIR}/nothing.cc)
-    target_compile_options(almanac_test_headers PRIVATE ${ALMANAC_WARNINGS})
-    target_precompile_headers(almanac_test_headers PRIVATE ${ALMANAC_COMMON_HEADERS} <gtest/gtest.h>)
-    target_link_libraries(almanac_test_headers PRIVATE GTest::gmock GTest::gtest_main Threads::Threads)
+    foreach(headers almanac_test_headers almanac_optimized_test_headers)
+      add_executable(${headers} ${CMAKE_BINARY_DIR}/nothing.cc)
+      target_compile_options(${headers} PRIVATE ${ALMANAC_WARNINGS})
+      target_precompile_headers(${headers} PRIVATE ${ALMANAC_COMMON_HEADERS} <gtest/gtest.h>)
+      target_link_libraries(${headers} PRIVATE GTest::gmock GTest::gtest_main Threads::Threads)
+    endforeach()
+    target_compile_options(almanac_test_headers PRIVATE -O0)
   endif()
 endif()

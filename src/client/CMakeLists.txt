@@ -11,6 +11,7 @@ add_library(almanac STATIC
 target_include_directories(almanac PUBLIC ${CMAKE_SOURCE_DIR}/include PRIVATE ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(almanac PRIVATE ${ALMANAC_WARNINGS})
 almanac_precompile(almanac almanac_common_headers)
+almanac_keep_planted_sources_apart()
 target_link_libraries(almanac PRIVATE
   almanac_base almanac_credentials almanac_http almanac_http_client almanac_model almanac_wire
   Boost::json OpenSSL::Crypto)

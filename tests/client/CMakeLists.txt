@@ -9,7 +9,7 @@ endif()
 # almanac_client_test(NAME TIMEOUT SOURCES..): what users of the library see, so it sees no more of it than they do.
 function(almanac_client_test name timeout)
   almanac_test(${name} SOURCES ${ARGN} DEPS almanac almanac_test_cluster
-               LABELS client TIMEOUT ${timeout})
+               LABELS client TIMEOUT ${timeout} OPTIMIZED)
   target_compile_definitions(${name} PRIVATE ALMANAC_META_PROGRAM="$<TARGET_FILE:influxd-meta>")
   add_dependencies(${name} influxd-meta)
   set_tests_properties(${name} PROPERTIES PROCESSORS 2)

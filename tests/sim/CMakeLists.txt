@@ -7,13 +7,13 @@ set(trap_sources
 almanac_test(raft_scenarios_test
   SOURCES quiet_main.cc raft_scenarios_disk_test.cc raft_scenarios_membership_test.cc
           raft_scenarios_test.cc raft_traps_test.cc ${trap_sources}
-  DEPS almanac_sim LABELS sim TIMEOUT 120)
+  DEPS almanac_sim LABELS sim TIMEOUT 120 OPTIMIZED)
 almanac_test(raft_seeds_test SOURCES raft_seeds_test.cc raft_workload.cc seeds_main.cc
-  DEPS almanac_sim LABELS sim TIMEOUT 600)
+  DEPS almanac_sim LABELS sim TIMEOUT 600 OPTIMIZED)
 target_compile_definitions(raft_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")
 almanac_test(raft_guards_test SOURCES raft_guards_test.cc raft_workload.cc ${trap_sources}
-  DEPS almanac_sim_guard_switches LABELS sim TIMEOUT 120)
+  DEPS almanac_sim_guard_switches LABELS sim TIMEOUT 120 OPTIMIZED)
 almanac_test(exactly_once_seeds_test SOURCES quiet_main.cc exactly_once_seeds_test.cc
-  DEPS almanac_sim almanac_store almanac_wire LABELS sim TIMEOUT 300)
+  DEPS almanac_sim almanac_store almanac_wire LABELS sim TIMEOUT 300 OPTIMIZED)
 add_subdirectory(cluster)
