@@ -65,9 +65,9 @@ install(CODE "
          PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ)
   endif()" COMPONENT server)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/influxd-meta.service DESTINATION lib/systemd/system COMPONENT server)
-install(FILES ${CMAKE_SOURCE_DIR}/docs/operations.md ${CMAKE_SOURCE_DIR}/docs/configuration.md
-              ${CMAKE_SOURCE_DIR}/docs/http_api.md
-        DESTINATION share/doc/almanac-meta COMPONENT server)
+foreach(page install cluster migrate security monitoring backup troubleshooting configuration http_api)
+  install(FILES ${CMAKE_SOURCE_DIR}/docs/${page}.md DESTINATION share/doc/almanac-meta COMPONENT server)
+endforeach()
 
 install(TARGETS influxd-ctl RUNTIME COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)

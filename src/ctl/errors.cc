@@ -78,7 +78,7 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
                invocation.RunHereAs(
                    " -auth-type jwt -secret-file <a file with internal-shared-secret>",
                    invocation.command_line()) +
-               "; then make the admin user (docs/operations.md#turn-authentication-on)";
+               "; then make the admin user (docs/security.md#turn-on-authentication)";
       }
       return "see what is there: " + invocation.Run(refusal.node, "show");
   }

@@ -35,7 +35,7 @@ struct MetricsSources {
 
 inline constexpr const char* kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-/// Text form 0.0.4. docs/operations.md has the names.
+/// Text form 0.0.4. docs/monitoring.md has the names.
 [[nodiscard]] std::string MetricsText(const MetricsSources& sources);
 
 }  // namespace almanac::server
