@@ -1,0 +1,290 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""One interface over a data node process: the fake (almanac-fake-data-node) or a real influxd.
+
+Both kinds read the same configuration file and are observed only through what a real node offers: its HTTP API, the
+status on its TCP port, and client.json.
+"""
+import base64
+import contextlib
+import dataclasses
+import http.client
+import json
+import os
+import signal
+import ssl
+import subprocess
+import time
+import urllib.parse
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+import process_cluster as pc
+
+VARIABLE = "ALMANAC_DATA_NODE"
+FAKE_PROGRAM = "almanac-fake-data-node"
+
+#: User name and password.
+Credentials = tuple[str, str]
+#: Configuration values by section; the section "" holds the top-level keys.
+Sections = Mapping[str, Mapping[str, object]]
+
+
+class RequestError(ValueError):
+    """A data node rejected a request. `pc.wait_for` retries after this error, as after a connection error."""
+
+    def __init__(self, status: int, message: str) -> None:
+        super().__init__(f"{status}: {message}")
+        self.status, self.message = status, message
+
+
+@dataclasses.dataclass(frozen=True)
+class Program:
+    """The executable that plays the data nodes."""
+
+    path: str
+    is_real: bool
+
+
+def fake_program(bin_dir: str) -> Program:
+    return Program(os.path.join(bin_dir, FAKE_PROGRAM), is_real=False)
+
+
+def real_program() -> Program | None:
+    """The influxd that ALMANAC_DATA_NODE names, or None if the variable is unset or empty."""
+    path = os.environ.get(VARIABLE)
+    if not path:
+        return None
+    if not os.path.isfile(path) or not os.access(path, os.X_OK):
+        raise pc.ClusterError(f"{VARIABLE}={path} is not an executable file; set it to the absolute path of influxd")
+    return Program(os.path.abspath(path), is_real=True)
+
+
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    """The settings that scenarios vary."""
+
+    #: The address to bind and advertise. Use an address other than loopback only inside a network namespace.
+    host: str = pc.LOOPBACK
+    #: Words in front of the command, for example to enter a namespace.
+    prefix: Sequence[str] = ()
+    #: The HTTP API requires a user name and password.
+    auth: bool = False
+    #: The meta servers' internal-shared-secret, if they require authentication.
+    meta_secret: str = ""
+    #: The meta servers use TLS. The node accepts any certificate.
+    meta_tls: bool = False
+    #: PEM files (certificate, key) for TLS on the TCP port. The HTTP API never uses TLS.
+    tcp_tls: tuple[str, str] | None = None
+    #: How often the node requests the lease and runs the continuous queries that are due.
+    continuous_query_interval: str = "250ms"
+    announce_interval: str = "1s"
+    #: Further configuration values, which override the others.
+    extra: Sections = dataclasses.field(default_factory=dict)
+
+
+class DataNode:
+    """One data node: its directory, its addresses, and its process while it runs."""
+
+    def __init__(self, program: Program, root: str, settings: Settings | None = None,
+                 addresses: tuple[str, str] | None = None) -> None:
+        """`addresses` are the TCP and the HTTP address; the default is two free ports."""
+        self.program, self.root, self.name = program, root, os.path.basename(root)
+        self.settings = settings or Settings()
+        self.tcp, self.http = addresses or (f"{self.settings.host}:{pc.free_port()}",
+                                            f"{self.settings.host}:{pc.free_port()}")
+        self.meta_dir, self.data_dir = os.path.join(root, "meta"), os.path.join(root, "data")
+        self.client_file = os.path.join(self.meta_dir, "client.json")
+        self.log = os.path.join(root, "log")
+        #: Sent with every request that does not name other credentials.
+        self.credentials: Credentials | None = None
+        self.process: subprocess.Popen[bytes] | None = None
+        os.makedirs(self.meta_dir, exist_ok=True)
+
+    def write_config(self) -> str:
+        settings = self.settings
+        certificate, key = settings.tcp_tls or ("", "")
+        sections: dict[str, dict[str, object]] = {
+            "": {"hostname": settings.host, "bind-address": self.tcp, "gossip-frequency": settings.announce_interval},
+            "meta": {"dir": self.meta_dir, "meta-tls-enabled": settings.meta_tls,
+                     "meta-insecure-tls": settings.meta_tls, "meta-auth-enabled": bool(settings.meta_secret),
+                     "meta-internal-shared-secret": settings.meta_secret},
+            "data": {"dir": self.data_dir, "wal-dir": os.path.join(self.root, "wal"), "query-log-enabled": False},
+            "coordinator": {"https-enabled": bool(certificate), "https-certificate": certificate,
+                            "https-private-key": key, "https-insecure-tls": bool(certificate)},
+            "hinted-handoff": {"dir": os.path.join(self.root, "hh"), "retry-max-interval": "1s"},
+            "http": {"bind-address": self.http, "auth-enabled": settings.auth, "log-enabled": False},
+            "monitor": {"store-enabled": False},
+            "continuous_queries": {"run-interval": settings.continuous_query_interval, "log-enabled": False},
+            "logging": {"suppress-logo": True},
+        }
+        for section, values in settings.extra.items():
+            sections.setdefault(section, {}).update(values)
+        sections[""]["reporting-disabled"] = True
+        path = os.path.join(self.root, "influxdb.conf")
+        with open(path, "w", encoding="utf-8") as file:
+            for section, values in sections.items():
+                file.write(f"[{section}]\n" if section else "")
+                file.writelines(f"{name} = {json.dumps(value)}\n" for name, value in values.items())
+        return path
+
+    # Process control.
+
+    def start(self, wait: bool = True) -> "DataNode":
+        """A node that has joined a cluster serves only after a meta server has sent it the metadata."""
+        # INFLUXDB_* variables would override the configuration file, including its addresses and reporting-disabled.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("INFLUXDB_")}
+        command = [*self.settings.prefix, self.program.path, "-config", self.write_config()]
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            start_new_session=True, env={"GOMAXPROCS": "1", **environment})
+        if wait:
+            self.wait_up()
+        return self
+
+    def wait_up(self, seconds: float = 30) -> None:
+        def is_up() -> bool:
+            if not self.alive():
+                raise pc.ClusterError(f"{self.name} exited: {self.tail()}")
+            return self.request("GET", "/ping", timeout=2)[0] == 204 and bool(self.status())
+        pc.wait_for(f"{self.name} answers /ping", is_up, seconds, 0.05)
+
+    def alive(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def stop(self, seconds: float = 40) -> None:
+        """Sends SIGTERM and waits for the exit. A real node allows itself 30 s."""
+        self._signal(signal.SIGTERM)
+        try:
+            if self.process is not None:
+                self.process.wait(seconds)
+        except subprocess.TimeoutExpired as error:
+            self.kill()
+            raise pc.ClusterError(f"{self.name} did not exit within {seconds} s of SIGTERM: {self.tail()}") from error
+
+    def kill(self) -> None:
+        self._signal(signal.SIGKILL)
+        if self.process is not None:
+            self.process.wait()
+
+    def pause(self) -> None:
+        self._signal(signal.SIGSTOP)
+
+    def resume(self) -> None:
+        self._signal(signal.SIGCONT)
+
+    def _signal(self, number: signal.Signals) -> None:
+        if self.process is not None:
+            self.process.send_signal(number)
+
+    def tail(self, size: int = 3000) -> str:
+        try:
+            with open(self.log, "rb") as file:
+                return file.read()[-size:].decode("utf-8", "replace")
+        except FileNotFoundError:
+            return ""
+
+    # Cluster membership.
+
+    def status(self) -> dict[str, Any]:
+        """GET /status on the TCP port: nodeStatus ("joined" or "disjoined"), metaAddrs and the node's addresses."""
+        connection = http.client.HTTPConnection(self.tcp, timeout=5)
+        if self.settings.tcp_tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection = http.client.HTTPSConnection(self.tcp, timeout=5, context=context)
+        with contextlib.closing(connection):
+            connection.request("GET", "/status")
+            return dict(json.load(connection.getresponse()))
+
+    def meta_servers(self) -> list[str]:
+        """The meta servers that the node uses now, in the order in which it tries them."""
+        return list(self.status()["metaAddrs"] or [])
+
+    def saved_meta_servers(self) -> list[str]:
+        """The meta servers in client.json; empty if the file is missing."""
+        try:
+            with open(self.client_file, encoding="utf-8") as file:
+                return list(json.load(file)["MetaServers"] or [])
+        except FileNotFoundError:
+            return []
+
+    # The HTTP API. A request that times out raises TimeoutError.
+
+    def request(self, method: str, target: str, body: bytes | None = None, timeout: float = 20,
+                credentials: Credentials | None = None) -> tuple[int, bytes]:
+        headers = {}
+        if user := credentials or self.credentials:
+            headers["Authorization"] = "Basic " + base64.b64encode(":".join(user).encode()).decode()
+        with contextlib.closing(http.client.HTTPConnection(self.http, timeout=timeout)) as connection:
+            connection.request(method, target, body, headers)
+            response = connection.getresponse()
+            return response.status, response.read()
+
+    def write(self, database: str, lines: str | Iterable[str], *, policy: str = "", consistency: str = "one",
+              timeout: float = 20) -> None:
+        """Writes line protocol with times in nanoseconds. `consistency` is any, one, quorum or all."""
+        text = lines if isinstance(lines, str) else "\n".join(lines)
+        target = "/write?" + urllib.parse.urlencode({"db": database, "rp": policy, "consistency": consistency})
+        status, body = self.request("POST", target, text.encode(), timeout)
+        if status != 204:
+            raise RequestError(status, _error_text(body))
+
+    def query(self, statement: str, database: str = "", *, timeout: float = 20,
+              credentials: Credentials | None = None) -> list[dict[str, Any]]:
+        """Runs one statement and returns its rows as dictionaries by column. The key "series" holds the series name."""
+        target = "/query?" + urllib.parse.urlencode({"q": statement, "db": database, "epoch": "ns"})
+        status, body = self.request("POST", target, b"", timeout, credentials)
+        if status != 200:
+            raise RequestError(status, _error_text(body))
+        (result,) = json.loads(body)["results"]
+        if "error" in result:
+            raise RequestError(status, result["error"])
+        return [{"series": series.get("name", ""), **dict(zip(series["columns"], row, strict=True))}
+                for series in result.get("series", []) for row in series.get("values", [])]
+
+    def count(self, database: str, measurement: str = "m", *, policy: str = "", timeout: float = 20,
+              credentials: Credentials | None = None) -> int:
+        """The number of points with the field `v` in the whole cluster, as this node reads them."""
+        source = f'"{policy}"."{measurement}"' if policy else f'"{measurement}"'
+        rows = self.query(f"SELECT count(v) FROM {source}", database, timeout=timeout, credentials=credentials)
+        return int(rows[0]["count"]) if rows else 0
+
+    def databases(self, timeout: float = 20) -> list[str]:
+        """The databases in this node's copy of the metadata."""
+        return [row["name"] for row in self.query("SHOW DATABASES", timeout=timeout)]
+
+    def create_continuous_query(self, database: str, name: str = "cq") -> None:
+        """Creates a continuous query that is due every 500 ms."""
+        self.query(f'CREATE CONTINUOUS QUERY "{name}" ON "{database}" '
+                   f'BEGIN SELECT count(v) INTO "{name}" FROM "m" GROUP BY time(500ms) END')
+
+    def continuous_query_runs(self) -> int:
+        """How many continuous queries this process has run. It runs them only while it holds the lease."""
+        status, body = self.request("GET", "/debug/vars", timeout=5)
+        if status != 200:
+            raise RequestError(status, _error_text(body))
+        return int(json.loads(body)["cq"]["values"]["queryOk"])
+
+
+def _error_text(body: bytes) -> str:
+    try:
+        return str(json.loads(body)["error"])
+    except (ValueError, KeyError):
+        return body.decode("utf-8", "replace").strip()
+
+
+def points(count: int, start: int, step: int = 10**9, measurement: str = "m") -> list[str]:
+    """Line protocol for `count` points, `step` nanoseconds apart. Eight series spread them over the shards."""
+    return [f"{measurement},s={i % 8} v={i} {start + i * step}" for i in range(count)]
+
+
+def continuous_query_runners(nodes: Sequence[DataNode], seconds: float) -> list[DataNode]:
+    """Waits until a continuous query runs and returns the nodes that ran one; empty if none does within `seconds`."""
+    before = [node.continuous_query_runs() for node in nodes]
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        time.sleep(0.2)
+        if runners := [node for node, runs in zip(nodes, before, strict=True) if node.continuous_query_runs() > runs]:
+            return runners
+    return []

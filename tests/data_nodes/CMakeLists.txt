@@ -1,0 +1,24 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Scenarios with data nodes. Each is written once and runs against the fake and against real nodes.
+if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET almanac-fake-data-node)
+  return()
+endif()
+
+# almanac_data_node_test(NAME TIMEOUT [LABEL...]) registers NAME.py twice: fake_nodes_NAME with the label `cluster`
+# and the given labels, and real_nodes_NAME with the label `real-nodes`, which is skipped without ALMANAC_DATA_NODE.
+function(almanac_data_node_test name timeout)
+  foreach(kind fake real)
+    add_test(NAME ${kind}_nodes_${name}
+             COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --nodes ${kind}
+                     --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
+                     $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+    set_tests_properties(${kind}_nodes_${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+  endforeach()
+  set(labels cluster ${ARGN})
+  set_tests_properties(fake_nodes_${name} PROPERTIES LABELS "${labels}")
+  set_tests_properties(real_nodes_${name} PROPERTIES LABELS real-nodes)
+endfunction()
+
+almanac_data_node_test(join_test 180)

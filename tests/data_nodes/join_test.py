@@ -1,0 +1,44 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Data nodes join and leave a cluster."""
+import os
+import unittest
+
+import scenario
+from scenario import harness, pc
+
+
+def listed(cluster):
+    return {node["TCPAddr"]: node["ID"] for node in harness.state_of(cluster.leader())["DataNodes"]}
+
+
+class Join(unittest.TestCase):
+    def test_a_joined_node_is_listed_and_saves_the_meta_servers_in_their_order(self):
+        with scenario.Cluster() as cluster:
+            cluster.form()
+            node = cluster.new_data().start()
+            self.assertEqual(node.status()["nodeStatus"], "disjoined")
+            self.assertEqual(node.saved_meta_servers(), [])
+            cluster.must("add-data", node.tcp)
+            self.assertEqual(node.status()["nodeStatus"], "joined")
+            self.assertEqual(list(listed(cluster)), [node.tcp])
+            order = [meta["Addr"] for meta in harness.state_of(cluster.leader())["MetaNodes"]]
+            self.assertEqual(node.meta_servers(), order)
+            self.assertEqual(node.saved_meta_servers(), order)
+            pc.wait_for("the node has announced its version",
+                        lambda: cluster.nodes[0].get_json("/show-cluster")["data"][0]["version"], 15, 0.2)
+
+    def test_a_node_that_lost_client_json_is_attached_again_under_its_id(self):
+        with scenario.Cluster(size=1) as cluster:
+            (node,) = cluster.form().join_data(1)
+            before = listed(cluster)
+            node.kill()
+            os.remove(node.client_file)
+            self.assertEqual(node.start().status()["nodeStatus"], "disjoined")
+            cluster.must("add-data", node.tcp)
+            self.assertEqual(node.status()["nodeStatus"], "joined")
+            self.assertEqual(listed(cluster), before)
+
+
+if __name__ == "__main__":
+    scenario.main()

@@ -1,0 +1,85 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The base of scenarios that run against both fake and real data nodes.
+
+A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real` and the options of tests/cluster/harness.py.
+"""
+import argparse
+import os
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path[:0] = [os.path.join(ROOT, "scripts", "lib"), os.path.join(ROOT, "tests", "cluster")]
+
+import data_node  # noqa: E402
+import harness  # noqa: E402
+import process_cluster as pc  # noqa: E402
+
+SKIPPED = 77
+DAY = 86400 * 10**9
+#: A time in the past, at the start of a day, in nanoseconds.
+START = 19675 * DAY
+
+#: The real data node of this run; None selects the fake.
+REAL: data_node.Program | None = None
+
+
+class Cluster(harness.Cluster):
+    """Meta servers (`nodes`) and data nodes (`data`). Leaving the `with` block kills all of them."""
+
+    def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
+        super().__init__(size, settings)
+        self.data: list[data_node.DataNode] = []
+
+    def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
+        for node in self.data:
+            node.kill()
+            if kind is not None:
+                print(f"--- {node.name}, http {node.http}, tcp {node.tcp}\n{node.tail()}", file=sys.stderr)
+        super().__exit__(kind, *rest)
+
+    def new_data(self, settings: data_node.Settings | None = None) -> data_node.DataNode:
+        """A data node that is neither started nor joined."""
+        program = REAL or data_node.fake_program(self.bin_dir)
+        self.data.append(data_node.DataNode(program, os.path.join(self.root, f"data{len(self.data) + 1}"), settings))
+        return self.data[-1]
+
+    def join_data(self, count: int, settings: data_node.Settings | None = None) -> list[data_node.DataNode]:
+        """Starts `count` new data nodes and adds them to the cluster."""
+        nodes = [self.new_data(settings).start(wait=False) for _ in range(count)]
+        for node in nodes:
+            node.wait_up()
+            self.must("add-data", node.tcp)
+        return nodes
+
+    def must(self, *words: str) -> str:
+        """Runs influxd-ctl against the first running meta server and returns its output; a failure raises."""
+        done = self.ctl(*words, bind=next(node.http for node in self.nodes if node.alive()))
+        if done.returncode != 0:
+            raise pc.ClusterError(f"influxd-ctl {' '.join(words)}: {done.stderr.strip()}")
+        return str(done.stdout)
+
+    def create_database(self, name: str, copies: int = 2) -> None:
+        """Creates a database whose policy "rp" has one shard group per day; waits until running nodes know it."""
+        running = [node for node in self.data if node.alive() and node.meta_servers()]
+        running[0].query(f'CREATE DATABASE "{name}" WITH DURATION INF REPLICATION {copies} SHARD DURATION 1d NAME "rp"')
+        for node in running:
+            pc.wait_for(f"{node.name} knows {name}", lambda node=node: name in node.databases(), 20, 0.05)
+
+
+def main() -> None:
+    global REAL
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
+    options, sys.argv[1:] = parser.parse_known_args()
+    if options.nodes == "real":
+        try:
+            REAL = data_node.real_program()
+        except pc.ClusterError as error:
+            sys.exit(str(error))
+        if REAL is None:
+            print(f"skipped: set {data_node.VARIABLE} to the influxd of chengshiwen/influxdb-cluster 1.8.11-c1.2.0")
+            sys.exit(SKIPPED)
+    harness.main()
