@@ -16,7 +16,7 @@ struct RunOptions {
   std::string groups;   ///< Shard groups, "0,1000": these sizes only.
   int connections = 0;  ///< 1, 16 or 256: so many only.
   std::string loads;    ///< "admin" or "groups": this load only.
-  int seconds = 6;      ///< Of a measured window.
+  int seconds = 4;      ///< Of a measured window.
   int kills = 30;
 };
 

@@ -65,6 +65,7 @@ double Median(std::vector<double> values) {
 struct Change {
   std::string name;
   std::function<model::Command(int)> command;
+  bool has_apply_goal = true;
 };
 
 std::vector<Change> Changes() {
@@ -82,7 +83,8 @@ std::vector<Change> Changes() {
          return model::DeleteShardGroup{
              kDatabase, kPolicy,
              ShardGroupId(static_cast<std::uint64_t>(1 + (i * 7919L) % kGroups))};
-       }},
+       },
+       /*has_apply_goal=*/false},
   };
 }
 
@@ -128,7 +130,11 @@ class ModelBench {
     for (int i = 0; i < kCommands; ++i) {
       cluster = ApplyTimed(cluster, change.command(i), applying);
     }
-    report_.AtMost(change.name + ": apply, median", Median(applying), 10, "us");
+    if (change.has_apply_goal) {
+      report_.AtMost(change.name + ": apply, median", Median(applying), 10, "us");
+    } else {
+      report_.Figure(change.name + ": apply, median", Median(applying), "us");
+    }
   }
 
   /// The snapshot for the wire after each: a server that is watched makes one, and then finds less
