@@ -52,6 +52,11 @@ std::optional<std::uint64_t> Number(std::string_view text) {
 
 /// False: not understood.
 bool ParseFlag(std::string_view flag, std::string_view value, Options* options) {
+  if (flag == "--first") {  // A shorter default run, still with the regression seeds.
+    const std::uint64_t count = Number(value).value_or(0);
+    options->last = options->first + count - 1;
+    return count > 0;
+  }
   options->is_ci = false;
   if (flag == "--minutes") {
     const auto minutes = Number(value);
@@ -183,7 +188,8 @@ int RunAll(const SeedsProgram& program, const Options& options) {
 int SeedsMain(const SeedsProgram& program, const std::vector<std::string_view>& arguments) {
   const std::optional<Options> options = Parse(program, arguments);
   if (!options) {
-    std::fprintf(stderr, "usage: %s [--seed N | --seeds A..B] [--minutes N] [--print]\n",
+    std::fprintf(stderr,
+                 "usage: %s [--seed N | --seeds A..B | --first N] [--minutes N] [--print]\n",
                  program.name.c_str());
     return 2;
   }
