@@ -21,7 +21,7 @@ constexpr Duration kPauseMax = std::chrono::seconds(30);
 constexpr Duration kListedAfter = std::chrono::seconds(2);
 /// The server with the lowest address founds; each other one lets those before it try for so long.
 constexpr Duration kTurn = std::chrono::seconds(3);
-constexpr Duration kComplaintInterval = std::chrono::minutes(1);
+constexpr Duration kJoinComplaintInterval = std::chrono::minutes(1);
 
 /// It has a leader. One without can't be told from an unjoined one by its status; it promises
 /// nothing.
@@ -162,7 +162,7 @@ void Joiner::Report(const Status& done) {
   const bool is_news = problem != member_.join_problem() || now >= next_complaint_;
   member_.SetJoinProblem(problem);
   if (!is_news || done) return;
-  next_complaint_ = now + kComplaintInterval;
+  next_complaint_ = now + kJoinComplaintInterval;
   log::Warn("Can't join through a join peer yet", {{"error", problem}});
 }
 
