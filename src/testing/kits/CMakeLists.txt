@@ -14,7 +14,7 @@ almanac_library(kit_random_commands SOURCES random_commands.cc DEPS almanac_mode
 almanac_library(kit_transcripts SOURCES transcript_commands.cc transcript_state.cc transcript_text.cc
   DEPS almanac_model)
 almanac_library(kit_samples SOURCES samples.cc DEPS almanac_base almanac_schema)
-almanac_library(kit_recorded_state SOURCES recorded_state.cc DEPS almanac_base Boost::json)
+almanac_library(kit_recorded_state SOURCES recorded_state.cc DEPS almanac_base almanac_schema Boost::json)
 almanac_library(kit_client SOURCES client_test_kit.cc
   DEPS almanac almanac_http_client almanac_testing almanac_wire GTest::gtest)
 almanac_library(kit_data_node SOURCES data_node_test_kit.cc DEPS almanac_test_data_node almanac_testing GTest::gtest)
