@@ -1,0 +1,13 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Runs the shell blocks of the manual.
+if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET almanac-fake-data-node)
+  return()
+endif()
+
+add_test(NAME docs_quick_start_test
+         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/quick_start_test.py
+                 --bin $<TARGET_FILE_DIR:influxd-meta>
+                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+set_tests_properties(docs_quick_start_test PROPERTIES LABELS cluster TIMEOUT 180)
