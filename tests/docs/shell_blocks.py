@@ -54,7 +54,8 @@ def enter_private_network() -> None:
     """Restarts this program in a network namespace that has only loopback, so that pages can use the default ports."""
     if _INSIDE not in os.environ:
         as_root = [] if os.geteuid() == 0 else ["-r"]
-        os.execvpe("unshare", ["unshare", "-n", *as_root, sys.executable, "-B", *sys.argv], {**os.environ, _INSIDE: "1"})
+        os.environ[_INSIDE] = "1"
+        os.execvp("unshare", ["unshare", "-n", *as_root, sys.executable, "-B", *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
@@ -70,7 +71,8 @@ class Shell:
         for name, path in programs.items():
             (root / "bin" / name).symlink_to(Path(path).resolve(strict=True))
 
-    def run(self, blocks: Sequence[Block], variables: Mapping[str, str] | None = None, timeout: float = 120) -> list[str]:
+    def run(self, blocks: Sequence[Block], variables: Mapping[str, str] | None = None,
+            timeout: float = 120) -> list[str]:
         """Runs the blocks in one bash, and returns each block's output. Background processes continue until `close()`.
 
         Raises AssertionError if a command fails, an expected line is missing or the timeout expires.
@@ -90,11 +92,11 @@ class Shell:
                 ending = f"timed out after {timeout} s"
             *outputs, rest = Path(output.name).read_text(errors="replace").split(f"\n{_SEPARATOR}\n")
         if len(outputs) < len(blocks):
-            raise AssertionError(f"this block {ending}:\n{blocks[len(outputs)].commands}\noutput:\n{rest}{self._logs()}")
+            raise self._failure(blocks[len(outputs)], ending, rest)
         for block, printed in zip(blocks, outputs, strict=True):
             missing = [line for line in block.expected if line not in _lines(printed)]
             if missing:
-                raise AssertionError(f"this block did not print {missing}:\n{block.commands}\noutput:\n{printed}{self._logs()}")
+                raise self._failure(block, f"did not print {missing}", printed)
         return outputs
 
     def close(self) -> None:
@@ -103,8 +105,10 @@ class Shell:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(group, signal.SIGKILL)
 
-    def _logs(self) -> str:
-        return "".join(f"\n{log.name}:\n{log.read_text(errors='replace')[-2000:]}" for log in sorted(self.directory.rglob("*.log")))
+    def _failure(self, block: Block, problem: str, printed: str) -> AssertionError:
+        logs = "".join(f"\n{log.name}:\n{log.read_text(errors='replace')[-2000:]}"
+                       for log in sorted(self.directory.rglob("*.log")))
+        return AssertionError(f"this block {problem}:\n{block.commands}\noutput:\n{printed}{logs}")
 
 
 @contextlib.contextmanager
