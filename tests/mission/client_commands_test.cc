@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
+#include "client/client_test_kit.h"
 #include "testing/cluster/meta_server_process.h"
-#include "testing/kits/client_test_kit.h"
 
 namespace almanac::testing {
 namespace {

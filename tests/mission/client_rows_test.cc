@@ -12,9 +12,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/client_test_kit.h"
 #include "testing/cluster/fault_proxy.h"
 #include "testing/cluster/meta_server_process.h"
-#include "testing/kits/client_test_kit.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::testing {
