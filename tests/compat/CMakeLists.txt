@@ -1,0 +1,23 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# The promises to users of the last release: its files open, its client programs build, and its interfaces exist.
+if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl)
+  return()
+endif()
+
+# almanac_compat_test(NAME LABEL [FILE...]) registers NAME.py. The files are build products that it needs.
+function(almanac_compat_test name label)
+  add_test(NAME compat_${name}
+           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --bin $<TARGET_FILE_DIR:influxd-meta>
+                   --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> ${ARGN})
+  set_tests_properties(compat_${name} PROPERTIES LABELS ${label} TIMEOUT 240)
+endfunction()
+
+almanac_compat_test(stored_files_test compat)
+almanac_compat_test(interfaces_test compat)
+almanac_compat_test(rolling_upgrade_test long)
+if(NOT ALMANAC_SANITIZE)
+  almanac_compat_test(client_program_test compat ${CMAKE_BINARY_DIR}/bundle/libalmanac.a)
+  set_tests_properties(compat_client_program_test PROPERTIES ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
+endif()

@@ -1,0 +1,65 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""What the compatibility tests share with record.py, which makes their fixtures."""
+import json
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "cluster"))
+
+import harness  # noqa: E402
+import process_cluster as pc  # noqa: E402
+
+FIXTURES = HERE / "released"
+#: Where scripts/build_released builds the release.
+RELEASED_BUILD = HERE.parents[1] / "build" / "released"
+#: The recorded leases outlast every test.
+SETTINGS = {**harness.QUICK, "lease-duration": "100h", "snapshot-log-bytes": 65536}
+
+
+def run(*command, **options):
+    """Returns the standard output, as bytes, of a command that must succeed."""
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=200, **options)
+    if done.returncode != 0:
+        raise AssertionError(f"{shlex.join(map(str, command))}: status {done.returncode}\n{done.stderr.decode()}")
+    return done.stdout
+
+
+def program(name):
+    return Path(harness.BIN, name)
+
+
+def recorded(name):
+    return json.loads((FIXTURES / name).read_text("utf-8"))
+
+
+def unpack(name, parent):
+    """Extracts one of the folders that the release wrote, and returns its path."""
+    run("tar", "--no-same-owner", "-xJf", FIXTURES / "files.tar.xz", "-C", parent, name)
+    return Path(parent, name)
+
+
+def identity_in(folder):
+    return json.loads(Path(folder, "node.json").read_text("utf-8"))
+
+
+def wait_ready(node):
+    pc.wait_for(f"{node.name} is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200, 30)
+    return node
+
+
+def compile_client(output, *flags):
+    run(os.environ.get("CXX", "c++"), "-std=c++20", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
+        "-Wno-deprecated-declarations", "-Wno-missing-field-initializers",
+        HERE / "released_client.cc", "-o", output, *flags)
+
+
+def call_every_function(client):
+    with harness.Cluster(2, settings=harness.QUICK) as cluster:
+        first, second = cluster.start_all().nodes
+        cluster.add_meta(first)
+        run(client, "calls", Path(cluster.root, "client"), first.http, second.http)

@@ -1,0 +1,196 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the fixtures in tests/compat/released with the programs and the library of the release.
+
+Run scripts/build_released first. Needs faketime and strace. The fixtures stand for files that users have, so never
+record them again to make a test pass.
+"""
+import json
+import re
+import shutil
+import subprocess
+import tarfile
+import time
+from pathlib import Path
+
+import yaml
+
+from compat_kit import (FIXTURES, RELEASED_BUILD, SETTINGS, call_every_function, compile_client, harness, identity_in,
+                        pc, program, run, wait_ready)
+import command_ids
+import wire
+
+#: No test listens here, so a server that opens the fixture cannot reach another test's servers.
+HOST = "127.0.91.1"
+FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+HOUR = 3600 * 10**9
+DAY = 24 * HOUR
+FLAG_VALUES = {"duration": "1s", "host:port": f"{HOST}:1"}
+
+
+class Recorder:
+    """Fills one server with every kind of state."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.node = self.new_node("server")
+        self.clock = Path(cluster.root, "clock")
+        self.commands = []   # Those with an id, and their responses.
+        self.client = command_ids.new_client()
+
+    def new_node(self, name):
+        return self.cluster.add_node(name, http=f"{HOST}:{pc.free_port()}", raft=f"{HOST}:{pc.free_port()}",
+                                     settings=SETTINGS)
+
+    def send(self, command):
+        status, _, body = self.node.execute(command)
+        assert status == 200, body
+        return wire.decode_response(body)
+
+    def execute(self, kind, **fields):
+        response = self.send(wire.encode_command(wire.command(kind, **fields)))
+        assert "Error" not in response, (kind, response)
+
+    def execute_with_id(self, user):
+        command = command_ids.with_id(command_ids.create_user(user), self.client, len(self.commands) + 1, 1)
+        self.commands.append({"request": command.hex(), "response": self.send(command)})
+
+    def fill(self, name, number):
+        for port in (2 * number, 2 * number + 1):
+            self.execute("CreateDataNode", HTTPAddr=f"{HOST}:{port + 10}", TCPAddr=f"{HOST}:{port}")
+        self.execute("CreateDatabase", Name=name)
+        self.execute("CreateRetentionPolicy", Database=name, Default=True,
+                     RetentionPolicy={"Name": "days", "Duration": 0, "ShardGroupDuration": DAY, "ReplicaN": 2})
+        self.execute("CreateRetentionPolicy", Database=name,
+                     RetentionPolicy={"Name": "wöchentlich", "Duration": 7 * DAY, "ShardGroupDuration": HOUR,
+                                      "ReplicaN": 1})
+        for day in (1, 2, 3):
+            self.execute("CreateShardGroup", Database=name, Policy="days", Timestamp=day * DAY)
+        self.execute("DeleteShardGroup", Database=name, Policy="days", ShardGroupID=3 * number - 2)
+        self.execute("TruncateShardGroups", Timestamp=3 * DAY + HOUR)
+        self.execute("CreateContinuousQuery", Database=name, Name="mean", Query=(
+            f"CREATE CONTINUOUS QUERY mean ON {name} BEGIN SELECT mean(v) INTO m FROM p GROUP BY time(1h) END"))
+        self.execute("CreateSubscription", Name="copy", Database=name, RetentionPolicy="days", Mode="ANY",
+                     Destinations=[f"udp://{HOST}:20", f"http://{HOST}:21"])
+        self.execute("CreateUser", Name=f"{name}-admin", Hash=f"hash of {name}", Admin=True)
+        self.execute_with_id(f"{name}-reader")
+        self.execute_with_id(f"{name}-reader")   # A refusal is remembered too.
+        self.execute("SetPrivilege", Username=f"{name}-reader", Database=name, Privilege=1)
+        self.node.get_json(f"/lease?name={name}&nodeid={harness.state_of(self.node)['DataNodes'][-1]['ID']}")
+
+    def add_and_remove_member(self, name):
+        guest = self.new_node(name).start()
+        self.cluster.add_meta(guest, bind=self.node.http)
+        run(program("influxd-ctl"), "-bind", self.node.http, "remove-meta", "-y", guest.http)
+        guest.stop()
+
+    def snapshots(self):
+        return sorted(Path(self.node.dir).glob("raft/snapshots/*.snap"))
+
+    def take_snapshot(self):
+        before = self.snapshots()
+        self.send(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+        pc.wait_for("a snapshot", lambda: self.snapshots() != before)
+
+    def write_entry_of_version_2(self):
+        """Such an entry names data nodes that were silent for an hour. Two steps keep the client's session alive."""
+        self.clock.write_text("+0\n")
+        self.node.kill()
+        self.node.environment = {"LD_PRELOAD": str(FAKETIME), "FAKETIME_TIMESTAMP_FILE": str(self.clock),
+                                 "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
+        wait_ready(self.node.start())
+        time.sleep(6)   # The server notes the data nodes.
+        for minutes in (40, 80):
+            self.clock.with_suffix(".new").write_text(f"+{60 * minutes}\n")
+            self.clock.with_suffix(".new").replace(self.clock)
+            self.execute_with_id(f"after-{minutes}-minutes")
+        heard = harness.state_of(self.node)["DataNodes"][:2]
+        for node in heard:
+            announcement = json.dumps({"tcpAddr": node["TCPAddr"], "nodeType": "data"})
+            pc.request(self.node.http, "POST", "/announce", announcement)
+        self.execute("CreateShardGroup", Database="in_log", Policy="days", Timestamp=9 * DAY)
+        group = harness.state_of(self.node)["Databases"][-1]["RetentionPolicies"][1]["ShardGroups"][-1]
+        owners = {owner for shard in group["Shards"] for owner in shard["Owners"]}
+        assert owners == {node["ID"] for node in heard}, group
+        self.node.kill()
+        self.node.environment = {}
+        wait_ready(self.node.start())
+
+
+def record_files(cluster, client):
+    recorder = Recorder(cluster)
+    node, out = recorder.node, Path(cluster.root, "files")
+    cluster.add_meta(node.start(), bind=node.http)
+    recorder.fill("in_snapshot", 1)
+    recorder.add_and_remove_member("guest1")
+    recorder.take_snapshot()
+    recorder.add_and_remove_member("guest2")   # A join takes a snapshot too.
+    snapshots = recorder.snapshots()
+    recorder.fill("in_log", 2)
+    recorder.write_entry_of_version_2()
+    assert recorder.snapshots() == snapshots, "the second half must be in the log only"
+    run(client, "saved", out / "client", node.http)
+    run(program("influxd-ctl"), "-bind", node.http, "backup", "-strategy", "only-meta", out / "backup")
+    write_json("state.json", {"state": harness.state_of(node), "identity": identity_in(node.dir),
+                              "leases": node.get_json("/leases"), "commands": recorder.commands})
+    node.kill()
+    shutil.copytree(node.dir, out / "server")
+    shutil.copytree(Path(cluster.root, "guest2/meta"), out / "removed")
+    # The last step of a recovery deletes its mark; that call fails.
+    mark = Path(node.dir, "recovery.json")
+    subprocess.run(["strace", "-f", "-P", mark, "-e", "inject=unlink,unlinkat:error=EIO", program("influxd-meta"),
+                    "recover", "-y", "-config", node.write_config()], capture_output=True, timeout=60)
+    assert mark.exists()
+    shutil.copytree(node.dir, out / "recovering")
+    with tarfile.open(FIXTURES / "files.tar.xz", "w:xz") as archive:
+        for folder in sorted(out.iterdir()):
+            archive.add(folder, folder.name)
+
+
+def flags_of(*command):
+    """The flags in a help text, each with a value if it takes one."""
+    text = subprocess.run([*command, "-h"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+    flags = []
+    for flag, kind in re.findall(r"^    (-[\w-]+)(?: <(.*?)>)?", text, re.M):
+        flags += [f"{flag}={value}" for value in FLAG_VALUES.get(kind, kind).split("|")] if kind else [flag]
+    return flags
+
+
+def record_interfaces():
+    interfaces = {}
+    for name in ("influxd-meta", "influxd-ctl"):
+        commands = re.findall(r"^    ([a-z][\w-]*)", run(program(name), "help").decode(), re.M)
+        interfaces[name] = {command: flags_of(program(name), command) for command in commands if command != "help"}
+    interfaces["influxd-ctl"][""] = flags_of(program("influxd-ctl"))
+    for port, document in (("meta", "openapi.yaml"), ("admin", "openapi_admin.yaml")):
+        paths = yaml.safe_load((RELEASED_BUILD / "source/docs" / document).read_text("utf-8"))["paths"]
+        interfaces[f"{port} routes"] = [f"{method.upper()} {path}" for path in paths for method in paths[path]
+                                        if method in ("get", "post")]
+    write_json("interfaces.json", interfaces)
+    # `ciphers` is printed only when it is set.
+    environment = {"INFLUXDB_META_DIR": "/var/lib/influxdb/meta", "INFLUXDB_META_ALLOW_INSECURE": "true",
+                   "INFLUXDB_TLS_CIPHERS": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}
+    (FIXTURES / "every_key.conf").write_bytes(
+        run(program("influxd-meta"), "config", "-config", "/dev/null", env=environment))
+
+
+def write_json(name, value):
+    (FIXTURES / name).write_text(json.dumps(value, indent=1, ensure_ascii=False) + "\n", "utf-8")
+
+
+def main():
+    harness.BIN = str(RELEASED_BUILD / "bin")
+    with harness.Cluster(0) as cluster:
+        client = Path(cluster.root, "released_client")
+        libraries = run("pkg-config", "--libs", RELEASED_BUILD / "bundle/almanac.pc").decode().split()
+        compile_client(client, f"-I{RELEASED_BUILD}/source/include", "-Wl,--start-group",
+                       *RELEASED_BUILD.glob("src/**/*.a"), "-Wl,--end-group",
+                       *(word for word in libraries if word != "-lalmanac"))
+        call_every_function(client)
+        record_files(cluster, client)
+    record_interfaces()
+
+
+if __name__ == "__main__":
+    main()

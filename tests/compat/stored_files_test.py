@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The data directories and the backup that the release wrote open whole."""
+import json
+import unittest
+from pathlib import Path
+
+from compat_kit import SETTINGS, harness, identity_in, pc, program, recorded, run, unpack, wait_ready
+import wire
+
+RECORDED = recorded("state.json")
+#: `recover` and `import` skip ids that the old cluster may have used.
+ID_COUNTERS = ("MaxNodeID", "MaxShardGroupID", "MaxShardID")
+
+
+def without(state, *keys):
+    return {key: value for key, value in state.items() if key not in keys}
+
+
+class StoredFilesTest(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.cluster = self.enterContext(harness.Cluster(1, settings=SETTINGS))
+        self.node = self.cluster.nodes[0]
+
+    def place(self, name):
+        unpack(name, self.cluster.root).rename(self.node.dir)
+
+    def assert_metadata_is_whole(self, node, *raised):
+        """The server runs at other addresses than it was recorded with, and noting them raises the index."""
+        state = harness.state_of(wait_ready(node))
+        ignored = ("Index", "MetaNodes", *raised)
+        self.assertEqual(without(state, *ignored), without(RECORDED["state"], *ignored))
+        for counter in ("Index", *raised):
+            self.assertGreaterEqual(state[counter], RECORDED["state"][counter])
+
+    def assert_server_is_whole(self, node):
+        self.assert_metadata_is_whole(node)
+        for key in ("ID", "raft_id", "group_id", "state"):
+            self.assertEqual(identity_in(node.dir)[key], RECORDED["identity"][key])
+        self.assertEqual(harness.state_of(node)["MetaNodes"][0]["ID"], RECORDED["state"]["MetaNodes"][0]["ID"])
+        for lease, expected in zip(node.get_json("/leases")["leases"], RECORDED["leases"]["leases"], strict=True):
+            self.assertEqual({key: lease[key] for key in expected}, expected)
+            self.assertEqual(pc.request(node.http, "GET", f"/lease?name={lease['name']}&nodeid=99")[0], 409)
+        for command in RECORDED["commands"]:
+            status, _, body = node.execute(bytes.fromhex(command["request"]))
+            self.assertEqual((status, wire.decode_response(body)), (200, command["response"]))
+
+    def test_snapshot_and_log(self):
+        self.place("server")
+        self.assert_server_is_whole(self.node.start())
+        self.node.kill()
+        self.assert_server_is_whole(self.node.start())
+
+    def test_a_new_member_receives_the_state(self):
+        self.place("server")
+        wait_ready(self.node.start())
+        second = self.cluster.add_node("second", settings=SETTINGS).start()
+        self.cluster.add_meta(second)
+        self.cluster.check_whole()
+        self.assert_metadata_is_whole(second, "MaxNodeID")
+        removed = identity_in(unpack("removed", self.cluster.root))
+        self.assertGreater(identity_in(second.dir)["raft_id"], removed["raft_id"], "a Raft id is never used again")
+
+    def test_a_removed_server_stays_removed(self):
+        self.place("removed")
+        self.node.start()
+        self.assertEqual(self.node.status()["leader"], "")
+        self.assertEqual(identity_in(self.node.dir)["state"], "removed")
+
+    def test_an_interrupted_recovery_is_finished(self):
+        self.place("recovering")
+        group = json.loads(Path(self.node.dir, "recovery.json").read_text())["group_id"]
+        self.assertNotEqual(self.node.start(wait=False).process.wait(30), 0)
+        self.assertIn("recover", self.node.tail())
+        run(program("influxd-meta"), "recover", "-y", "-config", self.node.write_config())
+        self.assert_metadata_is_whole(self.node.start(), *ID_COUNTERS)
+        self.assertEqual(identity_in(self.node.dir)["group_id"], group)
+
+    def test_backup(self):
+        backup, = unpack("backup", self.cluster.root).iterdir()
+        run(program("influxd-meta"), "import", "-config", self.node.write_config(), "-file", backup)
+        self.assert_metadata_is_whole(self.node.start(), *ID_COUNTERS)
+
+
+if __name__ == "__main__":
+    harness.main()
