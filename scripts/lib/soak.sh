@@ -35,9 +35,12 @@ soak() {
   while [ $status -eq 0 ] && [ "$left" -gt 0 ]; do
     local began=$SECONDS
     python3 -B "tests/crash/$test.py" --bin build/release/bin --tracer build/release/tests/fault_tracer \
-      --minutes "$left" --seed "$seed" 2>&1 | tee "$state/last" | tee -a "$state/log" || status=$?
+      --minutes "$left" --seed "$seed" 2>&1 | tee -a "$state/log" || status=$?
     # What can't run here would be skipped for an hour.
-    if [ $((SECONDS - began)) -lt 5 ] && grep -q 'SKIPPED: ' "$state/last"; then exit 77; fi
+    if [ $status -eq 77 ]; then
+      [ $((SECONDS - began)) -ge 5 ] || exit 77
+      status=0
+    fi
     [ $status -ne 0 ] || seed=$((seed + 1))
     echo "$seed" >"$state/next"
     left=$(((end - SECONDS) / 60))

@@ -296,6 +296,25 @@ def raft_term(node):
     return terms[-1] if terms else 0
 
 
+def run_tests(arguments, status_if_skipped=0):
+    """Runs unittest and exits. A failure outranks a skip. An exception that ends a thread, or a run without any
+    test, is a failure too."""
+    dead_threads = []
+
+    def record(event):
+        dead_threads.append(event.exc_value)
+        threading.__excepthook__(event)
+    threading.excepthook = record
+    result = unittest.main(module="__main__", argv=[sys.argv[0], "-v", *arguments], exit=False).result
+    if dead_threads:
+        sys.exit("FAILED: exceptions ended background threads: %r" % dead_threads)
+    if not result.wasSuccessful():
+        sys.exit(1)
+    if not result.testsRun and not result.skipped:
+        sys.exit("FAILED: no test ran")
+    sys.exit(status_if_skipped if result.skipped else 0)
+
+
 def main():
     global BIN, SEED
     parser = argparse.ArgumentParser()
@@ -307,4 +326,4 @@ def main():
     SEED = args.seed if args.seed is not None else random.SystemRandom().randrange(1 << 32)
     random.seed(SEED)
     print("seed %d" % SEED, flush=True)
-    unittest.main(module="__main__", argv=[sys.argv[0], "-v", *rest])
+    run_tests(rest)

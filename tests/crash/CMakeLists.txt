@@ -17,7 +17,7 @@ function(almanac_crash_test name file processors timeout)
                    --bin $<TARGET_FILE_DIR:influxd-meta> --tracer $<TARGET_FILE:fault_tracer>
                    --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> -- ${ARGN})
   set_tests_properties(crash_${name} PROPERTIES LABELS crash TIMEOUT ${timeout} PROCESSORS ${processors}
-                       SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+                       SKIP_RETURN_CODE 77)
 endfunction()
 
 almanac_crash_test(kill_founding_test kill_points_test 1 300

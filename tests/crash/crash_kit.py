@@ -250,4 +250,4 @@ def main():
         module = sys.modules["__main__"]
         MINUTES /= (loader.loadTestsFromNames(names, module) if names else
                     loader.loadTestsFromModule(module)).countTestCases()
-    unittest.main(module="__main__", argv=[sys.argv[0], "-v", *names])
+    harness.run_tests(names, status_if_skipped=77)

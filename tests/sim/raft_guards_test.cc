@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -125,11 +126,18 @@ Outcome Play(const Guard& guard, bool is_on) {
     PlayInChild(guard, switches, ends[1]);
   }
   close(ends[1]);
-  Outcome outcome{false, Telling(ReadAll(ends[0]))};
+  const std::string said = ReadAll(ends[0]);
+  Outcome outcome{false, Telling(said)};
   close(ends[0]);
   int status = 0;
   CHECK(waitpid(child, &status, 0) == child, "the child is lost");
   outcome.is_clean = WIFEXITED(status) && WEXITSTATUS(status) == 0;
+  const bool has_violation = WIFEXITED(status) && WEXITSTATUS(status) == 1;
+  const bool has_panicked = WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT &&
+                            (said.find("panicked at") != std::string::npos ||
+                             said.find(": check failed: ") != std::string::npos);
+  CHECK(outcome.is_clean || has_violation || has_panicked,
+        std::string(guard.name) + ": the child crashed, which does not show a violation: " + said);
   if (WIFSIGNALED(status)) outcome.text = "aborted: " + outcome.text;
   return outcome;
 }

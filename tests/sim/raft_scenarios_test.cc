@@ -210,6 +210,29 @@ TEST(RaftScenarios, TransferDuringPartition) {
   EXPECT_TRUE(s.is_clean()) << s.Report();
 }
 
+/// The engine sends nothing to a follower until it learns the outcome of the snapshot in flight.
+TEST(RaftScenarios, LostSnapshotIsSentAgain) {
+  MemberOptions options;
+  options.trailing_entries = 0;
+  Scenario s(9, options);
+  const RaftId leader = s.Boot(3);
+  const RaftId follower = s.Other(leader);
+  s.group.Crash(follower);
+  s.group.Propose(leader, 20);
+  s.RunFor(milliseconds(200));
+  s.group.member(leader).core().RequestSnapshot();
+  s.RunFor(milliseconds(200));
+
+  int sent = 0;
+  s.Drop([&](const RaftMessage& m) { return m.type == RaftMessageType::kSnapshot && ++sent == 1; });
+  s.group.Start(follower);
+  const auto has_caught_up = [&] { return s.status(follower).applied == s.status(leader).applied; };
+  EXPECT_TRUE(s.group.WaitFor(has_caught_up, seconds(5)));
+  EXPECT_GE(sent, 2);
+  EXPECT_EQ(s.group.Leader(), leader);
+  EXPECT_TRUE(s.is_clean()) << s.Report();
+}
+
 /// A leader that is cut off answers no barrier; when it learns that it was deposed, it says so.
 TEST(RaftScenarios, BarrierOnCutOffLeader) {
   Scenario s(8);

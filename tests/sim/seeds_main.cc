@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 
@@ -156,6 +157,7 @@ int RunAll(const SeedsProgram& program, const Options& options) {
   unsigned self = 0;
   for (unsigned i = 1; i < processes && self == 0; ++i) {
     const pid_t child = fork();
+    CHECK(child >= 0, "cannot fork; a share of the seeds would not run");
     if (child == 0) self = i;
     if (child > 0) children.push_back(child);
   }

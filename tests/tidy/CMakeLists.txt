@@ -8,6 +8,8 @@ foreach(check layers sources docs planted)
   add_test(NAME tidy_${check}_can_fail COMMAND ${scripts}/check_${check} --self-test)
   set_tests_properties(tidy_${check} tidy_${check}_can_fail PROPERTIES LABELS tidy TIMEOUT 60)
 endforeach()
+add_test(NAME tidy_exit_status COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/exit_status_test.py)
+set_tests_properties(tidy_exit_status PROPERTIES LABELS tidy TIMEOUT 60)
 # Exit 77: skipped aloud where the tool is missing, which CI does not accept.
 add_test(NAME tidy_format COMMAND ${scripts}/check_format)
 set_tests_properties(tidy_format PROPERTIES LABELS tidy TIMEOUT 120 SKIP_RETURN_CODE 77)

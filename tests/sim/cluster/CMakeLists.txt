@@ -19,7 +19,21 @@ almanac_test(cluster_joining_sim_test
 
 # The same with planted bugs: whatever source has one is compiled once more with its switch, and taken in place of
 # the one in its library.
-almanac_test(cluster_teeth_test
-  SOURCES cluster_teeth_test.cc planted.cc ${ALMANAC_PLANTED_SOURCES}
-  DEPS almanac_sim_cluster almanac_raft_log LABELS sim TIMEOUT 900 OPTIMIZED)
-target_compile_definitions(cluster_teeth_test PRIVATE ALMANAC_PLANTED)
+add_library(almanac_planted OBJECT planted.cc ${ALMANAC_PLANTED_SOURCES})
+target_compile_definitions(almanac_planted PRIVATE ALMANAC_PLANTED)
+target_compile_options(almanac_planted PRIVATE ${ALMANAC_WARNINGS})
+target_link_libraries(almanac_planted PUBLIC almanac_daemon almanac almanac_raft_log)
+almanac_precompile(almanac_planted almanac_common_headers)
+almanac_test(cluster_teeth_test SOURCES cluster_teeth_test.cc hunt.cc
+  DEPS almanac_planted almanac_sim_cluster LABELS sim TIMEOUT 900)
+
+# Ordinary test programs, linked again with the planted objects, for the bugs that the simulation does not catch.
+add_executable(planted_cases)
+foreach(test admission_test raft_log_test raft_scenarios_test)
+  target_sources(planted_cases PRIVATE $<TARGET_OBJECTS:${test}>)
+  target_link_libraries(planted_cases PRIVATE $<TARGET_PROPERTY:${test},LINK_LIBRARIES>)
+endforeach()
+target_link_libraries(planted_cases PRIVATE almanac_planted)
+target_link_options(planted_cases PRIVATE $<TARGET_PROPERTY:raft_log_test,LINK_OPTIONS>)
+set_target_properties(planted_cases PROPERTIES LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_dependencies(cluster_teeth_test planted_cases)

@@ -1,164 +1,178 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Every planted bug is caught by the simulation, within the seeds that it is given:
-// cluster_teeth_test [BUG|none [SEED]]
+// Shows that the tests catch every planted bug (docs/planted_bugs.md).
 //
-// Each runs in a process of its own, since it may abort. The table of what caught it goes to the
-// standard output; with a BUG only that one runs, and says all that it violates.
+//   cluster_teeth_test                     all bugs, and the controls without a bug
+//   cluster_teeth_test BUG|none [SEED]     all output of one bug's run, or of one seed
+//   cluster_teeth_test BUG --tune          the first seed that catches the bug
 //
 // Layer: tests/sim.
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
-#include <cstdio>
 #include <cstdlib>
 #include <deque>
-#include <sstream>
+#include <filesystem>
+#include <functional>
+#include <iostream>
+#include <set>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
-#include <fcntl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "cluster_workload.h"
+#include "hunt.h"
 #include "planted.h"
 
 namespace almanac::testing::sim {
 namespace {
 
-/// The same without a bug: nothing is caught then.
-constexpr planted::Bug kNone = {"none", "", 100};
+using Kind = Verdict::Kind;
+using planted::Bug;
+using planted::kSeedBudget;
+using Seeds = std::set<std::uint64_t>;
 
-struct Catch {
-  bool is_caught = false;
-  std::uint64_t seeds = 0;
-  std::string by;
-};
+constexpr Bug kNone = {"none", "", 1};
+constexpr std::uint64_t kTuningSeeds = 1000;
 
-/// In a process of its own: one line for each seed begun, then the violation.
-void RunSeeds(const planted::Bug& bug, std::uint64_t first, std::uint64_t last, int out) {
-  planted::SwitchOn(bug.name);
-  for (std::uint64_t seed = first; seed <= last; ++seed) {
-    dprintf(out, "seed\n");
-    const ClusterResult result = ClusterWorkload(seed).Run();
-    if (result.violations.empty()) continue;
-    for (const std::string& violation : result.violations) {
-      dprintf(out, "%s\n", violation.c_str());
+Seeds SeedsFrom(std::uint64_t first, std::uint64_t count) {
+  Seeds seeds;
+  while (seeds.size() < count) seeds.insert(first + seeds.size());
+  return seeds;
+}
+
+/// Stops at the first seed with a violation.
+Hunt Simulate(const Bug& bug, const Seeds& seeds) {
+  return Hunt([&] {
+    planted::SwitchOn(bug.name);
+    for (const std::uint64_t seed : seeds) {
+      ReportSeed(seed);
+      const ClusterResult result = ClusterWorkload(seed).Run();
+      for (const std::string& violation : result.violations) ReportViolation(violation);
+      if (!result.violations.empty()) return;
     }
-    return;
+  });
+}
+
+Verdict RunCase(const Bug& bug, std::string_view test_case) {
+  const auto program =
+      std::filesystem::read_symlink("/proc/self/exe").replace_filename("planted_cases");
+  const std::string filter = "--gtest_filter=" + std::string(test_case);
+  const Hunt hunt([&] {
+    setenv(planted::kVariable, std::string(bug.name).c_str(), 1);
+    execl(program.c_str(), program.c_str(), filter.c_str(), "--gtest_color=no", nullptr);
+    _exit(127);
+  });
+  return hunt.Finish();
+}
+
+bool Report(bool ok, std::string_view name, const std::string& text) {
+  constexpr std::size_t kShown = 200;
+  std::cout << (ok ? "ok    " : "FAIL  ") << name << ": " << (ok ? text.substr(0, kShown) : text)
+            << std::endl;
+  return ok;
+}
+
+/// The bug's test case must pass without the bug and fail with it.
+bool CheckCase(const Bug& bug) {
+  const std::string name(bug.test_case);
+  const Verdict off = RunCase(kNone, name);
+  if (off.exit_code != 0 || off.output.find("[       OK ] " + name) == std::string::npos) {
+    return Report(false, bug.name, name + " does not pass without the bug\n" + off.output);
   }
-}
-
-std::string ReadAll(int from) {
-  std::string text;
-  char buffer[4096];
-  for (ssize_t got = 0; (got = read(from, buffer, sizeof buffer)) > 0;) {
-    text.append(buffer, static_cast<std::size_t>(got));
+  const Verdict on = RunCase(bug, name);
+  if (on.exit_code != 1 || on.output.find("[  FAILED  ] " + name) == std::string::npos) {
+    return Report(false, bug.name, name + " reports no failure with the bug\n" + on.output);
   }
-  return text;
+  return Report(true, bug.name, name + " fails with the bug and passes without it");
 }
 
-/// One bug under its seeds.
-struct Hunt {
-  const planted::Bug* bug = nullptr;
-  pid_t child = 0;
-  int out = -1;
-};
-
-Hunt Begin(const planted::Bug& bug) {
-  int ends[2];
-  if (pipe(ends) != 0) std::abort();
-  const pid_t child = fork();
-  if (child == 0) {
-    close(ends[0]);
-    dup2(ends[1], STDERR_FILENO);  // What a CHECK says counts.
-    RunSeeds(bug, 1, bug.seeds, ends[1]);
-    _exit(0);
+bool CheckCaught(const Bug& bug, const Verdict& verdict) {
+  std::string text = "seed " + std::to_string(verdict.seed) + ": " + verdict.reason;
+  if (verdict.kind == Kind::kClean) {
+    text = "not caught within " + std::to_string(kSeedBudget) + " seeds; run cluster_teeth_test " +
+           std::string(bug.name) + " --tune";
   }
-  close(ends[1]);
-  return {&bug, child, ends[0]};
+  return Report(verdict.kind == Kind::kCaught, bug.name, text);
 }
 
-Catch Finish(const Hunt& hunt) {
-  std::istringstream lines(ReadAll(hunt.out));
-  close(hunt.out);
-  int status = 0;
-  waitpid(hunt.child, &status, 0);
-  Catch out;
-  for (std::string line; out.by.empty() && std::getline(lines, line);) {
-    if (line == "seed") {
-      ++out.seeds;
-    } else if (!line.starts_with("ts=")) {  // What the servers log is no verdict.
-      out.by = line;
-    }
-  }
-  out.is_caught = !out.by.empty() || WIFSIGNALED(status);
-  return out;
+bool CheckControl(const Verdict& verdict) {
+  return Report(verdict.kind == Kind::kClean, "control without a bug",
+                "up to seed " + std::to_string(verdict.seed) + ": " + verdict.reason);
 }
 
-/// What is true of other runs as well: without the time, and without the state that follows.
-std::string Shortened(std::string violation) {
-  constexpr std::size_t kShown = 110;
-  const std::size_t time = violation.find(" ms: ");
-  if (violation.starts_with("at ") && time != std::string::npos) violation.erase(0, time + 5);
-  if (violation.size() > kShown) violation = violation.substr(0, kShown) + " ..";
-  return violation;
+bool CheckVerdicts() {
+  const auto kind = [](const std::function<void()>& child) { return Hunt(child).Finish().kind; };
+  const bool ok = kind([] { std::cerr << "a.cc:1: check failed: only text\n"; }) == Kind::kClean &&
+                  kind([] { std::raise(SIGKILL); }) == Kind::kBroken &&
+                  kind([] { std::abort(); }) == Kind::kBroken &&
+                  kind([] { _exit(3); }) == Kind::kBroken &&
+                  kind([] { PANIC("deliberate"); }) == Kind::kCaught &&
+                  kind([] { ReportViolation("deliberate"); }) == Kind::kCaught;
+  return Report(ok, "verdicts", "only a violation or a failed CHECK may count as caught");
 }
 
-/// A row of the table, and whether the bug was caught.
-bool Report(const Hunt& hunt) {
-  const Catch caught = Finish(hunt);
-  const std::string by = Shortened(caught.by);
-  std::printf("| `%.*s` | %.*s | %s | %llu |\n", static_cast<int>(hunt.bug->name.size()),
-              hunt.bug->name.data(), static_cast<int>(hunt.bug->what.size()), hunt.bug->what.data(),
-              caught.is_caught ? by.c_str() : "**nothing**",
-              static_cast<unsigned long long>(caught.seeds));
-  std::fflush(stdout);
-  return caught.is_caught;
-}
-
-int HuntAll() {
+bool HuntAll() {
   constexpr std::size_t kAtOnce = 2;
-  std::size_t caught = 0;
-  std::size_t missed = 0;
-  std::printf("| planted bug | what | caught by | seeds |\n|---|---|---|---:|\n");
-  std::deque<Hunt> hunts;
+  bool ok = CheckVerdicts();
+  // A seed proves something only if it passes without the bug.
+  Seeds control = SeedsFrom(kNone.first_seed, kSeedBudget);
+  std::deque<std::pair<const Bug*, Hunt>> hunts;
   const auto finish_first = [&] {
-    const bool is_caught = Report(hunts.front());
-    if (is_caught) ++caught;
-    if (!is_caught && hunts.front().bug->seeds > 0) ++missed;
+    const Verdict verdict = hunts.front().second.Finish();
+    ok &= CheckCaught(*hunts.front().first, verdict);
+    control.insert(verdict.seed);
     hunts.pop_front();
   };
-  for (const planted::Bug& bug : planted::Bugs()) {
-    hunts.push_back(Begin(bug));
+  for (const Bug& bug : planted::Bugs()) {
+    if (!bug.test_case.empty()) continue;
+    hunts.emplace_back(&bug, Simulate(bug, SeedsFrom(bug.first_seed, kSeedBudget)));
     if (hunts.size() == kAtOnce) finish_first();
   }
   while (!hunts.empty()) finish_first();
-  std::printf("\n%zu planted bugs, %zu caught.\n", planted::Bugs().size(), caught);
-  return missed == 0 ? 0 : 1;
+  const Hunt without_bug = Simulate(kNone, control);
+  for (const Bug& bug : planted::Bugs()) {
+    if (!bug.test_case.empty()) ok &= CheckCase(bug);
+  }
+  return CheckControl(without_bug.Finish()) && ok;
 }
 
-int HuntOne(std::string_view name, const char* seed) {
+bool Tune(const Bug& bug) {
+  const Verdict verdict = Simulate(bug, SeedsFrom(1, kTuningSeeds)).Finish();
+  if (verdict.kind != Kind::kCaught) return Report(false, bug.name, verdict.reason);
+  return Report(true, bug.name,
+                "in planted.cc, set first_seed to " + std::to_string(verdict.seed) +
+                    ", which finds: " + verdict.reason);
+}
+
+bool HuntOne(std::string_view name, const std::string& option) {
   const auto bugs = planted::Bugs();
-  const auto bug = std::ranges::find(bugs, name, &planted::Bug::name);
-  if (bug == bugs.end() && name != kNone.name) {
-    std::fprintf(stderr, "no such bug is planted\n");
-    return 2;
+  const auto found = std::ranges::find(bugs, name, &Bug::name);
+  if (found == bugs.end() && name != kNone.name) return Report(false, name, "no such planted bug");
+  const Bug& bug = found == bugs.end() ? kNone : *found;
+  if (option == "--tune") return Tune(bug);
+  if (option.find_first_not_of("0123456789") != std::string::npos) {
+    return Report(false, option, "expected a seed or --tune");
   }
-  const planted::Bug& wanted = bug == bugs.end() ? kNone : *bug;
-  const std::uint64_t only = seed == nullptr ? 0 : std::strtoull(seed, nullptr, 10);
-  RunSeeds(wanted, only == 0 ? 1 : only, only == 0 ? wanted.seeds : only, STDOUT_FILENO);
-  return 0;
+  if (option.empty() && !bug.test_case.empty()) return CheckCase(bug);
+  const Seeds seeds = option.empty() ? SeedsFrom(bug.first_seed, kSeedBudget)
+                                     : Seeds{std::strtoull(option.c_str(), nullptr, 10)};
+  const Verdict verdict = Simulate(bug, seeds).Finish();
+  std::cout << verdict.output;
+  return found == bugs.end() ? CheckControl(verdict) : CheckCaught(bug, verdict);
 }
 
 }  // namespace
 }  // namespace almanac::testing::sim
 
 int main(int argc, char** argv) {
+  namespace sim = almanac::testing::sim;
   almanac::log::Configure({.level = almanac::log::Level::kError});
-  if (argc == 1) return almanac::testing::sim::HuntAll();
-  return almanac::testing::sim::HuntOne(argv[1], argc > 2 ? argv[2] : nullptr);
+  const bool ok = argc == 1 ? sim::HuntAll() : sim::HuntOne(argv[1], argc > 2 ? argv[2] : "");
+  return ok ? 0 : 1;
 }

@@ -6,59 +6,70 @@
 // Layer: tests/sim.
 #include "planted.h"
 
+#include <cstdlib>
+
 #include "base/planted.h"
 
 namespace almanac::planted {
 namespace {
 
-std::string_view switched_on;
+std::string_view FromEnvironment() {
+  const char* name = std::getenv(kVariable);
+  return name == nullptr ? "" : name;
+}
+
+std::string_view switched_on = FromEnvironment();
 
 constexpr Bug kBugs[] = {
     // Client.
-    {"CacheGoesBack", "a client takes an older version from a server that lags", 100},
-    {"OwnWriteNotAwaited", "a write returns before its client can read it", 100},
-    {"LostAnswerMeansNotDone", "a client calls a command whose answer was lost not done", 100},
-    {"SequenceUsedTwice", "a client gives two commands one id", 100},
-    {"CommandWithoutId", "a client repeats a command that nobody can recognise", 100},
-    {"FirstSequenceGivenUp", "a client whose first command was lost waits for it for ever", 100},
+    {"CacheGoesBack", "a client accepts an older version from a lagging server", 1},
+    {"OwnWriteNotAwaited", "a write returns before its client can read it", 1},
+    {"LostAnswerMeansNotDone", "a client reports a command with a lost response as not applied", 1},
+    {"SequenceUsedTwice", "a client gives two commands the same id", 1},
+    {"CommandWithoutId", "a client retries a command without an id", 1},
+    {"FirstSequenceGivenUp", "a client waits forever for its lost first command", 1},
     // Routes and polls.
-    {"UnknownCalledNotDone", "a server says of what may happen yet that it has not", 100},
-    {"AnswerEncodedForEver", "polls are answered with the bytes of an older state", 100},
-    {"PollSleepsThroughSnapshot", "held polls are not woken by a restored snapshot", 100},
+    {"UnknownCalledNotDone", "a server reports an unknown outcome as not applied", 1},
+    {"AnswerEncodedForEver", "polls receive the bytes of an older state", 1},
+    {"PollSleepsThroughSnapshot", "a restored snapshot does not wake waiting polls", 1},
     // Store and state.
-    {"LeaderBelievesItself", "a leader reads without asking a quorum whether it leads", 100},
-    {"BatchAnsweredAsOne", "commands that were ordered together get the first one's outcome", 100},
-    {"AnsweredBeforeApplied", "a command is answered before its state can be read", 100},
-    {"SnapshotNotTakenOver", "a replica goes on from its old state behind a snapshot", 100},
-    {"SettingsOfWhoApplies", "what a command does depends on each server's configuration", 100},
-    {"TimeOfWhoApplies", "times in the state are taken from each server's clock", 100},
-    {"CommandIdForgotten", "a repeated command is executed again", 100},
-    {"RepeatMovesIndex", "a repeated command raises the Index again", 100},
-    {"SnapshotWithoutSessions", "a snapshot leaves out which commands were executed", 100},
+    {"LeaderBelievesItself", "a leader reads without confirming that it leads", 1},
+    {"BatchAnsweredAsOne", "all commands of a batch get the outcome of the first", 1},
+    {"AnsweredBeforeApplied", "a command is acknowledged before it is visible", 1},
+    {"SnapshotNotTakenOver", "a replica keeps its old state after a snapshot", 1},
+    {"SettingsOfWhoApplies", "a command depends on each server's configuration", 1},
+    {"TimeOfWhoApplies", "times in the state come from each server's clock", 1},
+    {"CommandIdForgotten", "a retried command is applied again", 1},
+    {"RepeatMovesIndex", "a retried command raises the index again", 1},
+    {"SnapshotWithoutSessions", "a snapshot omits the ids of applied commands", 1},
     // Leases.
-    {"ClusterTimeFromWallClock", "leases run out by the leader's wall clock", 100},
-    {"LeaseTakenAway", "a lease goes to whoever asks for it", 100},
-    {"LeaseNeverRenewed", "renewals are answered from memory until the lease has run out", 100},
-    {"TokenHandedOn", "the next holder of a lease gets the fencing token of the last", 100},
+    {"ClusterTimeFromWallClock", "leases expire by the leader's wall clock", 1},
+    {"LeaseTakenAway", "a held lease is granted to another node", 1},
+    {"LeaseNeverRenewed", "lease renewals are acknowledged but not logged", 1},
+    {"TokenHandedOn", "a new lease holder gets the previous fencing token", 1},
     // Membership.
-    {"RaftIdUsedTwice", "a new member gets the raft id of one that was removed", 100},
-    {"RemovedKeepsFiles", "a removed server keeps the files of the group", 100},
-    {"RemovedStartsAgain", "a removed server that restarts takes part as before", 100},
-    {"RemovedStaysListed", "clients are still sent to a server that was removed", 100},
-    {"RemovalLeftHalfDone", "a removal ends with the leader that began it", 100},
-    {"AloneMeansRemoved", "a member that reaches nobody believes that it was removed", 100},
-    {"NewcomerUnheard", "who was away can't answer a leader that joined meanwhile", 100},
-    {"PromotedBeforeCaughtUp", "a server votes before it holds anything", 0},
+    {"RaftIdUsedTwice", "a new member gets the Raft id of a removed one", 1},
+    {"RemovedKeepsFiles", "a removed server keeps its Raft files", 1},
+    {"RemovedStartsAgain", "a removed server acts as a member after a restart", 1},
+    {"RemovedStaysListed", "a removed server stays in the metadata", 1},
+    {"RemovalLeftHalfDone", "a new leader does not resume a removal", 1},
+    {"AloneMeansRemoved", "an isolated member concludes that it was removed", 1},
+    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 1},
+    {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
+     "AdmissionTest.IsAskedToHoldItsMembershipBeforeItIsPromoted"},
     // Engine adapter.
-    {"PendingForgottenOnStepDown", "what waits at a leader is forgotten when it is deposed", 0},
-    {"SnapshotFateUntold", "the engine is not told what became of a snapshot it sent", 0},
-    {"ConfigurationNotRestored", "who votes is not taken from a snapshot", 100},
-    {"StateCapturedLate", "a snapshot holds a newer state than its index says", 100},
+    {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
+     "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},
+    {"SnapshotFateUntold", "the engine is not told that a snapshot was lost", 0,
+     "RaftScenarios.LostSnapshotIsSentAgain"},
+    {"ConfigurationNotRestored", "the voters are not restored from a snapshot", 1},
+    {"StateCapturedLate", "a snapshot holds a newer state than its index", 1},
     // Files.
-    {"LogNotSynced", "entries are acknowledged before they are on the disk", 100},
-    {"TornFrameTakenAsWhole", "what a crash tore is read as if it were whole", 0},
-    {"SnapshotNotSynced", "a snapshot gets its name before its bytes are on the disk", 100},
-    {"CompactedWithoutSnapshot", "the log is cut though its snapshot could not be written", 100},
+    {"LogNotSynced", "entries are acknowledged before they are synced", 1},
+    {"TornFrameTakenAsWhole", "a partly written log frame is accepted", 0,
+     "LogPower.WhatWasAcknowledgedSurvivesACutAtEveryOperation"},
+    {"SnapshotNotSynced", "a snapshot is renamed before it is synced", 1},
+    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 1},
 };
 
 }  // namespace
