@@ -121,10 +121,11 @@ class FakeDataNode:
 
     # -- users
     def write(self, database, policy, nanos):
-        """A point of that time; returns the shard group that it went to."""
-        where = {"db": database, "rp": policy}
+        """Points of that time in every shard, on every owner; returns the shard group that they went to."""
+        where = {"db": database, "rp": policy, "consistency": "all"}
+        lines = b"\n".join(b"m,s=%d v=1 %d" % (series, nanos) for series in range(32))
         try:
-            status, body = request(self.http, "POST", "/write?" + urllib.parse.urlencode(where), b"m v=1 %d" % nanos, 30)
+            status, body = request(self.http, "POST", "/write?" + urllib.parse.urlencode(where), lines, 30)
         except (OSError, http.client.HTTPException) as e:
             raise Failure(str(e)) from e
         if status != 204:
@@ -137,5 +138,5 @@ class FakeDataNode:
 
     def query(self, statement):
         status, body = request(self.http, "POST", "/query?" + urllib.parse.urlencode({"q": statement}), b"", 30)
-        if status != 200:
+        if status != 200 or "error" in json.loads(body)["results"][0]:
             raise Failure("%d %s" % (status, body.decode(errors="replace").strip()))

@@ -14,7 +14,15 @@ namespace dn = data_node;
 template <>
 struct Layout<dn::WriteShardRequest> {
   using T = dn::WriteShardRequest;
-  static constexpr auto kRows = std::tuple{Required(1, "ShardID", &T::shard)};
+  static constexpr auto kRows =
+      std::tuple{Required(1, "ShardID", &T::shard), Repeated(2, "Points", &T::points)};
+};
+
+template <>
+struct Layout<dn::WriteShardAnswer> {
+  using T = dn::WriteShardAnswer;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "Code", &T::code), Defaulted(2, "Message", &T::message)};
 };
 
 template <>
@@ -166,6 +174,9 @@ Result<PlainAnswer> DecodePlainAnswer(std::string_view message) {
   return Decode<PlainAnswer>(message, "answer");
 }
 
+Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message) {
+  return Decode<WriteShardAnswer>(message, "write shard answer");
+}
 Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message) {
   return Decode<WriteShardRequest>(message, "write shard request");
 }
@@ -185,6 +196,9 @@ Result<JoinClusterRequest> DecodeJoinClusterRequest(std::string_view message) {
   return Decode<JoinClusterRequest>(message, "join cluster request");
 }
 
+std::string EncodeAnswer(const WriteShardAnswer& answer) {
+  return EncodeRecord(AnswerType(RecordType::kWriteShard), answer);
+}
 std::string EncodeAnswer(const JoinClusterAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kJoinCluster), answer);
 }

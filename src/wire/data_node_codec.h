@@ -41,10 +41,17 @@ enum class RecordType : std::uint8_t {
 /// Bytes of a record ahead of its message.
 inline constexpr std::size_t kRecordHeadBytes = 9;
 
-/// Of this message only what whoever plays a data node needs: which shard has points now.
+/// The fields that the fake data node uses. Its points are line protocol; real ones are binary.
 struct WriteShardRequest {
   ShardId shard;
+  std::vector<std::string> points;
   friend bool operator==(const WriteShardRequest&, const WriteShardRequest&) = default;
+};
+
+struct WriteShardAnswer {
+  std::int32_t code = 0;  ///< 0 is success.
+  std::string message;
+  friend bool operator==(const WriteShardAnswer&, const WriteShardAnswer&) = default;
 };
 
 /// Answered by the shard's bytes and the connection's end, without a record.
@@ -127,6 +134,7 @@ struct PlainAnswer {
 /// required.
 [[nodiscard]] Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message);
 [[nodiscard]] Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message);
+[[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
 
 // The other side, for whoever plays a data node.
@@ -137,6 +145,7 @@ struct PlainAnswer {
 [[nodiscard]] Result<RemoveHintedHandoffRequest> DecodeRemoveHintedHandoffRequest(
     std::string_view message);
 [[nodiscard]] Result<JoinClusterRequest> DecodeJoinClusterRequest(std::string_view message);
+[[nodiscard]] std::string EncodeAnswer(const WriteShardAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const JoinClusterAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const ListShardsAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(RecordType request, const PlainAnswer& answer);

@@ -27,7 +27,9 @@ DataNode::DataNode(DataNodeSettings settings, DataNodeEffects& effects)
       view_(settings_.tcp_address),
       sender_(servers_, caller_, view_, effects),
       poll_(PollLoop::Parts{servers_, caller_, view_, disk_, effects, journal_},
-            [this] { OnSnapshot(); }) {}
+            [this] { OnSnapshot(); }),
+      querier_(settings_, servers_, view_, caller_, effects),
+      writer_(view_, disk_, effects) {}
 
 Status DataNode::Start() {
   if (Status opened = disk_.Open(); !opened) return opened;
@@ -35,6 +37,7 @@ Status DataNode::Start() {
   if (!servers) return tl::unexpected(servers.error());
   servers_ = std::move(*servers);
   is_serving_ = servers_.empty();
+  if (Status started = writer_.Start(); !started) return started;
   poll_.Start();
   StartPeriods();
   return {};

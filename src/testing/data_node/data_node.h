@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A data node as metadata servers see one: it joins, polls, announces itself, takes leases, makes
-// shard groups for its writes, copies and removes shards, and leaves. It keeps no points.
+// shard groups for its writes, copies and removes shards, and leaves. It stores and counts points.
 //
 // Layer: testing. Behaviour only: what it does to the world goes through DataNodeEffects, what
 // others ask of it comes in by its calls.
@@ -17,12 +17,15 @@
 #include <vector>
 
 #include "testing/data_node/command_sender.h"
+#include "testing/data_node/continuous_querier.h"
 #include "testing/data_node/disk.h"
 #include "testing/data_node/effects.h"
 #include "testing/data_node/meta_caller.h"
 #include "testing/data_node/metadata_view.h"
+#include "testing/data_node/points.h"
 #include "testing/data_node/poll_loop.h"
 #include "testing/data_node/settings.h"
+#include "testing/data_node/shard_writer.h"
 #include "wire/data_node_codec.h"
 
 namespace almanac::testing {
@@ -39,10 +42,20 @@ struct DataNodeAnswer {
   Task after_sent;  ///< May be empty.
 };
 
-/// What /lease answered.
-struct LeaseAnswer {
-  int status = 0;
-  std::string body;
+/// The points of one write. An empty policy is the database's default.
+struct PointBatch {
+  std::string database;
+  std::string policy;
+  std::vector<Point> points;
+  Consistency consistency = Consistency::kOne;
+};
+
+/// The points that a count covers. An empty policy is the database's default.
+struct PointSelection {
+  std::string database;
+  std::string policy;
+  std::string measurement;
+  std::string field;
 };
 
 /// Confined to the loop of its effects. What it gets wrong, real ones get wrong too: it believes an
@@ -52,6 +65,7 @@ class DataNode {
  public:
   using Answered = std::function<void(DataNodeAnswer)>;
   using Done = std::function<void(Status)>;
+  using Counted = std::function<void(Result<std::uint64_t>)>;
 
   /// `effects` outlives it.
   DataNode(DataNodeSettings settings, DataNodeEffects& effects);
@@ -71,9 +85,10 @@ class DataNode {
   /// The JSON of GET /status on its TCP port.
   [[nodiscard]] std::string StatusJson() const;
 
-  /// Points at `times`: makes the groups that are missing, and tells the owners of their shards.
-  void Write(const std::string& database, const std::string& policy,
-             std::vector<model::UnixNanos> times, Done done);
+  /// Creates the missing shard groups and writes each point to the owners of its shard.
+  void Write(PointBatch batch, const Done& done);
+  /// Reads each shard from one owner: this node if it is one, otherwise the first that answers.
+  void Count(const PointSelection& selection, const Counted& done);
   void Execute(const model::Command& command, Done done) {
     sender_.Execute(command, std::move(done));
   }
@@ -86,7 +101,9 @@ class DataNode {
   [[nodiscard]] const std::vector<std::string>& servers() const { return servers_; }
   /// What happened to it, in order: for people.
   [[nodiscard]] const std::vector<std::string>& journal() const { return journal_; }
-  [[nodiscard]] const std::vector<LeaseAnswer>& leases() const { return leases_; }
+  [[nodiscard]] const std::vector<LeaseAnswer>& leases() const { return querier_.leases(); }
+  [[nodiscard]] const ContinuousQuerier& querier() const { return querier_; }
+  [[nodiscard]] const Clock& clock() const { return effects_.clock(); }
   /// Nodes whose hinted handoff it dropped.
   [[nodiscard]] const std::vector<NodeId>& purged() const { return purged_; }
   /// Requests on its TCP port since the last call.
@@ -94,14 +111,13 @@ class DataNode {
 
  private:
   struct Joining;
-  struct Writing;
+  struct Counting;
 
   void OnSnapshot();
   // Periods (data_node_periods.cc).
   void StartPeriods();
   void Announce();
   void AnnounceTo(const std::vector<std::string>& servers, std::size_t at);
-  void TakeLease(Duration backoff);
   void Prune();
   void StoreMonitoring();
   // Joining and leaving (data_node_joining.cc).
@@ -120,8 +136,9 @@ class DataNode {
   void PurgeHandoff(const std::string& message, const Answered& done);
   void Backup(const std::string& message, const Answered& done);
   void TakePoints(const std::string& message, const Answered& done);
-  void WriteNext(const std::shared_ptr<Writing>& writing);
-  void Distribute(const std::shared_ptr<Writing>& writing, const model::ShardGroup& group);
+  // Points (data_node_points.cc).
+  void WriteToShards(const PointBatch& batch, const Done& done);
+  void CountRemote(const std::shared_ptr<Counting>& counting, std::size_t owner);
 
   const DataNodeSettings settings_;
   DataNodeEffects& effects_;
@@ -132,10 +149,11 @@ class DataNode {
   MetadataView view_;
   CommandSender sender_;
   PollLoop poll_;
+  ContinuousQuerier querier_;
+  ShardWriter writer_;
   DataNodeScript script_;
   bool is_serving_ = false;
   std::vector<Task> until_serving_;
-  std::vector<LeaseAnswer> leases_;
   std::vector<NodeId> purged_;
   std::vector<DataNodeRequest> requests_;
 };

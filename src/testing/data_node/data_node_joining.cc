@@ -128,7 +128,9 @@ void DataNode::Leave(Instant deadline, Answered done) {
 
 void DataNode::Reset() {
   disk_.Wipe();
+  if (const Status purged = writer_.PurgeAll(); !purged) journal_.push_back(purged.error().message);
   view_.Forget();
+  poll_.Restart();
   journal_.emplace_back("left");
 }
 

@@ -8,13 +8,8 @@
 namespace almanac::testing {
 namespace {
 
-constexpr std::chrono::seconds kLeaseInterval{1};
 constexpr std::chrono::seconds kMonitorInterval{10};
-constexpr std::chrono::milliseconds kFirstBackoff{10};
-constexpr int kBackoffFactor = 10;
 constexpr std::int64_t kWeekNanos = std::int64_t{7} * 24 * 3600 * 1'000'000'000;
-
-constexpr std::string_view kLeaseName = "continuous_querier";
 
 }  // namespace
 
@@ -22,7 +17,7 @@ void DataNode::StartPeriods() {
   if (settings_.announce_interval > Duration::zero()) {
     effects_.RunAfter(settings_.announce_interval, [this] { Announce(); });
   }
-  effects_.RunAfter(kLeaseInterval, [this] { TakeLease(kFirstBackoff); });
+  querier_.Start();
   effects_.RunAfter(settings_.retention_interval, [this] { Prune(); });
   if (settings_.stores_monitoring) {
     effects_.RunAfter(kMonitorInterval, [this] { StoreMonitoring(); });
@@ -54,28 +49,6 @@ void DataNode::AnnounceTo(const std::vector<std::string>& servers, std::size_t a
     // Whatever it answers, it has heard.
     if (!answer) AnnounceTo(servers, at + 1);
   });
-}
-
-void DataNode::TakeLease(Duration backoff) {
-  const auto again = [this](Duration delay, Duration next) {
-    effects_.RunAfter(delay, [this, next] { TakeLease(next); });
-  };
-  const NodeId own = view_.own_id();
-  const bool is_wanted = settings_.always_takes_leases || view_.has_continuous_query();
-  if (!is_wanted || own == NodeId(0) || servers_.empty())
-    return again(kLeaseInterval, kFirstBackoff);
-  MetaRequest request;
-  request.server = servers_.front();  // Never another one.
-  request.target =
-      "/lease?name=" + std::string(kLeaseName) + "&nodeid=" + std::to_string(own.value());
-  caller_.Send(std::move(request),
-               [this, again, backoff](const Result<http::ClientResponse>& answer) {
-                 if (!answer) return again(kLeaseInterval, kFirstBackoff);
-                 leases_.push_back({answer->status, answer->body});
-                 // Only where no leader is known does it insist, ever less often.
-                 if (answer->status == 503) return again(backoff, backoff * kBackoffFactor);
-                 again(kLeaseInterval, kFirstBackoff);
-               });
 }
 
 void DataNode::Prune() {

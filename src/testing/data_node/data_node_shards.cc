@@ -18,15 +18,6 @@ constexpr std::string_view kPoints = "points";
 
 }  // namespace
 
-/// A write on its way: one time after the other.
-struct DataNode::Writing {
-  std::string database;
-  std::string policy;
-  std::vector<model::UnixNanos> times;  ///< The last one is the next.
-  Done done;
-  int owners_waited_for = 0;
-};
-
 void DataNode::List(const Answered& done) {
   if (script_.list_error) {
     return done({dn::EncodeAnswer(dn::ListShardsAnswer{"null", script_.list_error}), {}});
@@ -92,70 +83,21 @@ void DataNode::Backup(const std::string& message, const Answered& done) {
 void DataNode::PurgeHandoff(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeRemoveHintedHandoffRequest(message);
   if (!request) return done({});
-  if (!script_.handoff_error) purged_.push_back(request->node);
-  done(PlainDataNodeAnswer(dn::RecordType::kRemoveHintedHandoff, script_.handoff_error));
+  std::optional<std::string> error = script_.handoff_error;
+  if (!error) {
+    purged_.push_back(request->node);
+    if (const Status purged = writer_.Purge(request->node); !purged) error = purged.error().message;
+  }
+  done(PlainDataNodeAnswer(dn::RecordType::kRemoveHintedHandoff, error));
 }
 
 void DataNode::TakePoints(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeWriteShardRequest(message);
   if (!request) return done({});
-  const Status held = disk_.Hold(request->shard, kPoints);
-  if (!held) journal_.push_back("write: " + held.error().message);
-  done({});
-}
-
-void DataNode::Write(const std::string& database, const std::string& policy,
-                     std::vector<model::UnixNanos> times, Done done) {
-  const std::string resolved = view_.ResolvePolicy(database, policy);
-  if (resolved.empty()) {
-    return done(Fail(ErrorCode::kNotFound, "no retention policy \"" + policy + "\" of \"" +
-                                               database + "\" is known here"));
-  }
-  WriteNext(
-      std::make_shared<Writing>(Writing{database, resolved, std::move(times), std::move(done)}));
-}
-
-void DataNode::WriteNext(const std::shared_ptr<Writing>& writing) {
-  if (writing->times.empty()) {
-    if (writing->owners_waited_for == 0) writing->done({});
-    return;
-  }
-  const model::UnixNanos time = writing->times.back();
-  const model::ShardGroup* group = view_.FindGroup(writing->database, writing->policy, time);
-  if (group != nullptr) {
-    writing->times.pop_back();
-    Distribute(writing, *group);
-    return WriteNext(writing);
-  }
-  sender_.Execute(model::CreateShardGroup{writing->database, writing->policy, time},
-                  [this, writing, time](const Status& created) {
-                    if (!created) return writing->done(tl::unexpected(created.error()));
-                    if (view_.FindGroup(writing->database, writing->policy, time) == nullptr) {
-                      return writing->done(Fail(ErrorCode::kUnavailable, "no shard group for it"));
-                    }
-                    WriteNext(writing);
-                  });
-}
-
-void DataNode::Distribute(const std::shared_ptr<Writing>& writing, const model::ShardGroup& group) {
-  for (const model::Shard& shard : group.shards) {
-    for (const model::ShardOwner& owner : shard.owners) {
-      if (owner.node_id == view_.own_id()) {
-        if (const Status held = disk_.Hold(shard.id, kPoints); !held) {
-          journal_.push_back("write: " + held.error().message);
-        }
-        continue;
-      }
-      // Whether it arrives is not the writer's concern: real ones keep it for later.
-      ++writing->owners_waited_for;
-      effects_.Dial(view_.TcpAddressOf(owner.node_id),
-                    dn::kHeaderByte + dn::EncodeRequest(dn::WriteShardRequest{shard.id}),
-                    [this, writing](const Result<std::string>&) {
-                      --writing->owners_waited_for;
-                      if (writing->times.empty()) WriteNext(writing);
-                    });
-    }
-  }
+  const Status written = writer_.WriteLocal(request->shard, request->points);
+  const auto answer =
+      written ? dn::WriteShardAnswer{} : dn::WriteShardAnswer{1, written.error().message};
+  done({dn::EncodeAnswer(answer), {}});
 }
 
 }  // namespace almanac::testing

@@ -200,11 +200,11 @@ TEST_F(DataNodeSection9, P3ACommandThatIsRefusedIsTriedForTenSeconds) {
 }
 
 TEST_F(DataNodeSection9, P3WithoutMetaNodesItStrands) {
-  StartWithServers({"m1:8091"});
-  world_.Take("/?index=0").done(Snapshot{.meta_nodes = {}, .data_nodes = {"d1:8088"}}.Respond());
+  StartJoined();
+  world_.Take("/?index=3").done(Snapshot{.meta_nodes = {}, .data_nodes = {"d1:8088"}}.Respond());
   EXPECT_EQ(ClientJson(), "{\"MetaServers\":null}\n");
   world_.Advance(minutes(1));
-  EXPECT_EQ(world_.log().size(), 1U);
+  EXPECT_EQ(world_.log().size(), 2U);
 }
 
 TEST_F(DataNodeSection9, P3AnIndexThatNoPollReachesHangsTheStatement) {
@@ -245,7 +245,7 @@ TEST_F(DataNodeSection9, P4WithoutItsFirstSnapshotItAcceptsAndAnswersNobody) {
   EXPECT_TRUE(status.segments.empty() && !status.is_ended && !opened_for_users);
   world_.Take("/?index=0").done(Snapshot{.data_nodes = {"d1:8088"}}.Respond());
   EXPECT_TRUE(opened_for_users);
-  EXPECT_NE(status.All().find(R"("nodeStatus":"joined","metaAddrs":["m1:8091","m2:8091"])"),
+  EXPECT_NE(status.All().find(R"("nodeStatus":"joined","metaAddrs":["m1:8091"])"),
             std::string::npos)
       << status.All();
 }
@@ -296,6 +296,52 @@ TEST_F(DataNodeSection9, P5LeasesAreAskedOfTheFirstServerOnly) {
         .done(Fail(ErrorCode::kUnavailable, "down"));
   }
   EXPECT_EQ(world_.Count("m2:8091/lease"), 0U);
+}
+
+TEST_F(DataNodeSection9, P5AdoptsTheOrderOfEverySnapshotButTheFirst) {
+  const std::vector<std::string> reordered{"m2:8091", "m1:8091"};
+  StartWithServers({"m1:8091", "m2:8091"});
+  world_.Take("m1:8091/?index=0").done(Snapshot{.meta_nodes = reordered}.Respond());
+  EXPECT_EQ(ClientJson(), "{\"MetaServers\":[\"m1:8091\",\"m2:8091\"]}\n");
+  const HeldCall poll = world_.Take("m1:8091/?index=3");
+  EXPECT_EQ(poll.request.headers.Get("User-Agent"), "InfluxDB Meta Client");
+  poll.done(Snapshot{.index = MetaIndex(4), .meta_nodes = reordered}.Respond());
+  EXPECT_EQ(ClientJson(), "{\"MetaServers\":[\"m2:8091\",\"m1:8091\"]}\n");
+  EXPECT_TRUE(world_.Holds("m2:8091/?index=4"));
+}
+
+TEST_F(DataNodeSection9, P5ACommandReturnsAfterClientJsonIsWritten) {
+  StartJoined();
+  std::string saved;
+  node_->Execute(model::DropDatabase{"db"}, [&](const Status&) { saved = ClientJson(); });
+  world_.Take("/execute").done(Ordered(MetaIndex(4)));
+  world_.Take("/?index=3").done(Snapshot{.index = MetaIndex(4), .meta_nodes = {"m3:1"}}.Respond());
+  EXPECT_EQ(saved, "{\"MetaServers\":[\"m3:1\"]}\n");
+}
+
+TEST_F(DataNodeSection9, P5OnlyStatus503OfALeaseCausesBackoff) {
+  settings_.always_takes_leases = true;
+  StartJoined();
+  world_.Advance(seconds(1));
+  for (milliseconds sleep(10); sleep <= seconds(100); sleep *= 10) {
+    world_.Take("/lease").done(Answer(503));
+    world_.Advance(sleep - milliseconds(1));
+    EXPECT_FALSE(world_.Holds("/lease"));
+    world_.Advance(milliseconds(1));
+  }
+  for (const int status : {500, 502, 400, 409}) {
+    world_.Take("/lease").done(Answer(status));
+    world_.Advance(seconds(1));
+  }
+  EXPECT_TRUE(world_.Holds("/lease"));
+}
+
+TEST_F(DataNodeSection9, P5ARemovedNodeRequestsTheLeaseAsNodeZero) {
+  StartJoined();
+  world_.Take("/?index=3")
+      .done(Snapshot{.index = MetaIndex(4), .has_continuous_query = true}.Respond());
+  world_.Advance(seconds(1));
+  EXPECT_TRUE(world_.Holds("m1:8091/lease?name=continuous_querier&nodeid=0"));
 }
 
 // 9.6: periods.

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
+#include "http/json.h"
 
 namespace almanac::testing {
 namespace {
@@ -13,6 +14,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view kClientFile = "client.json";
+constexpr std::string_view kHandoffFile = "handoff.json";
 constexpr std::uint64_t kFileBytesMax = 64 * 1024 * 1024;
 
 Status MakeWhereMissing(FileSystem& files, const std::string& directory) {
@@ -38,10 +40,11 @@ Result<std::vector<std::string>> DataNodeDisk::LoadServers() {
   }
   boost::system::error_code error;
   const json::value value = json::parse(*text, error);
-  const json::value* list =
-      !error && value.is_object() ? value.as_object().if_contains("MetaServers") : nullptr;
-  if (list == nullptr) return Fail(ErrorCode::kCorrupt, path + " is no list of metadata servers");
-  if (!list->is_array()) return servers;
+  if (error || !value.is_object()) {
+    return Fail(ErrorCode::kCorrupt, path + " is no list of metadata servers");
+  }
+  const json::value* list = http::FindJsonKey(value.as_object(), "MetaServers");
+  if (list == nullptr || !list->is_array()) return servers;
   for (const json::value& server : list->as_array()) {
     if (server.is_string()) servers.emplace_back(std::string_view(server.as_string()));
   }
@@ -53,6 +56,38 @@ Status DataNodeDisk::SaveServers(const std::vector<std::string>& servers) {
   if (!servers.empty()) list = json::array(servers.begin(), servers.end());
   const std::string text = json::serialize(json::object{{"MetaServers", std::move(list)}}) + "\n";
   return ReplaceFile(files_, meta_, kClientFile, text);
+}
+
+Result<HandoffQueues> DataNodeDisk::LoadHandoff() {
+  const std::string path = JoinPath(meta_, kHandoffFile);
+  const auto text = ReadFile(files_, path, kFileBytesMax);
+  HandoffQueues queues;
+  if (!text) {
+    if (text.error().code == ErrorCode::kNotFound) return queues;
+    return tl::unexpected(text.error());
+  }
+  boost::system::error_code error;
+  const json::value lines = json::parse(*text, error);
+  if (!lines.is_array()) return Fail(ErrorCode::kCorrupt, path + " is not a JSON array");
+  for (const json::value& line : lines.as_array()) {
+    const json::object* entry = line.if_object();
+    if (entry == nullptr) return Fail(ErrorCode::kCorrupt, path + " has a malformed entry");
+    const HandoffKey key{NodeId(http::JsonNumber(*entry, "node")),
+                         ShardId(http::JsonNumber(*entry, "shard"))};
+    queues[key].push_back(http::JsonText(*entry, "line"));
+  }
+  return queues;
+}
+
+Status DataNodeDisk::SaveHandoff(const HandoffQueues& queues) {
+  json::array entries;
+  for (const auto& [key, lines] : queues) {
+    for (const std::string& line : lines) {
+      entries.push_back(
+          json::object{{"node", key.node.value()}, {"shard", key.shard.value()}, {"line", line}});
+    }
+  }
+  return ReplaceFile(files_, meta_, kHandoffFile, json::serialize(entries));
 }
 
 std::vector<ShardId> DataNodeDisk::Shards() {

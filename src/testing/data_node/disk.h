@@ -1,11 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a fake data node keeps: client.json, and one small file for each shard.
+// What a fake data node keeps: client.json, its hinted handoff, and one small file for each shard.
 //
 // Layer: testing.
 #pragma once
 
+#include <compare>
 #include <map>
 #include <optional>
 #include <string>
@@ -18,6 +19,14 @@
 #include "base/strong_id.h"
 
 namespace almanac::testing {
+
+struct HandoffKey {
+  NodeId node;
+  ShardId shard;
+  friend auto operator<=>(const HandoffKey&, const HandoffKey&) = default;
+};
+/// The lines that owners have not accepted yet, oldest first. No queue is empty.
+using HandoffQueues = std::map<HandoffKey, std::vector<std::string>>;
 
 /// Looks at the directories each time, so that whoever takes files away, or adds some, is noticed.
 /// Thread-compatible.
@@ -40,6 +49,9 @@ class DataNodeDisk {
   /// An empty list is written as null.
   [[nodiscard]] Status SaveServers(const std::vector<std::string>& servers);
 
+  [[nodiscard]] Result<HandoffQueues> LoadHandoff();
+  [[nodiscard]] Status SaveHandoff(const HandoffQueues& queues);
+
   [[nodiscard]] std::vector<ShardId> Shards();
   [[nodiscard]] bool Holds(ShardId shard);
   [[nodiscard]] std::uint64_t Size(ShardId shard);
@@ -50,7 +62,7 @@ class DataNodeDisk {
   [[nodiscard]] Status Hold(ShardId shard, std::string_view content);
   /// False: it wasn't there.
   [[nodiscard]] bool Drop(ShardId shard);
-  /// Everything but client.json.
+  /// Deletes every shard.
   void Wipe();
 
  private:

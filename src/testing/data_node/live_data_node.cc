@@ -10,7 +10,7 @@
 namespace almanac::testing {
 namespace {
 
-constexpr unsigned kDialers = 4;
+constexpr unsigned kDialers = 16;
 constexpr std::size_t kDialsQueuedMax = 1024;
 constexpr std::chrono::seconds kDialPatience{30};
 constexpr std::chrono::seconds kConnectPatience{5};
@@ -163,16 +163,6 @@ void LiveDataNode::OpenUsersPort() {
     return;
   }
   users_ = std::move(*users);
-}
-
-Status LiveDataNode::Write(const std::string& database, const std::string& policy,
-                           model::UnixNanos time) {
-  const auto written = std::make_shared<std::promise<Status>>();
-  Post([database, policy, time, written](DataNode& node) {
-    node.Write(database, policy, {time},
-               [written](const Status& status) { written->set_value(status); });
-  });
-  return written->get_future().get();
 }
 
 }  // namespace almanac::testing

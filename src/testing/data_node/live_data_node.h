@@ -68,9 +68,6 @@ class LiveDataNode final {
   void Post(std::function<void(DataNode&)> task) {
     loop_->Post([this, task = std::move(task)] { task(*node_); });
   }
-  /// Waits until the write is done.
-  [[nodiscard]] Status Write(const std::string& database, const std::string& policy,
-                             model::UnixNanos time);
 
  private:
   class Effects;

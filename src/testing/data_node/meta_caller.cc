@@ -14,6 +14,8 @@ namespace {
 constexpr int kRedirectsMax = 10;
 /// Real ones wait for ever.
 constexpr std::chrono::hours kPatience{24 * 30};
+/// The limit of Go's default transport.
+constexpr std::chrono::seconds kConnectTimeout{30};
 constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 30;
 
 Result<http::ClientResponse> Unpack(http::ClientResponse response) {
@@ -38,6 +40,7 @@ void MetaCaller::SendHop(MetaRequest request, const std::string& referer, int ho
   hop.url = settings_.meta_scheme + "://" + request.server + request.target;
   hop.body = request.body;
   hop.deadline = effects_.clock().Now() + kPatience;
+  hop.connect_timeout = kConnectTimeout;
   hop.max_response_bytes = kAnswerBytesMax;
   hop.headers.Set("User-Agent", request.user_agent);
   hop.headers.Set("Accept-Encoding", "gzip");

@@ -11,10 +11,18 @@ Status MetadataView::Take(std::string_view data) {
   auto state = wire::DecodeData(data);
   if (!state) return tl::unexpected(std::move(state.error()));
   cluster_ = std::make_shared<const model::Cluster>(std::move(*state), model::PrivateState{});
+  return {};
+}
+
+const model::PublicState& MetadataView::state() const {
+  static const model::PublicState kEmpty{};
+  return cluster_ == nullptr ? kEmpty : cluster_->public_state();
+}
+
+void MetadataView::WakeWaiters() {
   std::vector<std::pair<MetaIndex, Task>> waiting = std::move(waiting_);
   waiting_.clear();
   for (auto& [index, task] : waiting) WhenReached(index, std::move(task));
-  return {};
 }
 
 void MetadataView::WhenReached(MetaIndex index, Task task) {

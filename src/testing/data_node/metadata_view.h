@@ -28,12 +28,19 @@ class MetadataView {
 
   /// kCorrupt where a strict reader refuses it; then nothing changes.
   [[nodiscard]] Status Take(std::string_view data);
+  /// Runs the tasks of WhenReached() whose index the view now has.
+  void WakeWaiters();
   /// As a node that starts again.
   void Forget() { cluster_.reset(); }
 
   /// Runs `task` once the index is that high: at once if it is.
   void WhenReached(MetaIndex index, Task task);
 
+  /// Empty before the first snapshot. Valid until the next Take(), as is FindDatabase()'s result.
+  [[nodiscard]] const model::PublicState& state() const;
+  [[nodiscard]] const model::Database* FindDatabase(std::string_view name) const {
+    return state().databases.Find(name);
+  }
   /// 0 before the first snapshot.
   [[nodiscard]] MetaIndex index() const;
   /// 0: no data node has its address.

@@ -39,7 +39,8 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   node.meta_directory = Text(table, "meta", "dir", "");
   node.data_directory = Text(table, "data", "dir", "");
   node.meta_scheme = Flag(table, "meta", "meta-tls-enabled") ? "https" : "http";
-  live->trusts_anybody = Flag(table, "meta", "meta-insecure-tls");
+  live->trusts_anybody =
+      Flag(table, "meta", "meta-insecure-tls") || Flag(table, "coordinator", "https-insecure-tls");
   if (Flag(table, "meta", "meta-auth-enabled")) {
     node.internal_secret = Text(table, "meta", "meta-internal-shared-secret", "");
   }
@@ -51,6 +52,10 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   const auto frequency = ParseGoDuration(Text(table, "", "gossip-frequency", "3s"));
   if (!frequency) return tl::unexpected(frequency.error());
   node.announce_interval = *frequency;
+  const auto interval = ParseGoDuration(Text(table, "continuous_queries", "run-interval", "1s"));
+  if (!interval) return tl::unexpected(interval.error());
+  node.continuous_query_interval = *interval;
+  node.requires_authentication = Flag(table, "http", "auth-enabled");
   return {};
 }
 

@@ -18,8 +18,9 @@
 
 namespace almanac::testing {
 
-/// Whatever became of the node meanwhile, a good answer to its outstanding poll is taken: that is
-/// how ghosts are made. Confined to the node's loop.
+/// Follows the real meta client. Each poll starts at the first server, has no timeout, and moves to
+/// the next server one second after an error. The node adopts the server list of each snapshot,
+/// except the snapshot that it loads at its start. Confined to the node's loop.
 class PollLoop {
  public:
   struct Parts {
@@ -34,24 +35,32 @@ class PollLoop {
   PollLoop(const Parts& parts, std::function<void()> taken)
       : parts_(parts), taken_(std::move(taken)) {}
 
-  /// Once.
-  void Start() { Next(); }
+  /// Once, after the list was read from client.json.
+  void Start();
+  /// Starts over, as a node does after it left the cluster. A good answer to the abandoned poll
+  /// still rewrites client.json, so the node returns as a ghost at its next start.
+  void Restart();
   /// The list is another one from now on, and the next snapshot's is saved even where it is equal.
   void ForgetSavedList() { is_saved_ = false; }
 
-  [[nodiscard]] bool is_outstanding() const { return is_outstanding_; }
+  [[nodiscard]] bool is_outstanding() const { return outstanding_ > 0; }
   [[nodiscard]] std::uint64_t snapshots_taken() const { return snapshots_taken_; }
 
  private:
   void Next();
   void OnAnswer(const Result<http::ClientResponse>& answer);
+  void OnAbandonedAnswer(const Result<http::ClientResponse>& answer);
+  void NextAfterPause();
+  void Save(const std::vector<std::string>& servers);
   [[nodiscard]] Status Take(const Result<http::ClientResponse>& answer);
 
   const Parts parts_;
   const std::function<void()> taken_;
-  std::size_t at_ = 0;     ///< In the list; each poll begins with the first.
-  bool is_saved_ = false;  ///< client.json is the list's.
-  bool is_outstanding_ = false;
+  std::size_t at_ = 0;        ///< In the list; each poll begins with the first.
+  bool is_saved_ = false;     ///< client.json is the list's.
+  bool is_starting_ = false;  ///< The next snapshot is the first since reading client.json.
+  int outstanding_ = 0;
+  int generation_ = 0;  ///< Counts restarts.
   std::uint64_t snapshots_taken_ = 0;
 };
 

@@ -25,6 +25,9 @@ struct DataNodeSettings {
   /// 0: it never does.
   Duration announce_interval = std::chrono::seconds(3);
   Duration retention_interval = std::chrono::minutes(30);
+  Duration continuous_query_interval = std::chrono::seconds(1);
+  /// /write and /query need a user.
+  bool requires_authentication = false;
   /// Not only while there is a continuous query.
   bool always_takes_leases = false;
   /// Keeps asking for the database _internal.

@@ -4,123 +4,191 @@
 
 #include <boost/json.hpp>
 
-#include <charconv>
-#include <regex>
+#include <map>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/text/base64.h"
+#include "credentials/password.h"
 #include "http/form.h"
+#include "testing/data_node/influxql.h"
+#include "testing/data_node/statement_commands.h"
+#include "testing/data_node/statement_listings.h"
 
 namespace almanac::testing {
 namespace {
 
-constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+using ExchangePtr = std::shared_ptr<http::Exchange>;
 
-/// "INF", or a number and a unit.
-std::int64_t NanosOf(const std::string& text) {
-  std::int64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  switch (text.back()) {
-    case 's':
-      return number * kNanosPerSecond;
-    case 'm':
-      return number * 60 * kNanosPerSecond;
-    case 'h':
-      return number * 3600 * kNanosPerSecond;
-    case 'd':
-      return number * 24 * 3600 * kNanosPerSecond;
-    case 'w':
-      return number * 7 * 24 * 3600 * kNanosPerSecond;
-    default:
-      return 0;
-  }
-}
-
-std::uint32_t CountOf(const std::string& text) {
-  return static_cast<std::uint32_t>(ParseUnsigned(text).value_or(0));
-}
-
-void Respond(http::Exchange& exchange, int status, std::string body) {
+void Respond(http::Exchange& exchange, int status, const boost::json::object& body) {
   http::Response response;
   response.status = status;
   response.headers.Set("Content-Type", "application/json");
-  response.body = http::Body(std::move(body));
+  if (status != 204) response.body = http::Body(boost::json::serialize(body) + "\n");
   exchange.Respond(std::move(response));
 }
 
-void RespondTo(http::Exchange& exchange, const Status& done, int status, std::string body) {
-  if (done) return Respond(exchange, status, std::move(body));
-  Respond(exchange, done.error().code == ErrorCode::kNotFound ? 404 : 503,
-          boost::json::serialize(boost::json::object{{"error", done.error().message}}));
+void RespondError(http::Exchange& exchange, int status, const std::string& message) {
+  boost::json::object body;
+  body["error"] = message;
+  Respond(exchange, status, body);
 }
 
-/// The times that end the lines; kInvalid where one has none.
-Result<std::vector<model::UnixNanos>> TimesIn(std::string_view lines, std::int64_t unit) {
-  std::vector<model::UnixNanos> times;
-  while (!lines.empty()) {
-    const std::string_view line = lines.substr(0, lines.find('\n'));
-    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-    if (line.empty()) continue;
-    const std::string_view time = line.substr(line.rfind(' ') + 1);
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(time.data(), time.data() + time.size(), number);
-    if (error != std::errc() || end != time.data() + time.size()) {
-      return Fail(ErrorCode::kInvalid, "a point without a time: " + std::string(line));
-    }
-    times.push_back(number * unit);
+/// A statement that fails is still answered with status 200.
+void RespondResult(http::Exchange& exchange, const Result<boost::json::array>& series) {
+  boost::json::object result;
+  result["statement_id"] = 0;
+  if (!series) result["error"] = series.error().message;
+  if (series && !series->empty()) result["series"] = *series;
+  boost::json::object body;
+  body["results"].emplace_array().emplace_back(std::move(result));
+  Respond(exchange, 200, body);
+}
+
+/// The user of the request. Null if authentication is off or no admin exists yet.
+Result<const model::User*> Authenticate(const DataNode& node, const http::Request& request) {
+  constexpr std::string_view kBasic = "Basic ";
+  const model::Users& users = node.view().state().users;
+  if (!node.settings().requires_authentication || users.summary().admin_count == 0) return nullptr;
+  const std::string_view header = request.headers.Get("Authorization").value_or("");
+  const std::string pair =
+      header.starts_with(kBasic)
+          ? Base64Decode(header.substr(kBasic.size()), Base64::kStandard).value_or("")
+          : "";
+  const std::size_t colon = pair.find(':');
+  if (colon == std::string::npos) {
+    return Fail(ErrorCode::kUnauthenticated, "unable to parse authentication credentials");
   }
-  return times;
+  const model::User* user = users.Find(pair.substr(0, colon));
+  if (user == nullptr || !credentials::CheckPassword(pair.substr(colon + 1), user->hash)) {
+    return Fail(ErrorCode::kUnauthenticated, "authorization failed");
+  }
+  return user;
 }
 
-void AnswerWrite(DataNode& node, const std::shared_ptr<http::Exchange>& exchange) {
-  const http::Form given = http::QueryParameters(exchange->request().raw_query);
-  const bool in_seconds = given.Get("precision") == std::string_view("s");
-  auto times = TimesIn(exchange->request().body, in_seconds ? kNanosPerSecond : 1);
-  if (!times) return RespondTo(*exchange, tl::unexpected(times.error()), 0, "");
-  node.Write(std::string(given.Get("db").value_or("")), std::string(given.Get("rp").value_or("")),
-             std::move(*times),
-             [exchange](const Status& done) { RespondTo(*exchange, done, 204, ""); });
+Result<PointBatch> ParseBatch(const http::Request& request, WallTime now) {
+  static const std::map<std::string_view, Consistency> kLevels{{"", Consistency::kOne},
+                                                               {"any", Consistency::kAny},
+                                                               {"one", Consistency::kOne},
+                                                               {"quorum", Consistency::kQuorum},
+                                                               {"all", Consistency::kAll}};
+  static const std::map<std::string_view, std::int64_t> kUnits{
+      {"", 1}, {"n", 1}, {"ns", 1}, {"u", 1'000}, {"ms", 1'000'000}, {"s", 1'000'000'000}};
+  const http::Form given = http::QueryParameters(request.raw_query);
+  const std::string database(given.Get("db").value_or(""));
+  if (database.empty()) return Fail(ErrorCode::kInvalid, "database is required");
+  const auto level = kLevels.find(given.Get("consistency").value_or(""));
+  if (level == kLevels.end()) return Fail(ErrorCode::kInvalid, "invalid consistency level");
+  const auto unit = kUnits.find(given.Get("precision").value_or(""));
+  if (unit == kUnits.end()) return Fail(ErrorCode::kInvalid, "invalid precision");
+  auto points = ParsePoints(request.body, unit->second, now.unix_nanos);
+  if (!points) return tl::unexpected(points.error());
+  return PointBatch{database, std::string(given.Get("rp").value_or("")), std::move(*points),
+                    level->second};
 }
 
-void AnswerQuery(DataNode& node, const std::shared_ptr<http::Exchange>& exchange) {
+void AnswerWrite(DataNode& node, const model::User* user, const ExchangePtr& exchange) {
+  auto batch = ParseBatch(exchange->request(), node.clock().WallNow());
+  if (!batch) return RespondError(*exchange, 400, batch.error().message);
+  const std::string quoted = "\"" + batch->database + "\"";
+  if (node.settings().requires_authentication && user == nullptr) {
+    return RespondError(*exchange, 403, "user is required to write to database " + quoted);
+  }
+  if (!HasPrivilege(user, batch->database, kWritePrivilege)) {
+    return RespondError(
+        *exchange, 403,
+        "\"" + user->name + "\" user is not authorized to write to database " + quoted);
+  }
+  node.Write(std::move(*batch), [exchange](const Status& done) {
+    if (done) return Respond(*exchange, 204, {});
+    RespondError(*exchange, done.error().code == ErrorCode::kNotFound ? 404 : 500,
+                 done.error().message);
+  });
+}
+
+std::optional<PointSelection> ParseCount(std::string_view statement, const std::string& database) {
+  std::vector<std::string> w;
+  if (MatchInfluxql(statement, "SELECT count(?) FROM ?", &w)) {
+    return PointSelection{database, "", w[1], w[0]};
+  }
+  if (MatchInfluxql(statement, "SELECT count(?) FROM ?.?", &w)) {
+    return PointSelection{database, w[1], w[2], w[0]};
+  }
+  return std::nullopt;
+}
+
+/// Why the statement is refused; empty if it may run.
+std::string Refusal(const DataNode& node, const model::User* user, std::string_view statement,
+                    const std::string& database) {
+  if (!node.settings().requires_authentication) return {};
+  std::vector<std::string> w;
+  const auto is = [&](std::string_view pattern) { return MatchInfluxql(statement, pattern, &w); };
+  if (user == nullptr) {
+    if (!node.view().state().users.empty()) return "no user provided";
+    if (is("CREATE USER ? WITH PASSWORD ? WITH ALL PRIVILEGES")) return {};
+    return "create admin user first or disable authentication";
+  }
+  if (user->admin || is("SHOW DATABASES")) return {};
+  const std::string refused = user->name + " not authorized to execute statement, requires ";
+  if (!is("SELECT *")) return refused + "admin privilege";
+  return HasPrivilege(user, database, kReadPrivilege) ? "" : refused + "READ on " + database;
+}
+
+void AnswerCount(DataNode& node, const PointSelection& selection, const ExchangePtr& exchange) {
+  node.Count(selection, [exchange, selection](const Result<std::uint64_t>& count) {
+    if (!count) return RespondResult(*exchange, tl::unexpected(count.error()));
+    boost::json::array series;
+    if (*count > 0) {
+      boost::json::object one;
+      one["name"] = selection.measurement;
+      one["columns"] = boost::json::array{"time", "count"};
+      one["values"].emplace_array().emplace_back(boost::json::array{0, *count});
+      series.emplace_back(std::move(one));
+    }
+    RespondResult(*exchange, series);
+  });
+}
+
+void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exchange) {
   const http::Form given = http::ParseForm(exchange->request());
-  const auto command = ParseStatement(given.Get("q").value_or(""));
-  if (!command) return RespondTo(*exchange, tl::unexpected(command.error()), 0, "");
+  const std::string_view statement = given.Get("q").value_or("");
+  const std::string database(given.Get("db").value_or(""));
+  if (const std::string why = Refusal(node, user, statement, database); !why.empty()) {
+    return RespondError(*exchange, 403, "error authorizing query: " + why);
+  }
+  if (const auto series = AnswerListing(statement, node.view().state(), user)) {
+    return RespondResult(*exchange, *series);
+  }
+  if (const auto selection = ParseCount(statement, database)) {
+    return AnswerCount(node, *selection, exchange);
+  }
+  const auto command = ParseStatement(statement);
+  if (!command) return RespondError(*exchange, 400, command.error().message);
+  // A real node sends no command for a database that its copy of the metadata already has.
+  const auto* create = std::get_if<model::CreateDatabase>(&*command);
+  if (create != nullptr && !create->retention_policy &&
+      node.view().FindDatabase(create->name) != nullptr) {
+    return RespondResult(*exchange, boost::json::array());
+  }
   node.Execute(*command, [exchange](const Status& done) {
-    RespondTo(*exchange, done, 200, "{\"results\":[{\"statement_id\":0}]}\n");
+    if (!done) return RespondResult(*exchange, tl::unexpected(done.error()));
+    RespondResult(*exchange, boost::json::array());
   });
 }
 
 }  // namespace
 
-Result<model::Command> ParseStatement(std::string_view text) {
-  static const std::regex database(
-      R"re(CREATE DATABASE "([^"]+)" WITH DURATION (\w+) REPLICATION (\d+) SHARD DURATION (\w+) NAME "([^"]+)")re");
-  static const std::regex policy(
-      R"re(CREATE RETENTION POLICY "([^"]+)" ON "([^"]+)" DURATION (\w+) REPLICATION (\d+))re");
-  static const std::regex query(
-      R"re(CREATE CONTINUOUS QUERY "([^"]+)" ON "([^"]+)" (BEGIN .* END))re");
-  const std::string statement(text);
-  std::smatch m;
-  if (std::regex_match(statement, m, database)) {
-    return model::CreateDatabase{
-        m[1], model::RetentionPolicySpec{m[5], NanosOf(m[2]), NanosOf(m[4]), CountOf(m[3])}};
-  }
-  if (std::regex_match(statement, m, policy)) {
-    return model::CreateRetentionPolicy{
-        m[2], model::RetentionPolicySpec{m[1], NanosOf(m[3]), 0, CountOf(m[4])}, false};
-  }
-  if (std::regex_match(statement, m, query)) {
-    return model::CreateContinuousQuery{m[2], m[1], statement};
-  }
-  return Fail(ErrorCode::kInvalid, "not understood: " + statement);
-}
-
 void AnswerUser(DataNode& node, const std::shared_ptr<http::Exchange>& exchange) {
   const std::string& path = exchange->request().path;
-  if (path == "/write") return AnswerWrite(node, exchange);
-  if (path == "/query") return AnswerQuery(node, exchange);
-  Respond(*exchange, 204, "");
+  if (path == "/debug/vars") {
+    boost::json::object vars;
+    vars["cq"].emplace_object()["values"].emplace_object()["queryOk"] = node.querier().runs();
+    return Respond(*exchange, 200, vars);
+  }
+  if (path != "/write" && path != "/query") return Respond(*exchange, 204, {});
+  const auto user = Authenticate(node, exchange->request());
+  if (!user) return RespondError(*exchange, 401, user.error().message);
+  if (path == "/write") return AnswerWrite(node, *user, exchange);
+  AnswerQuery(node, *user, exchange);
 }
 
 }  // namespace almanac::testing

@@ -98,7 +98,7 @@ class Lab:
             if st != 200 or b"error" in body:
                 raise RuntimeError("%s answered %d %r" % (s, st, body))
         elif what == "write":
-            st, body = self.http("POST", s["addr"], "/write?" + urllib.parse.urlencode({"db": s["db"], "rp": s["rp"], "precision": "s"}), "\n".join(s["lines"]).encode(), {})
+            st, body = self.http("POST", s["addr"], "/write?" + urllib.parse.urlencode({"db": s["db"], "rp": s["rp"], "precision": "s", "consistency": "all"}), "\n".join(s["lines"]).encode(), {})
             if st != 204:
                 raise RuntimeError("%s answered %d %r" % (s, st, body))
         elif what == "sleep":

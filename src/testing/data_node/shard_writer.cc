@@ -1,0 +1,142 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "testing/data_node/shard_writer.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "base/log.h"
+#include "testing/data_node/points.h"
+#include "wire/data_node_codec.h"
+
+namespace almanac::testing {
+namespace {
+
+constexpr std::chrono::seconds kWriteTimeout{10};
+constexpr std::chrono::seconds kHandoffInterval{1};
+
+/// Collects the owners' results for one write and reports the outcome once.
+struct WriteTally {
+  std::size_t required = 0;
+  std::size_t pending = 0;
+  std::size_t written = 0;
+  ShardWriter::Done done;
+
+  void Finish(const Status& status) {
+    if (done) std::exchange(done, {})(status);
+  }
+  void Add(const Status& result) {
+    --pending;
+    if (result) ++written;
+    if (written >= required) return Finish({});
+    if (pending > 0) return;
+    Finish(Fail(ErrorCode::kUnavailable, written > 0 ? "partial write" : "write failed"));
+  }
+};
+
+std::size_t RequiredWrites(Consistency consistency, std::size_t owners) {
+  if (consistency == Consistency::kAll) return owners;
+  return consistency == Consistency::kQuorum ? owners / 2 + 1 : 1;
+}
+
+Status WriteOutcome(const Result<std::string>& record) {
+  if (!record) return tl::unexpected(record.error());
+  const auto answer = wire::data_node::DecodeWriteShardAnswer(
+      record->substr(std::min(record->size(), wire::data_node::kRecordHeadBytes)));
+  if (!answer) return tl::unexpected(answer.error());
+  if (answer->code != 0) return Fail(ErrorCode::kUnavailable, answer->message);
+  return {};
+}
+
+}  // namespace
+
+Status ShardWriter::Start() {
+  auto queues = disk_.LoadHandoff();
+  if (!queues) return tl::unexpected(queues.error());
+  queues_ = std::move(*queues);
+  Retry();
+  return {};
+}
+
+void ShardWriter::Write(const model::Shard& shard, const std::vector<std::string>& lines,
+                        Consistency consistency, Done done) {
+  const std::size_t owners = shard.owners.size();
+  if (owners == 0) return done(Fail(ErrorCode::kUnavailable, "write failed"));
+  const auto tally = std::make_shared<WriteTally>(
+      WriteTally{RequiredWrites(consistency, owners), owners, 0, std::move(done)});
+  effects_.RunAfter(kWriteTimeout,
+                    [tally] { tally->Finish(Fail(ErrorCode::kTimeout, "timeout")); });
+  for (const model::ShardOwner& owner : shard.owners) {
+    if (owner.node_id == view_.own_id()) {
+      tally->Add(WriteLocal(shard.id, lines));
+    } else {
+      WriteRemote({owner.node_id, shard.id}, lines, consistency,
+                  [tally](const Status& result) { tally->Add(result); });
+    }
+  }
+}
+
+Status ShardWriter::WriteLocal(ShardId shard, const std::vector<std::string>& lines) {
+  return disk_.Hold(shard, MergePoints(disk_.Read(shard).value_or(""), lines));
+}
+
+void ShardWriter::WriteRemote(const HandoffKey& key, const std::vector<std::string>& lines,
+                              Consistency consistency, const Done& done) {
+  if (queues_.contains(key)) {
+    const Status queued = Enqueue(key, lines);
+    return done(queued ? Fail(ErrorCode::kUnavailable, "hinted handoff queue not empty") : queued);
+  }
+  Send(key, lines, [this, key, lines, consistency, done](const Status& sent) {
+    if (sent) return done(sent);
+    const Status queued = Enqueue(key, lines);
+    done(consistency == Consistency::kAny ? queued : sent);
+  });
+}
+
+void ShardWriter::Send(const HandoffKey& key, const std::vector<std::string>& lines,
+                       const Done& done) {
+  const std::string address = view_.TcpAddressOf(key.node);
+  if (address.empty()) return done(Fail(ErrorCode::kNotFound, "node not found"));
+  const wire::data_node::WriteShardRequest request{key.shard, lines};
+  effects_.Dial(address, wire::data_node::kHeaderByte + wire::data_node::EncodeRequest(request),
+                [done](const Result<std::string>& record) { done(WriteOutcome(record)); });
+}
+
+Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string>& lines) {
+  std::ranges::copy(lines, std::back_inserter(queues_[key]));
+  return disk_.SaveHandoff(queues_);
+}
+
+void ShardWriter::Dequeue(const HandoffKey& key, const std::vector<std::string>& lines) {
+  // The queue may have grown or been purged while `lines` were being sent.
+  std::vector<std::string>& queue = queues_[key];
+  queue.erase(queue.begin(), std::ranges::mismatch(queue, lines).in1);
+  if (queue.empty()) queues_.erase(key);
+  if (const Status saved = disk_.SaveHandoff(queues_); !saved) {
+    log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
+  }
+}
+
+void ShardWriter::Retry() {
+  effects_.RunAfter(kHandoffInterval, [this] { Retry(); });
+  for (const auto& queue : queues_) {
+    if (!retrying_.insert(queue.first).second) continue;
+    Send(queue.first, queue.second, [this, queue](const Status& sent) {
+      retrying_.erase(queue.first);
+      if (sent) Dequeue(queue.first, queue.second);
+    });
+  }
+}
+
+Status ShardWriter::Purge(NodeId node) {
+  const auto is_for_node = [node](const auto& queue) { return queue.first.node == node; };
+  return std::erase_if(queues_, is_for_node) == 0 ? Status() : disk_.SaveHandoff(queues_);
+}
+
+Status ShardWriter::PurgeAll() {
+  return std::exchange(queues_, {}).empty() ? Status() : disk_.SaveHandoff(queues_);
+}
+
+}  // namespace almanac::testing

@@ -1,0 +1,60 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes points to the owners of one shard at a consistency level, with hinted handoff.
+//
+// Layer: testing.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "model/shard_group.h"
+#include "testing/data_node/disk.h"
+#include "testing/data_node/effects.h"
+#include "testing/data_node/metadata_view.h"
+
+namespace almanac::testing {
+
+enum class Consistency : std::uint8_t { kAny, kOne, kQuorum, kAll };
+
+/// Points that an owner did not accept are queued on disk and sent again every second. While a
+/// shard has queued points for an owner, later points queue behind them and do not count towards
+/// the consistency level, as on real nodes. Confined to the node's loop.
+class ShardWriter {
+ public:
+  using Done = std::function<void(Status)>;
+
+  /// The arguments outlive the writer.
+  ShardWriter(const MetadataView& view, DataNodeDisk& disk, DataNodeEffects& effects)
+      : view_(view), disk_(disk), effects_(effects) {}
+
+  /// Loads the queue and starts the retries.
+  [[nodiscard]] Status Start();
+  /// Calls `done` as soon as enough owners have the points, or after 10 s.
+  void Write(const model::Shard& shard, const std::vector<std::string>& lines,
+             Consistency consistency, Done done);
+  [[nodiscard]] Status WriteLocal(ShardId shard, const std::vector<std::string>& lines);
+  /// Deletes the points that are queued for one node.
+  [[nodiscard]] Status Purge(NodeId node);
+  [[nodiscard]] Status PurgeAll();
+
+ private:
+  void WriteRemote(const HandoffKey& key, const std::vector<std::string>& lines,
+                   Consistency consistency, const Done& done);
+  void Send(const HandoffKey& key, const std::vector<std::string>& lines, const Done& done);
+  [[nodiscard]] Status Enqueue(const HandoffKey& key, const std::vector<std::string>& lines);
+  void Dequeue(const HandoffKey& key, const std::vector<std::string>& lines);
+  void Retry();
+
+  const MetadataView& view_;
+  DataNodeDisk& disk_;
+  DataNodeEffects& effects_;
+  HandoffQueues queues_;
+  std::set<HandoffKey> retrying_;
+};
+
+}  // namespace almanac::testing
