@@ -22,3 +22,8 @@ function(almanac_data_node_test name timeout)
 endfunction()
 
 almanac_data_node_test(join_test 180)
+almanac_data_node_test(write_query_test 240)
+almanac_data_node_test(failover_test 240)
+almanac_data_node_test(restart_test 240)
+almanac_data_node_test(meta_client_test 240)
+almanac_data_node_test(secure_test 120)

@@ -39,6 +39,23 @@ class Join(unittest.TestCase):
             self.assertEqual(node.status()["nodeStatus"], "joined")
             self.assertEqual(listed(cluster), before)
 
+    def test_a_removed_node_forgets_the_cluster_and_can_join_again(self):
+        with scenario.Cluster(size=1) as cluster:
+            stays, leaves = cluster.form().join_data(2)
+            cluster.create_database("db")
+            stays.write("db", scenario.data_node.points(8, scenario.START), consistency="all")
+            former = listed(cluster)[leaves.tcp]
+            cluster.must("remove-data", leaves.tcp)
+            self.assertEqual(list(listed(cluster)), [stays.tcp])
+            pc.wait_for("the node has reset itself", lambda: leaves.databases(timeout=2) == [], 30, 0.1)
+            cluster.create_database("later")
+            self.assertEqual(leaves.saved_meta_servers(), [])
+            self.assertEqual(stays.count("db"), 8)
+            leaves.wait_up()
+            cluster.must("add-data", leaves.tcp)
+            self.assertGreater(listed(cluster)[leaves.tcp], former)
+            cluster.wait_for_count("db", 8)
+
 
 if __name__ == "__main__":
     scenario.main()

@@ -68,6 +68,13 @@ class Cluster(harness.Cluster):
         for node in running:
             pc.wait_for(f"{node.name} knows {name}", lambda node=node: name in node.databases(), 20, 0.05)
 
+    def wait_for_count(self, database: str, count: int, seconds: float = 30) -> None:
+        """Waits until every running data node counts exactly `count` points."""
+        for node in self.data:
+            if node.alive():
+                pc.wait_for(f"{node.name} counts {count} points in {database}",
+                            lambda node=node: node.count(database) == count, seconds, 0.1)
+
 
 def main() -> None:
     global REAL

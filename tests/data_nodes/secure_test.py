@@ -1,0 +1,45 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Data nodes work with meta servers that require TLS and authentication."""
+import os
+import ssl
+import subprocess
+import unittest
+from unittest import mock
+
+import scenario
+from scenario import START, data_node, pc
+
+SECRET = "between the servers and the data nodes"
+
+
+def self_signed(directory):
+    certificate, key = os.path.join(directory, "certificate.pem"), os.path.join(directory, "key.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-days", "2", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", key, "-out", certificate], check=True, capture_output=True, timeout=60)
+    return certificate, key
+
+
+class Secure(unittest.TestCase):
+    def test_join_write_and_query(self):
+        with scenario.Cluster(size=1) as cluster:
+            certificate, key = self_signed(cluster.root)
+            cluster.nodes[0].settings = {
+                "https-enabled": True, "https-certificate": certificate, "https-private-key": key,
+                "https-ca-certificate": certificate, "data-use-tls": True, "raft-shared-secret": "between the servers",
+                "auth-enabled": True, "internal-shared-secret": SECRET}
+            with mock.patch.multiple(pc, TLS_CONTEXT=ssl.create_default_context(cafile=certificate),
+                                     CTL_FLAGS=["-bind-tls", "-k", "-auth-type", "jwt", "-secret", SECRET]):
+                server = cluster.nodes[0].start(wait=False)
+                pc.wait_for("the server listens", lambda: pc.request(server.http, "GET", "/ping"))
+                cluster.add_meta(server)
+                first, _ = cluster.join_data(
+                    2, data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key)))
+            cluster.create_database("db", copies=1)
+            first.write("db", data_node.points(8, START), consistency="all")
+            cluster.wait_for_count("db", 8)
+
+
+if __name__ == "__main__":
+    scenario.main()
