@@ -48,6 +48,10 @@ Digest Cluster::full_digest() const {
   if (!state.removals->jobs.empty()) builder.Add(state.removals.digest());
   if (!state.leases->leases.empty()) builder.Add("leases").Add(state.leases.digest());
   if (!state.sessions.empty()) builder.Add("sessions").Add(state.sessions.digest());
+  if (state.feature_level != FeatureLevel::kInitial) {
+    builder.Add("level").Add(std::uint64_t{LevelNumber(state.feature_level)});
+  }
+  for (const NodeId id : state.meta_node_order) builder.Add("order").Add(id.value());
   return builder.Finish();
 }
 
@@ -59,11 +63,12 @@ std::shared_ptr<const Cluster> EmptyCluster() {
 
 std::shared_ptr<const Cluster> BootstrapCluster(const GroupId& group_id,
                                                 std::string self_http_address,
-                                                std::string self_raft_address) {
+                                                std::string self_raft_address, FeatureLevel level) {
   PublicState state;
   state.index = MetaIndex(2);
   PrivateState internal;
   internal.group_id = group_id;
+  internal.feature_level = level;
   const RaftId self = internal.next_raft_id;
   internal.next_raft_id = self.Next();
   internal.members = Ref<MemberList>(MemberList{

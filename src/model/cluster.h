@@ -10,11 +10,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/digest.h"
 #include "base/strong_id.h"
 #include "model/client_sessions.h"
 #include "model/database.h"
+#include "model/feature_level.h"
 #include "model/group_id.h"
 #include "model/index/shard_index.h"
 #include "model/lease.h"
@@ -50,6 +52,9 @@ struct PrivateState {
   Ref<RemovalJobs> removals;
   Ref<Leases> leases;
   ClientSessions sessions;
+  FeatureLevel feature_level = FeatureLevel::kInitial;  ///< Never decreases.
+  /// The order of the meta nodes that the last ReorderMetaNodes set; empty before the first one.
+  std::vector<NodeId> meta_node_order;
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.
@@ -68,6 +73,7 @@ class Cluster {
   [[nodiscard]] MetaIndex index() const { return public_state_.index; }
   [[nodiscard]] Term term() const { return public_state_.term; }
   [[nodiscard]] const GroupId& group_id() const { return private_state_.group_id; }
+  [[nodiscard]] FeatureLevel feature_level() const { return private_state_.feature_level; }
   [[nodiscard]] bool admin_user_exists() const {
     return public_state_.users.summary().admin_count > 0;
   }
@@ -89,8 +95,8 @@ class Cluster {
 
 /// The state of a cluster of one: Index 2, so that the first command gets 3 (contracts 1); member 1
 /// is this node.
-[[nodiscard]] std::shared_ptr<const Cluster> BootstrapCluster(const GroupId& group_id,
-                                                              std::string self_http_address,
-                                                              std::string self_raft_address);
+[[nodiscard]] std::shared_ptr<const Cluster> BootstrapCluster(
+    const GroupId& group_id, std::string self_http_address, std::string self_raft_address,
+    FeatureLevel level = FeatureLevel::kInitial);
 
 }  // namespace almanac::model

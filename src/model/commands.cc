@@ -10,6 +10,19 @@ int TypeNumber(const Command& command) {
   return std::visit([](const auto& c) { return c.kType; }, command);
 }
 
+FeatureLevel RequiredLevel(const Command& command) {
+  return std::visit(
+      []<typename T>(const T&) {
+        // AcquireLease has the highest type number of the first release.
+        if constexpr (T::kType <= AcquireLease::kType) {
+          return FeatureLevel::kInitial;
+        } else {
+          return T::kLevel;
+        }
+      },
+      command);
+}
+
 std::string_view Name(const Command& command) {
   return std::visit([](const auto& c) { return c.kName; }, command);
 }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
+#include "model/feature_level.h"
 
 namespace almanac::model {
 
@@ -366,6 +367,25 @@ struct AcquireLease {
   std::int64_t duration = 0;  ///< Nanoseconds; the proposer's setting.
 };
 
+// Commands added after the first release. Each names the feature level that it needs.
+
+/// Raises the cluster's feature level; a lower level changes nothing. Servers of the first release
+/// stop at this entry too, so only the upgrade gate proposes it, after it has asked every member.
+struct RaiseFeatureLevel {
+  static constexpr int kType = 1030;
+  static constexpr std::string_view kName = "RaiseFeatureLevel";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kInitial;
+  FeatureLevel level = FeatureLevel::kInitial;
+};
+
+/// Lists the meta nodes in this order from now on. Nodes that it does not name come last.
+struct ReorderMetaNodes {
+  static constexpr int kType = 1031;
+  static constexpr std::string_view kName = "ReorderMetaNodes";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kMetaNodeOrder;
+  std::vector<NodeId> order;
+};
+
 using Command =
     std::variant<CreateNode, DeleteNode, CreateDatabase, DropDatabase, CreateRetentionPolicy,
                  DropRetentionPolicy, SetDefaultRetentionPolicy, UpdateRetentionPolicy,
@@ -375,13 +395,16 @@ using Command =
                  CreateDataNode, UpdateDataNode, DeleteMetaNode, DeleteDataNode, SetMetaNode,
                  DropShard, TruncateShardGroups, PruneShardGroups, CopyShardOwner, RemoveShardOwner,
                  RegisterMember, UpdateMember, ForgetMember, BeginRemoval, ConfirmMemberOut,
-                 FinishRemoval, AbandonRemoval, AcquireLease>;
+                 FinishRemoval, AbandonRemoval, AcquireLease, RaiseFeatureLevel, ReorderMetaNodes>;
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;
 
 /// The command's type number, in the protocol or (from kFirstOwnType) of ours.
 [[nodiscard]] int TypeNumber(const Command& command);
+
+/// The feature level below which the command is neither proposed nor applied.
+[[nodiscard]] FeatureLevel RequiredLevel(const Command& command);
 
 /// The command's name without the protocol's "Command" suffix: "CreateDatabase".
 [[nodiscard]] std::string_view Name(const Command& command);

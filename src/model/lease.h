@@ -18,6 +18,10 @@
 
 namespace almanac::model {
 
+/// The lease that data nodes ask for. A place is reserved for it, so that a caller who makes up
+/// names cannot stop the continuous queries of a cluster.
+inline constexpr std::string_view kContinuousQuerier = "continuous_querier";
+
 /// One lease and its last holder. Kept when it has run out, so that the last holder is shown. Never
 /// in what clients see.
 struct Lease {

@@ -78,6 +78,13 @@ model::Applied ApplyEntry(const std::shared_ptr<const model::Cluster>& cluster,
     NeedsUpgrade(committed.index, command.error());
   }
   if (!command) return model::ApplyUnknown(cluster, command.error().message, context);
+  const auto* raise = std::get_if<model::RaiseFeatureLevel>(&*command);
+  if (raise != nullptr && raise->level > model::kSupportedLevel) {
+    NeedsUpgrade(committed.index, Error{ErrorCode::kPrecondition,
+                                        "the cluster is at feature level " +
+                                            std::to_string(model::LevelNumber(raise->level)) +
+                                            ", which only a newer version supports"});
+  }
   return model::Apply(cluster, *command, context);
 }
 
@@ -152,7 +159,26 @@ void Store::Execute(std::string_view command, ExecuteDone done) {
 }
 
 void Store::ExecuteOwn(const model::Command& command, ExecuteDone done) {
+  if (const Status open = CheckFeature(model::RequiredLevel(command)); !open) {
+    done(tl::unexpected(open.error()));
+    return;
+  }
   Propose(wire::EncodeCommand(command), model::EntryContext{}, std::move(done));
+}
+
+Status Store::CheckFeature(model::FeatureLevel level) const {
+  const model::FeatureLevel current = view()->cluster->feature_level();
+  if (level <= current) return {};
+  const auto consensus = this->consensus();
+  if (consensus == nullptr || !consensus->leadership().is_serving) {
+    return Fail(ErrorCode::kNotLeader, "this server is not the leader");
+  }
+  const std::string blockers = settings_.upgrade_blockers ? settings_.upgrade_blockers() : "";
+  return Fail(ErrorCode::kPrecondition,
+              "this operation needs feature level " + std::to_string(model::LevelNumber(level)) +
+                  ", and the cluster is at level " + std::to_string(model::LevelNumber(current)) +
+                  ": " +
+                  (blockers.empty() ? "the leader is checking the members; retry" : blockers));
 }
 
 std::vector<std::string> Store::Voters() const {

@@ -48,6 +48,9 @@ struct ProposerSettings {
   /// Data nodes that this server has not heard from for long: where others are enough, they get
   /// no new shards. Called on any thread. Optional.
   std::function<std::vector<NodeId>(const model::Cluster&)> silent_data_nodes = nullptr;
+  /// Names the members that keep the feature level from rising; empty if none is known. Called on
+  /// any thread. Optional.
+  std::function<std::string()> upgrade_blockers = nullptr;
 };
 
 /// Thread-safe, except for the StateMachine half, which is confined to the raft loop.
@@ -80,8 +83,11 @@ class Store final : public consensus::StateMachine {
   /// command with an id is executed at most once, whoever orders it how often (contracts 10).
   /// `done` runs once, on any thread.
   void Execute(std::string_view command, ExecuteDone done);
-  /// Orders a command of ours.
+  /// Orders a command of ours. Fails as CheckFeature() does if the command needs a higher level.
   void ExecuteOwn(const model::Command& command, ExecuteDone done);
+  /// Succeeds if the cluster has reached `level`. Otherwise the leader returns kPrecondition with
+  /// the servers to upgrade; other servers, whose state may be stale, return kNotLeader.
+  [[nodiscard]] Status CheckFeature(model::FeatureLevel level) const;
 
   /// `done` runs with a view that contains everything committed before the call. On the leader
   /// only.

@@ -78,6 +78,32 @@ TEST_F(StoreTest, TheFirstCommandAfterABootstrapGetsIndexThree) {
   EXPECT_EQ(store.view()->cluster->index(), MetaIndex(3));
 }
 
+TEST_F(StoreTest, ACommandAboveTheFeatureLevelNeverReachesTheLog) {
+  const auto own = [&](const model::Command& command) {
+    Result<Executed> out = Fail(ErrorCode::kInternal, "not completed");
+    store.ExecuteOwn(command, [&](Result<Executed> result) { out = std::move(result); });
+    consensus->Run();
+    return out;
+  };
+  const model::RaiseFeatureLevel raise{model::FeatureLevel::kMetaNodeOrder};
+  const LogIndex before = store.view()->applied;
+  const auto refused = own(model::ReorderMetaNodes{});
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, ErrorCode::kPrecondition);
+  EXPECT_FALSE(Execute(raise)) << "clients cannot send it";
+  EXPECT_EQ(store.view()->applied, before);
+  ASSERT_TRUE(own(raise));
+  EXPECT_TRUE(own(model::ReorderMetaNodes{}));
+  EXPECT_FALSE(Execute(model::ReorderMetaNodes{})) << "clients cannot send it at any level";
+}
+
+TEST_F(StoreTest, AServerStopsAtAFeatureLevelThatItLacks) {
+  const std::string payload = wire::EncodeEntry(
+      wire::EncodeCommand(model::RaiseFeatureLevel{model::FeatureLevel::kEnd}), {});
+  const consensus::CommittedEntry entry{LogIndex(9), Term(1), payload};
+  EXPECT_DEATH(store.OnCommitted({&entry, 1}), "feature level .* upgrade this node");
+}
+
 TEST_F(StoreTest, ALegacyNodeIsAMetaNodeIfItsHostVotes) {
   ASSERT_TRUE(Execute(model::CreateNode{"h:8089", 7}));
   ASSERT_TRUE(Execute(model::CreateNode{"stranger:8088", 7}));

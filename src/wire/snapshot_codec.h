@@ -17,8 +17,14 @@
 
 namespace almanac::wire {
 
-/// The version of the snapshot format that we write, and the newest that we read.
-inline constexpr std::uint32_t kSnapshotVersion = 1;
+/// A snapshot's format version records the feature level of its state. A server that lacks the
+/// level therefore refuses the snapshot before it reads any record.
+[[nodiscard]] constexpr std::uint32_t SnapshotVersionOf(model::FeatureLevel level) {
+  return model::LevelNumber(level) + 1;
+}
+
+/// The newest version of the snapshot format that this program reads.
+inline constexpr std::uint32_t kSnapshotVersion = SnapshotVersionOf(model::kSupportedLevel);
 
 /// Takes the next bytes; an error stops the writing.
 using SnapshotSink = std::function<Status(std::string_view)>;

@@ -116,7 +116,7 @@ TEST(SnapshotCodec, WritesWhatTheSchemaSays) {
   const std::string bytes = Encode(*FullCluster());
   schema::Snapshot snapshot;
   ASSERT_TRUE(snapshot.ParseFromString(bytes));
-  EXPECT_EQ(snapshot.version(), kSnapshotVersion);
+  EXPECT_EQ(snapshot.version(), 1U) << "the first release reads only version 1";
   EXPECT_EQ(snapshot.SerializeAsString(), bytes);
 }
 
@@ -203,11 +203,27 @@ TEST(SnapshotCodec, AnErrorOfTheSourceComesBack) {
 
 TEST(SnapshotCodec, ANewerVersionIsRefusedByName) {
   std::string bytes = Encode(*FullCluster());
-  bytes[1] = 2;
+  bytes[1] = static_cast<char>(kSnapshotVersion + 1);
   EXPECT_EQ(DecodeSnapshot(bytes).error(),
             (Error{ErrorCode::kPrecondition,
-                   "snapshot has format version 2, this server reads versions up to 1; run a newer "
-                   "one"}));
+                   "snapshot has format version " + std::to_string(kSnapshotVersion + 1) +
+                       ", this server reads versions up to " + std::to_string(kSnapshotVersion) +
+                       "; run a newer one"}));
+}
+
+TEST(SnapshotCodec, TheVersionCarriesTheFeatureLevel) {
+  model::PrivateState state = FullPrivateState();
+  state.feature_level = model::FeatureLevel::kMetaNodeOrder;
+  state.meta_node_order = {NodeId(3), NodeId(1)};
+  const model::Cluster cluster(model::PublicState{}, state);
+  ExpectIdentity(cluster);
+  std::string bytes = Encode(cluster);
+  schema::Snapshot snapshot;
+  ASSERT_TRUE(snapshot.ParseFromString(bytes));
+  EXPECT_EQ(snapshot.version(), 2U);
+  EXPECT_EQ(snapshot.SerializeAsString(), bytes);
+  bytes[1] = 1;
+  EXPECT_THAT(ErrorOf(bytes), HasSubstr("another digest"));
 }
 
 TEST(SnapshotCodec, WhatIsCutOffIsRefused) {

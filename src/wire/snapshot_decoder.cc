@@ -60,11 +60,12 @@ class StateBuilder {
   }
 
   /// Once complete.
-  [[nodiscard]] Result<std::shared_ptr<const model::Cluster>> Finish() {
+  [[nodiscard]] Result<std::shared_ptr<const model::Cluster>> Finish(model::FeatureLevel level) {
     if (!state_ || !private_state_) return Damaged("a record is missing");
     if (end_->records != records_) return Damaged("does not hold as many records as were written");
     CloseDatabase();
     if (Status status = CloseSessions(); !status) return tl::unexpected<Error>(status.error());
+    private_state_->feature_level = level;
     private_state_->removals = model::Ref(std::move(removals_));
     private_state_->leases = model::Ref(std::move(leases_));
     state_->databases = model::NamedList<model::Database>::FromVector(std::move(databases_));
@@ -140,6 +141,7 @@ class StateBuilder {
     private_state_->cluster_time = message.cluster_time;
     private_state_->next_raft_id = message.next_raft_id;
     private_state_->members = model::Ref(model::MemberList{std::move(message.members)});
+    private_state_->meta_node_order = std::move(message.meta_node_order);
     return {};
   }
 
@@ -257,7 +259,7 @@ class StreamReader {
 
   [[nodiscard]] Result<std::shared_ptr<const model::Cluster>> Finish() {
     if (!cut_off_.empty() || !builder_.is_complete()) return Damaged("cut off");
-    return builder_.Finish();
+    return builder_.Finish(level_);
   }
 
  private:
@@ -304,6 +306,7 @@ class StreamReader {
                       "; run a newer one");
     }
     has_version_ = true;
+    level_ = static_cast<model::FeatureLevel>(version - 1);
     return {};
   }
 
@@ -318,6 +321,7 @@ class StreamReader {
   }
 
   bool has_version_ = false;
+  model::FeatureLevel level_ = model::FeatureLevel::kInitial;
   std::string cut_off_;
   StateBuilder builder_;
 };

@@ -19,8 +19,8 @@ namespace {
 /// Frames records and hands them on in chunks. Once the sink has failed nothing more is written.
 class RecordWriter {
  public:
-  explicit RecordWriter(const SnapshotSink& sink) : sink_(sink) {
-    out_.VarintField(kSnapshotVersionField, kSnapshotVersion);
+  RecordWriter(const SnapshotSink& sink, std::uint32_t version) : sink_(sink) {
+    out_.VarintField(kSnapshotVersionField, version);
     chunk_.append(out_.view());
   }
 
@@ -71,13 +71,14 @@ void WriteDatabase(const model::Database& database, RecordWriter& writer) {
 }
 
 PrivateStateMessage MessageOf(const model::PrivateState& state) {
-  return {state.group_id, state.cluster_time, state.next_raft_id, state.members->members};
+  return {state.group_id, state.cluster_time, state.next_raft_id, state.members->members,
+          state.meta_node_order};
 }
 
 }  // namespace
 
 Status EncodeSnapshot(const model::Cluster& cluster, const SnapshotSink& sink) {
-  RecordWriter writer(sink);
+  RecordWriter writer(sink, SnapshotVersionOf(cluster.feature_level()));
   const model::PublicState& state = cluster.public_state();
   writer.Write(RecordKind::kData, [&](auto& out) { EncodeFields(state, Extent::kHead, out); });
   state.databases.ForEach([&](const auto& database) { WriteDatabase(database, writer); });

@@ -13,6 +13,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/draft.h"
 #include "model/apply/exactly_once.h"
+#include "model/apply/rejections.h"
 #include "model/cluster.h"
 
 namespace almanac::model {
@@ -76,6 +77,7 @@ class Entry {
 Applied Apply(const std::shared_ptr<const Cluster>& cluster, const Command& command,
               const EntryContext& entry) {
   return Entry(*cluster, entry).Once([&](Draft& draft) {
+    if (RequiredLevel(command) > cluster->feature_level()) return Rejected(text::kLevelTooLow);
     Outcome outcome = std::visit([&](const auto& c) { return ApplyTo(draft, c, entry); }, command);
     const bool is_ours = TypeNumber(command) >= kFirstOwnType;
     draft.advances_index = !is_ours || (outcome.ok() && draft.advances_index);

@@ -81,6 +81,7 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext&) {
   CHECK(command.state != nullptr);
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
+  KeepMetaNodeOrder(draft);
   return {};
 }
 

@@ -21,10 +21,6 @@ std::vector<Lease>::iterator PlaceOf(std::vector<Lease>& leases, std::string_vie
   return std::ranges::lower_bound(leases, name, {}, &Lease::name);
 }
 
-/// What data nodes of the protocol ask for. Its place is kept free, so that nobody who makes up
-/// names can stop the continuous queries of a cluster.
-constexpr std::string_view kContinuousQuerier = "continuous_querier";
-
 /// Held at once by one node, that one not counted: more than any needs, and few enough that a
 /// single caller leaves room for others.
 constexpr std::int64_t kOfOneNodeMax = limits::kLeasesMax / 16;

@@ -80,4 +80,12 @@ Outcome ApplyTo(Draft& draft, const ForgetMember& command, const EntryContext&) 
   return {};
 }
 
+// The proposer has checked the members. A rejection here could protect none of them: a member that
+// lacks the level stops at this entry whatever its outcome.
+Outcome ApplyTo(Draft& draft, const RaiseFeatureLevel& command, const EntryContext&) {
+  if (command.level > kSupportedLevel) return Rejected(text::kUnknownLevel);
+  draft.internal.feature_level = std::max(draft.internal.feature_level, command.level);
+  return {};
+}
+
 }  // namespace almanac::model

@@ -95,6 +95,24 @@ bool ChangeAddresses(Ref<NodeList>& list, NodeId id, const std::string& http_add
 
 }  // namespace
 
+bool KeepMetaNodeOrder(Draft& draft) {
+  const std::vector<NodeId>& order = draft.internal.meta_node_order;
+  const auto rank = [&](const Node& node) { return std::ranges::find(order, node.id); };
+  if (std::ranges::is_sorted(draft.state.meta_nodes->nodes, {}, rank)) return false;
+  NodeList next = *draft.state.meta_nodes;
+  std::ranges::stable_sort(next.nodes, {}, rank);
+  draft.state.meta_nodes = Ref<NodeList>(std::move(next));
+  return true;
+}
+
+// The order is remembered because CreateMetaNode sorts by id and SetData replaces the list. Either
+// would put an unhealthy server first again.
+Outcome ApplyTo(Draft& draft, const ReorderMetaNodes& command, const EntryContext&) {
+  draft.internal.meta_node_order = command.order;
+  draft.advances_index = KeepMetaNodeOrder(draft);
+  return {};
+}
+
 Outcome ApplyTo(Draft& draft, const CreateNode& command, const EntryContext& entry) {
   PublicState& state = draft.state;
   const bool is_voter = std::find(entry.voter_addresses.begin(), entry.voter_addresses.end(),
@@ -102,6 +120,7 @@ Outcome ApplyTo(Draft& draft, const CreateNode& command, const EntryContext& ent
   if (is_voter && !AddMetaNode(state, command.host, command.host)) {
     return Rejected(text::kNodeExists);
   }
+  KeepMetaNodeOrder(draft);
   const std::vector<Node>& meta_nodes = state.meta_nodes->nodes;
   const bool is_new = meta_nodes.size() == 1
                           ? AddDataSideOf(state, meta_nodes.front().id, command.host)
@@ -118,6 +137,7 @@ Outcome ApplyTo(Draft&, const RemovePeer&, const EntryContext&) { return {}; }
 // A node that is there already is no error.
 Outcome ApplyTo(Draft& draft, const CreateMetaNode& command, const EntryContext&) {
   (void)AddMetaNode(draft.state, command.http_address, command.tcp_address);
+  KeepMetaNodeOrder(draft);
   TakeClusterId(draft.state, command.rand);
   return {};
 }

@@ -62,6 +62,9 @@ Outcome ApplyTo(Draft& draft, const CreateDataNode& command, const EntryContext&
 Outcome ApplyTo(Draft& draft, const UpdateDataNode& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const DeleteMetaNode& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetMetaNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const ReorderMetaNodes& command, const EntryContext& entry);
+/// Restores the order of the last ReorderMetaNodes, if any. Returns whether the list changed.
+bool KeepMetaNodeOrder(Draft& draft);
 // apply_delete_data_node.cc
 Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext& entry);
 
@@ -69,6 +72,7 @@ Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext&
 Outcome ApplyTo(Draft& draft, const RegisterMember& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const UpdateMember& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const ForgetMember& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RaiseFeatureLevel& command, const EntryContext& entry);
 
 // apply_removal.cc
 Outcome ApplyTo(Draft& draft, const BeginRemoval& command, const EntryContext& entry);

@@ -51,6 +51,8 @@ inline constexpr const char* kLeaseNameRequired = "lease name required";
 inline constexpr const char* kLeaseDurationTooLow = "lease duration must be greater than 0";
 inline constexpr const char* kLeaseHeld = "another node owns the lease";
 inline constexpr const char* kTooManyLeases = "too many leases are held";
+inline constexpr const char* kLevelTooLow = "the command needs a higher feature level";
+inline constexpr const char* kUnknownLevel = "unknown feature level";
 }  // namespace text
 
 [[nodiscard]] inline Outcome DatabaseNotFound(std::string_view name) {

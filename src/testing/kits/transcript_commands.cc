@@ -99,6 +99,10 @@ void Read(Line& l, AbandonRemoval& c) { c = {RaftId(l.Number("id"))}; }
 void Read(Line& l, AcquireLease& c) {
   c = {l.Text("name"), NodeId(l.Number("owner")), l.MaybeDuration("for").value_or(0)};
 }
+void Read(Line& l, RaiseFeatureLevel& c) { c = {static_cast<FeatureLevel>(l.Number("level"))}; }
+void Read(Line& l, ReorderMetaNodes& c) {
+  for (const std::string& id : l.Texts("id")) c.order.emplace_back(ParseNumber(id));
+}
 
 /// Tries the alternatives of Command by name, from the first on.
 template <std::size_t kIndex = 0>

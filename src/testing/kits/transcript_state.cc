@@ -225,6 +225,10 @@ std::vector<std::string> Dump(const Cluster& cluster) {
     });
     lines.push_back(line);
   });
+  if (cluster.feature_level() != FeatureLevel::kInitial) {
+    lines.push_back("features" +
+                    Shown("level", std::uint64_t{LevelNumber(cluster.feature_level())}));
+  }
   lines.push_back("members" + Shown("next", cluster.private_state().next_raft_id.value()));
   for (const Member& member : cluster.private_state().members->members) {
     lines.push_back("member" + Shown("raft-id", member.raft_id.value()) +

@@ -320,6 +320,19 @@ struct Layout<model::AcquireLease> {
 };
 
 template <>
+struct Value<model::FeatureLevel> : Varint<model::FeatureLevel> {};
+
+template <>
+struct Layout<model::RaiseFeatureLevel> {
+  static constexpr auto kRows = std::tuple{Required(1, "Level", &model::RaiseFeatureLevel::level)};
+};
+
+template <>
+struct Layout<model::ReorderMetaNodes> {
+  static constexpr auto kRows = std::tuple{Repeated(1, "NodeIDs", &model::ReorderMetaNodes::order)};
+};
+
+template <>
 struct Layout<model::CommandId> {
   using T = model::CommandId;
   static constexpr auto kRows =

@@ -49,6 +49,7 @@ struct PrivateStateMessage {
   std::int64_t cluster_time = 0;
   RaftId next_raft_id;
   std::vector<model::Member> members;
+  std::vector<NodeId> meta_node_order;
 };
 
 template <>
@@ -56,7 +57,8 @@ struct Layout<PrivateStateMessage> {
   using T = PrivateStateMessage;
   static constexpr auto kRows = std::tuple{
       Required(1, "group_id", &T::group_id), Required(2, "cluster_time", &T::cluster_time),
-      Required(3, "next_raft_id", &T::next_raft_id), Repeated(4, "members", &T::members)};
+      Required(3, "next_raft_id", &T::next_raft_id), Repeated(4, "members", &T::members),
+      Repeated(5, "meta_node_order", &T::meta_node_order)};
 };
 
 template <>

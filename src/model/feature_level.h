@@ -1,0 +1,29 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Feature levels: which kinds of log entries and of replicated state a cluster may contain.
+//
+// Layer: model. A server stops at an entry that it does not know. The level is therefore part of
+// the replicated state, and the leader raises it only when every member supports the new one.
+#pragma once
+
+#include <cstdint>
+
+namespace almanac::model {
+
+/// Each level includes the earlier ones. The numbers are stored: add new levels before kEnd, and
+/// never extend a level that has been released.
+enum class FeatureLevel : std::uint32_t {
+  kInitial = 0,    ///< The first release, which has no notion of levels.
+  kMetaNodeOrder,  ///< ReorderMetaNodes.
+  kEnd,
+};
+
+[[nodiscard]] constexpr std::uint32_t LevelNumber(FeatureLevel level) {
+  return static_cast<std::uint32_t>(level);
+}
+
+/// The highest level that this program can apply.
+inline constexpr FeatureLevel kSupportedLevel{LevelNumber(FeatureLevel::kEnd) - 1};
+
+}  // namespace almanac::model
