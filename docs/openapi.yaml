@@ -147,7 +147,12 @@ paths:
       responses:
         "200":
           description: Now.
-          headers: *answered
+          headers:
+            <<: *answered
+            Almanac-Feature-Level:
+              description: The highest feature level that this server supports.
+              required: true
+              schema: {type: integer}
           content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -701,7 +706,7 @@ components:
       additionalProperties: false
     DebugState:
       type: object
-      required: [index, term, applied, digest, public_digest, state, raft_id, raft_term, leader, members, removals]
+      required: [index, term, applied, digest, public_digest, state, raft_id, raft_term, leader, feature_level, members, removals]
       properties:
         index: {type: integer}
         term: {type: integer}
@@ -711,6 +716,7 @@ components:
         state: {enum: [new, joining, member, removed]}
         raft_id: {type: integer}
         raft_term: {type: integer}
+        feature_level: {type: integer}
         leader: {type: string}
         members:
           type: array

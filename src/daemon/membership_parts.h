@@ -42,6 +42,7 @@ class MembershipParts {
 
   [[nodiscard]] server::Member& member() { return member_; }
   [[nodiscard]] const server::Member& member() const { return member_; }
+  [[nodiscard]] server::MembershipActions& actions() { return actions_; }
   [[nodiscard]] server::Admission& admission() { return admission_; }
   [[nodiscard]] server::Removals& removals() { return removals_; }
   [[nodiscard]] server::Retirement& retirement() { return retirement_; }

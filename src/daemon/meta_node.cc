@@ -16,9 +16,11 @@
 #include "daemon/tick_pace.h"
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
+#include "server/failover/data_node_requests.h"
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
+#include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
 
 namespace almanac::apps {
@@ -54,11 +56,12 @@ server::AnnouncementTable::Addresses AddressesIn(const model::Cluster& cluster) 
 
 }  // namespace
 
-http::Response NotOpenYet() {
+http::Response NotOpenYet(const http::Request& request) {
   http::Response response;
   response.status = 503;
   response.headers.Set("Influxdb-Metaindex", "0");
   response.body = http::Body(std::string("not open yet\n"));
+  server::AdaptToDataNode(request, response);
   return response;
 }
 
@@ -82,6 +85,7 @@ struct MetaNode::Parts {
   server::Authenticator auth;
   server::AnnouncementTable announcements;
   MembershipParts membership;
+  server::UpgradeGate upgrade;
   ReadParts reads;
   server::Leases leases;
   DataNodeParts data_nodes;
@@ -103,7 +107,8 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       credential(config.meta.internal_shared_secret, env.clock),
       peers(env.peers, options.scheme, credential),
       store({config.meta.retention_autocreate,
-             [this](const model::Cluster& cluster) { return SilentDataNodes(cluster); }},
+             [this](const model::Cluster& cluster) { return SilentDataNodes(cluster); },
+             [this] { return upgrade.blockers(); }},
             env.clock, env.random),
       passwords(env.pools.passwords, env.random),
       auth({config.meta.auth_enabled, config.meta.shared_secret, config.meta.internal_shared_secret,
@@ -114,6 +119,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       membership(MemberOf(options, config.meta.join),
                  {store, env.replicas, env.directory, env.node_file, peers, env.pools.own,
                   env.clock, env.random, env.resolve, env.probe}),
+      upgrade({store, membership.member(), membership.actions(), peers, env.pools.own, env.clock}),
       reads({store, membership.member(), peers, env.pools.questions, env.clock}, env.loops),
       leases(store, config.meta.lease_duration, env.clock),
       data_nodes(config.meta, {store, membership.member(), env.data_nodes, env.clock, env.look_up}),
@@ -126,7 +132,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .membership = {membership.admission(), membership.removals(), membership.retirement(),
                          peers},
           .reads = {reads.hub(), reads.first_reads(), reads.group_index(), data_nodes.departed(),
-                    reads.encoded(), reads.encoded_for_users()},
+                    reads.encoded(), reads.encoded_for_users(), reads.failover()},
           .access = {auth, passwords},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
@@ -145,7 +151,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.measurements,
           peers,
           environment.clock,
-          environment.is_directory_gone};
+          environment.is_directory_gone,
+          [this] { return upgrade.blockers(); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {
@@ -208,6 +215,7 @@ void MetaNode::Resume() {
 Result<Duration> MetaNode::Tick() {
   parts_->store.ExpireProposals();
   parts_->membership.Tick();
+  parts_->upgrade.Tick();
   parts_->reads.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
   const Duration pause = parts_->PauseAfterTick();
@@ -220,7 +228,7 @@ void MetaNode::Handle(std::shared_ptr<http::Exchange> exchange) {
   if (is_open()) {
     parts_->api.Handle(std::move(exchange));
   } else {
-    exchange->Respond(NotOpenYet());
+    exchange->Respond(NotOpenYet(exchange->request()));
   }
 }
 

@@ -31,7 +31,7 @@
 namespace almanac::apps {
 
 /// What whoever comes too early is told: a 503 from which clients see that nothing was done.
-[[nodiscard]] http::Response NotOpenYet();
+[[nodiscard]] http::Response NotOpenYet(const http::Request& request);
 
 struct MetaNodeOptions {
   std::string http_address;  ///< As others reach this node.

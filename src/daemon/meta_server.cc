@@ -146,7 +146,7 @@ Status MetaServer::Parts::OpenNetwork() {
         if (is_composed.load(std::memory_order_acquire)) {
           node->Handle(exchange);
         } else {
-          exchange->Respond(NotOpenYet());
+          exchange->Respond(NotOpenYet(exchange->request()));
         }
       });
   if (!served) return Annotate(served.error(), "listen for HTTP");

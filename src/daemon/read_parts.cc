@@ -17,7 +17,10 @@ ReadParts::ReadParts(const ReadEnvironment& environment, const std::vector<Execu
             return environment_.member.readability() != server::Member::Readability::kNotYet;
           },
           environment.clock),
-      group_index_([this] { return AskLeaderForIndex(); }, environment.questions) {
+      group_index_([this] { return AskLeaderForIndex(); }, environment.questions),
+      failover_({environment.store, hub_,
+                 [this](const server::IndexDone& done) { group_index_.Ask(done); },
+                 environment.clock}) {
   for (Executor* loop : loops) hub_.AddLoop(*loop);
 }
 

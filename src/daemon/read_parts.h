@@ -40,11 +40,15 @@ class ReadParts {
   [[nodiscard]] const server::WatchHub& hub() const { return hub_; }
   [[nodiscard]] server::FirstReads& first_reads() { return first_reads_; }
   [[nodiscard]] server::GroupIndex& group_index() { return group_index_; }
+  [[nodiscard]] const server::Failover& failover() const { return failover_; }
   [[nodiscard]] server::EncodedView& encoded() { return encoded_; }
   [[nodiscard]] server::EncodedView& encoded_for_users() { return encoded_for_users_; }
 
   /// A few times a second; never blocks.
-  void Tick() { first_reads_.Tick(); }
+  void Tick() {
+    first_reads_.Tick();
+    failover_.Tick();
+  }
   /// Whoever waits is told that this server is closed.
   void Close();
 
@@ -55,6 +59,7 @@ class ReadParts {
   server::WatchHub hub_;
   server::FirstReads first_reads_;
   server::GroupIndex group_index_;
+  server::Failover failover_;
   server::EncodedView encoded_{server::Hashes::kShown};
   server::EncodedView encoded_for_users_{server::Hashes::kBlanked};
 };

@@ -17,6 +17,7 @@
 #include "server/auth/authenticator.h"
 #include "server/datanode/data_nodes.h"
 #include "server/datanode/shard_moves.h"
+#include "server/failover/failover.h"
 #include "server/health/gather.h"
 #include "server/leases/leases.h"
 #include "server/membership/join/admission.h"
@@ -54,6 +55,7 @@ struct ReadServices {
   const DepartedHosts& departed;
   EncodedView& encoded;
   EncodedView& encoded_for_users;  ///< Without hashes.
+  const Failover& failover;
 };
 
 /// Who may do what.

@@ -8,6 +8,7 @@
 #include "http/error_body.h"
 #include "http/gzip.h"
 #include "server/api/request_id.h"
+#include "server/failover/data_node_requests.h"
 
 namespace almanac::server {
 namespace {
@@ -73,6 +74,7 @@ void Call::Admit(Principal principal, log::Level level) {
 }
 
 void Call::Send(http::Response response) {
+  AdaptToDataNode(request(), response);
   if (log::Enabled(log_level_)) {
     const auto took =
         std::chrono::duration_cast<std::chrono::microseconds>(context_.clock.Now() - began_);

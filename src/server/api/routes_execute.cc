@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "model/commands.h"
 #include "server/api/routes.h"
+#include "server/api/stall_guard.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"
 
@@ -48,12 +49,15 @@ void Execute(const CallPtr& call) {
     call->Fail(may.error());
     return;
   }
-  call->context().store.Execute(call->request().body, [call](Result<store::Executed> executed) {
-    // The raft loop has more to do than to write answers.
-    http::Loop& loop = call->exchange().loop();
-    if (loop.IsCurrent()) return Answer(call, executed);
-    loop.Post([call, executed = std::move(executed)] { Answer(call, executed); });
-  });
+  const StallGuard guard(call);
+  call->context().store.Execute(
+      call->request().body, [call, guard](Result<store::Executed> executed) {
+        if (!guard.Claim()) return;
+        // The raft loop has more to do than to write answers.
+        http::Loop& loop = call->exchange().loop();
+        if (loop.IsCurrent()) return Answer(call, executed);
+        loop.Post([call, executed = std::move(executed)] { Answer(call, executed); });
+      });
 }
 
 }  // namespace almanac::server::routes

@@ -9,6 +9,7 @@
 #include "http/error_body.h"
 #include "http/url.h"
 #include "server/api/routes.h"
+#include "server/api/stall_guard.h"
 #include "server/auth/web_pages.h"
 
 namespace almanac::server::routes {
@@ -68,9 +69,11 @@ void Lease(const CallPtr& call) {
   }
   const auto id = ParseUnsigned(node);
   if (!id) return RefusePlainly(call, "invalid node ID");
-  context.data.leases.Acquire(
-      std::string(name), NodeId(*id),
-      [call](const Result<LeaseAnswer>& answer) { AnswerLease(call, answer); });
+  const StallGuard guard(call);
+  context.data.leases.Acquire(std::string(name), NodeId(*id),
+                              [call, guard](const Result<LeaseAnswer>& answer) {
+                                if (guard.Claim()) AnswerLease(call, answer);
+                              });
 }
 
 void ListLeases(const CallPtr& call) {

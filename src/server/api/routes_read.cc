@@ -166,6 +166,7 @@ void ReplyState(const CallPtr& call) {
              ",\"raft_id\":" + std::to_string(member.identity().raft_id.value()) +
              ",\"raft_term\":" + std::to_string(member.leadership().term.value()) +
              ",\"leader\":" + Quote(member.LeaderAddress().raft) +
+             ",\"feature_level\":" + std::to_string(model::LevelNumber(cluster.feature_level())) +
              ",\"members\":" + MembersJson(cluster, member.configuration()) +
              ",\"removals\":" + RemovalsJson(cluster) + "}");
 }
@@ -199,6 +200,7 @@ void Ping(const CallPtr& call) {
 void Peers(const CallPtr& call) { call->Json(PeersJson(call->context().member)); }
 
 void GetStatus(const CallPtr& call) {
+  call->SetHeader(kFeatureLevelHeader, std::to_string(model::LevelNumber(model::kSupportedLevel)));
   const Member& member = call->context().member;
   call->Json("{\"nodeType\":\"meta\",\"leader\":" + Quote(member.LeaderAddress().raft) +
              ",\"httpAddr\":" + Quote(member.options().http_address) + ",\"raftAddr\":" +
@@ -218,8 +220,13 @@ void ShowCluster(const CallPtr& call) {
             ",\"httpScheme\":" + Quote(heard.http_scheme) +
             ",\"status\":\"joined\",\"version\":" + Quote(heard.version) + "}";
   }
+  // The order that steers data nodes away from an unhealthy server is not shown.
+  std::vector<model::Node> meta_nodes = MetaNodesOf(*view->cluster);
+  if (!view->cluster->private_state().meta_node_order.empty()) {
+    std::ranges::stable_sort(meta_nodes, {}, &model::Node::id);
+  }
   std::string meta;
-  for (const model::Node& node : MetaNodesOf(*view->cluster)) {
+  for (const model::Node& node : meta_nodes) {
     const Announcement heard = Heard(context, node);
     meta +=
         (meta.empty() ? "" : ",") + std::string("{\"id\":") + std::to_string(node.id.value()) +

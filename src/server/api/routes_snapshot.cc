@@ -7,6 +7,9 @@
 // (full state at the next command). A node of no cluster sends whoever has seen more to another
 // one. A member that has just started answers nobody before it knows how far the group is. With
 // consistent=true the leader alone answers, after a read barrier.
+//
+// A data node has no timeout and adopts any state that it gets. It therefore receives an error from
+// a server that has no metadata, and instead of being held by a server that cannot follow.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,6 +19,7 @@
 #include "base/numbers.h"
 #include "model/cluster.h"
 #include "server/api/routes.h"
+#include "server/failover/data_node_requests.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -36,13 +40,38 @@ void Answer(const CallPtr& call, const store::View& view) {
       [&] { return encoded.Gzip(view.cluster); });
 }
 
+constexpr const char* kInNoCluster = "this server belongs to no cluster; ask another one";
+
+/// Answers a data node with an error, and returns true, if this server has no metadata to give it.
+bool RefuseDataNodeWithoutMetadata(const CallPtr& call) {
+  if (!IsDataNode(call->request())) return false;
+  const NodeState state = call->context().member.identity().state;
+  if (state != NodeState::kNew && state != NodeState::kJoining) return false;
+  call->Fail(500, state == NodeState::kNew
+                      ? kInNoCluster
+                      : "this server is still joining the cluster; ask another one");
+  return true;
+}
+
+/// Answers a data node with an error, and returns true, if its poll must not wait at this server.
+bool RefuseToHoldDataNode(const CallPtr& call) {
+  if (!IsDataNode(call->request())) return false;
+  const Status following = call->context().reads.failover.CheckFollowing();
+  if (!following) call->Fail(500, following.error().message);
+  return !following;
+}
+
 /// Parks the call on its loop until `when` holds; then `go_on` has it.
 void Hold(const CallPtr& call, WakeWhen when, MetaIndex seen,
           std::function<void(const store::View&)> go_on) {
+  if (RefuseToHoldDataNode(call)) return;
+  const bool is_data_node = IsDataNode(call->request());
+  auto note = is_data_node ? call->context().reads.failover.NoteHeldPoll() : nullptr;
   const Instant began = call->context().clock.Now();
   const auto parked = call->context().reads.hub.Park(
       when, seen,
-      [call, began, go_on = std::move(go_on)](Result<std::shared_ptr<const store::View>> view) {
+      [call, began, note = std::move(note),
+       go_on = std::move(go_on)](Result<std::shared_ptr<const store::View>> view) {
         if (!view) return call->Fail(500, view.error().message);
         // Set before its state is emptied, which is news to nobody.
         if (call->context().member.identity().state == NodeState::kRemoved) {
@@ -52,7 +81,8 @@ void Hold(const CallPtr& call, WakeWhen when, MetaIndex seen,
           return call->Fail(500, "a data node of this host was removed from the cluster");
         }
         go_on(**view);
-      });
+      },
+      is_data_node ? ReaderKind::kDataNode : ReaderKind::kOther);
   call->exchange().OnDisconnect([parked, &hub = call->context().reads.hub] { hub.Forget(parked); });
 }
 
@@ -63,9 +93,7 @@ void Hold(const CallPtr& call, WakeWhen when, MetaIndex seen) {
 /// The caller knows more than a node that belongs to nobody, as one does that has lost its files
 /// and waits to be added again. Held, an old data node would wait here for the changes of a cluster
 /// that goes on without this node; so it is to ask another server.
-void KnowsLess(const CallPtr& call) {
-  call->Fail(500, "this server belongs to no cluster; ask another one");
-}
+void KnowsLess(const CallPtr& call) { call->Fail(500, kInNoCluster); }
 
 /// The caller has seen an Index that this node did not have when the question began. `group_index`
 /// is one that the group surely has; nothing: nobody can say, and the question is asked again after
@@ -89,6 +117,7 @@ void HoldFromTheFuture(const CallPtr& call, MetaIndex seen, MetaIndex before,
 }
 
 void AskTheLeader(const CallPtr& call, MetaIndex seen, MetaIndex before) {
+  if (RefuseToHoldDataNode(call)) return;
   const ApiContext& context = call->context();
   const auto continue_on_loop = [call, seen, before](std::optional<MetaIndex> group_index) {
     call->exchange().loop().Post(
@@ -115,6 +144,7 @@ void AnswerWhenReadable(const CallPtr& call, MetaIndex seen) {
   if (context.member.identity().state == NodeState::kRemoved) {
     return call->Fail(500, kRemovedFromCluster);
   }
+  if (RefuseDataNodeWithoutMetadata(call)) return;
   if (is_ahead && context.member.IsUnjoined()) return KnowsLess(call);
   switch (context.member.readability()) {
     case Member::Readability::kStale:
@@ -145,6 +175,7 @@ void AnswerFrom(const CallPtr& call, MetaIndex seen, Read read) {
   // Before the look at what this node is, as above.
   const auto view = call->context().store.view();
   const MetaIndex have = view->cluster->index();
+  if (RefuseDataNodeWithoutMetadata(call)) return;
   if (call->context().member.identity().state == NodeState::kRemoved) {
     // What is here is nobody's state, and nothing will ever change: the caller is to ask another
     // server.

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/json.hpp>
+
 #include "base/log.h"
 #include "base/os/await.h"
 #include "model/lookups.h"
@@ -39,6 +41,16 @@ std::string ListOf(const std::vector<ShardId>& shards) {
     out += " and " + std::to_string(shards.size() - kShardsShown) + " more";
   }
   return out;
+}
+
+/// A data node accepts a new list of meta servers only if it shares an address with the old list.
+/// It gives the same refusal whether the servers have moved or belong to another cluster, so the
+/// operator has to decide.
+std::string ClientFileAdvice(const std::string& address, const std::vector<std::string>& servers) {
+  const boost::json::object file = {{"MetaServers", boost::json::value_from(servers)}};
+  return "; if the addresses of all meta servers have changed, stop data node " + address +
+         ", write " + boost::json::serialize(file) +
+         " to client.json in its [meta] dir, and start it again";
 }
 
 Status RefuseLastCopies(const std::string& address, const std::vector<ShardId>& shards) {
@@ -78,7 +90,11 @@ Result<AddedDataNode> DataNodes::Add(const std::string& address) {
       return AddedDataNode{{registered->id, registered->http_address, registered->tcp_address},
                            address +
                                " was registered before, and could not be told to attach again: " +
-                               joined.error().message};
+                               joined.error().message + ClientFileAdvice(address, MetaServers())};
+    }
+    if (!joined && registered && joined.error().message.ends_with("already joined to cluster")) {
+      return Fail(joined.error().code,
+                  joined.error().message + ClientFileAdvice(address, MetaServers()));
     }
     // One that answers, and will not, is another's by now.
     if (!joined) return tl::unexpected(joined.error());

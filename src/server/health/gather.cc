@@ -44,6 +44,7 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   }
   facts.is_snapshot_failing = sources.consensus.is_snapshot_failing.value() != 0;
   facts.is_directory_gone = sources.is_directory_gone();
+  facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
   return facts;
 }

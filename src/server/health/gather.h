@@ -28,6 +28,8 @@ struct HealthSources {
   const Clock& clock;
   /// Whether the meta directory was taken away; never blocks.
   const std::function<bool()>& is_directory_gone;
+  /// Names the members that keep the feature level from rising; never blocks.
+  std::function<std::string()> upgrade_blockers;
 };
 
 /// Never blocks.

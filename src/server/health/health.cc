@@ -128,6 +128,11 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
                     "the last snapshot could not be written: the log grows",
                     "look for `snapshot failed` in the log; make room on the disk"});
   }
+  if (!facts.upgrade_blockers.empty()) {
+    out->push_back({Verdict::kDegraded, "upgrade-pending",
+                    "new features are off: " + facts.upgrade_blockers,
+                    "run the new version of influxd-meta on every member, or remove the member"});
+  }
   if (!facts.silent_nodes.empty()) {
     out->push_back({Verdict::kDegraded, "silent-nodes",
                     "nothing was heard for announcement-expiration of " + Join(facts.silent_nodes),

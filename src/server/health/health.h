@@ -52,6 +52,7 @@ struct HealthFacts {
   bool is_directory_gone = false;  ///< Deleted, or replaced by a copy.
   /// Nodes of the metadata that have not said a word for announcement-expiration.
   std::vector<std::string> silent_nodes;
+  std::string upgrade_blockers;  ///< The members that keep the feature level from rising.
 };
 
 struct HealthReason {

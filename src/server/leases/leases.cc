@@ -39,7 +39,7 @@ Result<LeaseAnswer> FromOutcome(const store::View& view, const model::Outcome& o
   const model::Lease* lease = model::FindLease(*view.cluster->private_state().leases, name);
   if (outcome.ok() || outcome.error == model::text::kLeaseHeld) {
     if (lease == nullptr) {
-      return Fail(ErrorCode::kUnavailable, "the lease is gone already; ask again");
+      return Fail(ErrorCode::kUnavailable, "the lease expired before it could be returned; retry");
     }
     return LeaseAnswer{outcome.ok() && lease->owner == owner, *lease};
   }
@@ -50,6 +50,12 @@ Result<LeaseAnswer> FromOutcome(const store::View& view, const model::Outcome& o
 }  // namespace
 
 void Leases::Acquire(std::string name, NodeId owner, Done done) {
+  // A data node that is no longer listed has node id 0. It cannot write the results of a query.
+  if (owner == NodeId() && name == model::kContinuousQuerier) {
+    return done(Fail(ErrorCode::kInvalid,
+                     "lease continuous_querier needs a node id, and node id 0 belongs to no data "
+                     "node; add the node with influxd-ctl add-data, or stop it"));
+  }
   const auto consensus = store_.consensus();
   if (consensus == nullptr) {
     done(Fail(ErrorCode::kUnavailable, "no leader"));

@@ -71,6 +71,14 @@ TEST_F(LeasesTest, WhoWasRemovedGetsNone) {
   EXPECT_TRUE(MustAcquire("cq", node.value() + 1).is_granted);
 }
 
+TEST_F(LeasesTest, NodeZeroIsRefusedOnlyTheContinuousQueryLease) {
+  const auto refused = Acquire("continuous_querier", 0);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, ErrorCode::kInvalid);
+  EXPECT_TRUE(MustAcquire("continuous_querier", 4).is_granted);
+  EXPECT_TRUE(MustAcquire("other", 0).is_granted);
+}
+
 TEST_F(LeasesTest, GrantsToOneAtATime) {
   const LeaseAnswer first = MustAcquire("cq", 4);
   EXPECT_TRUE(first.is_granted);

@@ -36,10 +36,13 @@ void FirstReads::Tick() {
   const Instant now = clock_.Now();
   const std::lock_guard lock(mutex_);
   while (!readers_.empty() && (may_answer || readers_.begin()->second.until <= now)) {
-    Answer(std::move(readers_.begin()->second),
-           may_answer ? Status{}
-                      : Status(Fail(ErrorCode::kUnavailable,
-                                    "this server does not know the cluster's state yet")));
+    Answer(
+        std::move(readers_.begin()->second),
+        may_answer
+            ? Status{}
+            : Status(Fail(
+                  ErrorCode::kUnavailable,
+                  "this server has not received the cluster's metadata yet; ask another server")));
     readers_.erase(readers_.begin());
   }
 }

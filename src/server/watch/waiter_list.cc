@@ -9,14 +9,15 @@
 
 namespace almanac::server {
 
-WaiterList::Ticket WaiterList::Park(WakeWhen when, MetaIndex seen, WatchDone done) {
+WaiterList::Ticket WaiterList::Park(WakeWhen when, MetaIndex seen, WatchDone done,
+                                    ReaderKind reader) {
   CHECK(loop_.IsCurrent());
   const Ticket ticket = next_ticket_++;
   if (closed_) {
     done(Fail(ErrorCode::kClosed, "server closed"));
     return ticket;
   }
-  waiters_.emplace_hint(waiters_.end(), ticket, Waiter{when, seen, std::move(done)});
+  waiters_.emplace_hint(waiters_.end(), ticket, Waiter{when, seen, std::move(done), reader});
   return ticket;
 }
 
@@ -71,6 +72,16 @@ void WaiterList::TurnAway(const Error& why) {
   std::map<Ticket, Waiter> all = std::exchange(waiters_, {});
   all.merge(waking_);
   for (const auto& [ticket, waiter] : all) waiter.done(tl::unexpected(why));
+}
+
+void WaiterList::TurnAwayDataNodes(const Error& why) {
+  CHECK(loop_.IsCurrent());
+  std::map<Ticket, Waiter> ended;
+  for (auto waiter = waiters_.begin(); waiter != waiters_.end();) {
+    const auto here = waiter++;
+    if (here->second.reader == ReaderKind::kDataNode) ended.insert(waiters_.extract(here));
+  }
+  for (const auto& [ticket, waiter] : ended) waiter.done(tl::unexpected(why));
 }
 
 }  // namespace almanac::server

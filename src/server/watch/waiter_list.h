@@ -24,6 +24,9 @@ enum class WakeWhen {
   kIndexMoves,  ///< The Index changes at all: the reader comes from another history (contracts 11).
 };
 
+/// A data node never gives up on a poll, so the server must end it when it cannot answer.
+enum class ReaderKind { kOther, kDataNode };
+
 /// Runs once: with the view to answer with, or with the reason why there won't be
 /// one: kClosed when the server stops.
 using WatchDone = std::function<void(Result<std::shared_ptr<const store::View>>)>;
@@ -42,7 +45,8 @@ class WaiterList {
       : loop_(loop), clock_(clock), slice_(slice) {}
 
   /// Parks a reader. The ticket is for Forget.
-  Ticket Park(WakeWhen when, MetaIndex seen, WatchDone done);
+  Ticket Park(WakeWhen when, MetaIndex seen, WatchDone done,
+              ReaderKind reader = ReaderKind::kOther);
   /// The reader has gone; does nothing if it was woken already.
   void Forget(Ticket ticket);
   /// A newer view exists. Wakes whom it concerns, the first slice now, the rest in turns of the
@@ -52,6 +56,8 @@ class WaiterList {
   void Close();
   /// Answers everybody `why`: there is nothing more to wait for here.
   void TurnAway(const Error& why);
+  /// Answers the waiting data nodes with `why`. Other readers keep waiting.
+  void TurnAwayDataNodes(const Error& why);
 
   /// With those who are about to be answered: they are to have the newest view.
   [[nodiscard]] std::size_t size() const { return waiters_.size() + waking_.size(); }
@@ -61,6 +67,7 @@ class WaiterList {
     WakeWhen when;
     MetaIndex seen;
     WatchDone done;
+    ReaderKind reader;
   };
   [[nodiscard]] static bool Wakes(const Waiter& waiter, const store::View& view);
   void WakeSlice();

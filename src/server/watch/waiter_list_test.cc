@@ -50,6 +50,14 @@ struct WaiterListTest : ::testing::Test {
   std::vector<std::string> answers;
 };
 
+TEST_F(WaiterListTest, TurnsAwayDataNodesAndKeepsOtherReaders) {
+  list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("node"), ReaderKind::kDataNode);
+  list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("tool"));
+  list.TurnAwayDataNodes(Error{ErrorCode::kUnavailable, "no leader"});
+  list.Publish(ViewAt(6));
+  EXPECT_EQ(answers, (std::vector<std::string>{"node!", "tool@6"}));
+}
+
 TEST_F(WaiterListTest, WakesOnlyWaitersBehindTheNewIndex) {
   list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("behind"));
   list.Park(WakeWhen::kIndexAbove, MetaIndex(6), Record("level"));

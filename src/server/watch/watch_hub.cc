@@ -20,13 +20,13 @@ WatchHub::Loop::Loop(Executor& loop_executor, const Clock& clock)
 
 void WatchHub::AddLoop(Executor& loop) { loops_.push_back(std::make_unique<Loop>(loop, clock_)); }
 
-WatchHub::Parked WatchHub::Park(WakeWhen when, MetaIndex seen, WatchDone done) {
+WatchHub::Parked WatchHub::Park(WakeWhen when, MetaIndex seen, WatchDone done, ReaderKind reader) {
   for (const auto& loop : loops_) {
     if (!loop->executor.IsCurrent()) continue;
     // Counted before it is parked, and the view is read again after: either the publisher sees the
     // count, or the reader sees the view.
     loop->waiting.fetch_add(1);
-    const WaiterList::Ticket ticket = loop->list.Park(when, seen, std::move(done));
+    const WaiterList::Ticket ticket = loop->list.Park(when, seen, std::move(done), reader);
     PublishOn(*loop);
     return Parked{&loop->list, ticket};
   }
@@ -62,6 +62,15 @@ void WatchHub::OnLeftGroup() {
   for (const auto& loop : loops_) {
     loop->executor.Post([raw = loop.get()] {
       raw->list.TurnAway(Error{ErrorCode::kUnavailable, kRemovedFromCluster});
+      raw->waiting.store(raw->list.size());
+    });
+  }
+}
+
+void WatchHub::TurnAwayDataNodes(const Error& why) {
+  for (const auto& loop : loops_) {
+    loop->executor.Post([raw = loop.get(), why] {
+      raw->list.TurnAwayDataNodes(why);
       raw->waiting.store(raw->list.size());
     });
   }

@@ -36,10 +36,12 @@ class WatchHub final : public store::StoreObserver {
     WaiterList* list = nullptr;
     WaiterList::Ticket ticket = 0;
   };
-  [[nodiscard]] Parked Park(WakeWhen when, MetaIndex seen, WatchDone done);
+  [[nodiscard]] Parked Park(WakeWhen when, MetaIndex seen, WatchDone done, ReaderKind reader);
   /// On the same loop: the reader has gone.
   void Forget(const Parked& parked);
 
+  /// Answers the data nodes that wait now with `why`.
+  void TurnAwayDataNodes(const Error& why);
   /// The server stops: everybody who waits, and who comes later, is answered kClosed.
   void Close();
 

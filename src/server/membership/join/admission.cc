@@ -12,6 +12,7 @@
 #include "server/membership/claim_guard.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/waiting.h"
+#include "server/upgrade/joiner_level.h"
 
 namespace almanac::server {
 namespace {
@@ -119,6 +120,7 @@ Status Admission::CheckNode(const std::string& address, const RemoteStatus& remo
   if (!is_in_our_group && !remote.leader.empty() && remote.leader != member_.LeaderAddress().raft)
     return Fail(ErrorCode::kExists, ForeignMember(address, remote));
   if (FindVoter(remote)) return {};
+  if (Status fits = CheckJoinerLevel(*store_.view()->cluster, remote); !fits) return fits;
   const MemberOptions& self = member_.options();
   if (const Status reachable = CheckReachable({self.http_address, self.raft_address},
                                               {remote.http_address, remote.raft_address}, resolve_);
@@ -264,6 +266,8 @@ Status Admission::CheckPlace(const RemoteStatus& remote) const {
 
 Status Admission::BringIn(RaftId id, const RemoteStatus& remote, MembershipSequence& sequence,
                           std::string* step) {
+  *step = "check its version";
+  if (Status fits = CheckJoinerLevel(*store_.view()->cluster, remote); !fits) return fits;
   *step = "enlist";
   EnlistRequest request{member_.identity().group, id, MemberAddresses(*store_.view()->cluster),
                         EnlistStep::kLearner};

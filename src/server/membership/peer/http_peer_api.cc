@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/numbers.h"
 #include "http/url.h"
 #include "server/membership/peer/membership_json.h"
 
@@ -99,6 +100,9 @@ Result<RemoteStatus> HttpPeerApi::GetStatus(const std::string& address, Deadline
   if (!status) return Annotate(status.error(), address + "/status");
   const auto group = model::ParseGroupId(answer->headers.Get(kGroupHeader).value_or(""));
   status->group = group.value_or(GroupId{});
+  const auto level = ParseUnsigned(answer->headers.Get(kFeatureLevelHeader).value_or(""));
+  status->feature_level = static_cast<model::FeatureLevel>(
+      std::min<std::uint64_t>(level.value_or(0), model::LevelNumber(model::kSupportedLevel)));
   return status;
 }
 

@@ -12,9 +12,13 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "model/feature_level.h"
 #include "server/membership/replica.h"
 
 namespace almanac::server {
+
+/// In the response to GET /status: the highest feature level that the server supports.
+inline constexpr const char* kFeatureLevelHeader = "Almanac-Feature-Level";
 
 /// The other node's GET /status.
 struct RemoteStatus {
@@ -24,6 +28,8 @@ struct RemoteStatus {
   std::string raft_address;
   std::vector<std::string> peers;  ///< Raft addresses of the voters; none while it has no leader.
   GroupId group{};                 ///< Zero: it belongs to none, or is no server of ours.
+  /// The highest level that it supports; kInitial if its response names none.
+  model::FeatureLevel feature_level = model::kSupportedLevel;
 };
 
 struct MemberAddress {

@@ -1,0 +1,63 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/failover/order_check.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace almanac::server {
+namespace {
+
+/// A healthy server is this leader, or a voter that answers it and has the log up to `commit`.
+bool IsHealthyServer(const model::Cluster& cluster, const consensus::MemberStatus& raft,
+                     const model::Node& node, LogIndex commit) {
+  return std::ranges::any_of(
+      cluster.private_state().members->members, [&](const model::Member& member) {
+        if (member.http_address != node.http_address) return false;
+        if (member.raft_id == raft.self) return true;
+        const auto peer =
+            std::ranges::find(raft.peers, member.raft_id, &consensus::PeerProgress::id);
+        return peer != raft.peers.end() && peer->is_active && !peer->is_learner &&
+               peer->matched >= commit;
+      });
+}
+
+}  // namespace
+
+std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cluster,
+                                                        const consensus::MemberStatus& raft,
+                                                        Instant now) {
+  const RaftId leader = raft.leadership.leader;
+  const std::vector<model::Node>& nodes = cluster.public_state().meta_nodes->nodes;
+  // A sole member keeps whatever list its clients have written.
+  if (!raft.leadership.is_serving || nodes.empty() ||
+      cluster.private_state().members->members.size() < 2) {
+    const bool is_led = raft.leadership.is_serving || (leader != RaftId() && leader != raft.self);
+    leaderless_since_ = is_led ? std::nullopt : std::optional(leaderless_since_.value_or(now));
+    first_.reset();
+    return std::nullopt;
+  }
+  if (!first_ || first_->node != nodes.front().id) {
+    const Instant earliest = now - (kUnhealthyMax - kNewLeaderWait);
+    first_ = {nodes.front().id, std::max(leaderless_since_.value_or(now), earliest), raft.commit};
+    leaderless_since_.reset();
+  }
+  const LogIndex commit = first_->commit;
+  const auto is_healthy = [&](const model::Node& node) {
+    return IsHealthyServer(cluster, raft, node, commit);
+  };
+  if (is_healthy(nodes.front())) first_ = {nodes.front().id, now, raft.commit};
+  if (now - first_->time < kUnhealthyMax || std::ranges::none_of(nodes, is_healthy)) {
+    return std::nullopt;
+  }
+  first_->time = now;  // Spaces out the attempts if this one fails.
+  model::ReorderMetaNodes command;
+  for (const bool wants_healthy : {true, false}) {
+    for (const model::Node& node : nodes) {
+      if (is_healthy(node) == wants_healthy) command.order.push_back(node.id);
+    }
+  }
+  return command;
+}
+
+}  // namespace almanac::server
