@@ -473,6 +473,20 @@ paths:
               required: [delay]
               properties: {delay: {type: string, description: "A duration, as 1m0s"}}
       responses: *done
+  /live:
+    get:
+      operationId: live
+      summary: Liveness probe. Succeeds with or without a quorum.
+      x-right: none
+      security: [{}, *credentials, *basic, *query]
+      responses:
+        "200":
+          description: The Raft loop makes progress, or the server is in no cluster.
+          headers: *answered
+          content: {application/json: {schema: {type: object, required: [live], properties: {live: {const: true}}}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "503": {$ref: "#/components/responses/Error"}
   /ready:
     get:
       operationId: ready

@@ -16,6 +16,7 @@
 #include "ctl/output/terminal_text.h"
 #include "ctl/prompt_input.h"
 #include "ctl/run.h"
+#include "http/client/environment.h"
 
 namespace {
 
@@ -43,6 +44,7 @@ void EndOnInterrupt() {
 
 int main(int argc, char** argv) {
   almanac::log::Configure({almanac::log::Level::kError, almanac::log::Format::kLogfmt});
+  almanac::http::AdoptEnvironment(Variable);
   std::ios::sync_with_stdio(false);
   almanac::ctl::PromptInput in(STDIN_FILENO);
   almanac::ctl::TerminalText out(std::cout, ::isatty(STDOUT_FILENO) != 0);

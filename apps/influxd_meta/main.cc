@@ -13,7 +13,6 @@
 #include <system_error>
 #include <vector>
 
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "apps/influxd_meta/command_line.h"
@@ -21,12 +20,16 @@
 #include "apps/version.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/log_queue.h"
 #include "base/os/posix_file_system.h"
 #include "base/os/service_manager.h"
 #include "base/random.h"
 #include "daemon/meta_server.h"
+#include "daemon/process_limits.h"
 #include "daemon/stop_limit.h"
 #include "daemon/tick_pace.h"
+#include "daemon/watchdog.h"
+#include "http/client/environment.h"
 #include "offline/import.h"
 #include "offline/recover.h"
 
@@ -44,8 +47,10 @@ std::optional<std::string> FromEnvironment(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
+std::string Variable(const char* name) { return FromEnvironment(name).value_or(""); }
+
 int Complain(const std::string& text) {
-  std::fprintf(stderr, "%s\n", text.c_str());
+  log::WriteToStderr(text + "\n");
   return 1;
 }
 
@@ -81,7 +86,7 @@ class PidFile {
     if (file != nullptr && std::fclose(file) == 0 && written_) return {};
     return Fail(ErrorCode::kUnavailable,
                 path_ + ": " + std::generic_category().message(errno) +
-                    "; name one where this server's user may write, or leave -pidfile out");
+                    "; choose a path that the server's user can write, or omit -pidfile");
   }
 
  private:
@@ -118,11 +123,22 @@ int AwaitSignal(const sigset_t& signals, Duration timeout) {
   return ::sigtimedwait(&signals, nullptr, &span);
 }
 
+void StopInTime(apps::MetaServer& meta, PidFile& pid_file) {
+  std::optional<apps::StopLimit> limit;
+  try {
+    limit.emplace(kStopTime, [&] { pid_file.Remove(); });
+  } catch (const std::system_error&) {
+    ::alarm(5);  // No thread is left to watch the time.
+  }
+  meta.Stop();
+}
+
 /// Until SIGINT or SIGTERM; between looks at signals the server gets its ticks.
 int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager& manager,
           PidFile& pid_file) {
   log::Info("Listening for signals");
   Progress progress(manager, meta);
+  apps::Watchdog watchdog(manager, Variable("WATCHDOG_USEC"), Variable("WATCHDOG_PID"));
   const SystemClock clock;
   Instant next_look = clock.Now() + kCertificateLook;
   for (Result<Duration> pause = apps::TickPace::kBrisk;;) {
@@ -130,8 +146,7 @@ int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager&
     if (signal == SIGINT || signal == SIGTERM) {
       log::Info("Signal received, initializing clean shutdown...");
       manager.Tell("STOPPING=1");
-      const apps::StopLimit limit(kStopTime, [&] { pid_file.Remove(); });
-      meta.Stop();
+      StopInTime(meta, pid_file);
       log::Info("Server shutdown completed");
       return 0;
     }
@@ -145,20 +160,11 @@ int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager&
       return Complain("run: open server: " + pause.error().message);
     }
     progress.Tick();
+    if (!meta.IsStalled()) watchdog.Feed(clock.Now());
   }
 }
 
-/// Shells and containers give a process 1024 open files, which clients that poll would use up; the
-/// log needs some, too.
-void RaiseFileLimit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 int RunServer(const apps::ServerFlags& flags) {
-  RaiseFileLimit();
   const auto loaded = apps::LoadConfig(flags, FromEnvironment);
   if (!loaded) return Complain("run: " + loaded.error().message);
   ConfigureLogging(loaded->config);
@@ -170,6 +176,12 @@ int RunServer(const apps::ServerFlags& flags) {
   std::signal(SIGPIPE, SIG_IGN);
 
   log::Info("InfluxDB Meta starting", {{"version", apps::kVersion}});
+  http::AdoptEnvironment(Variable);
+  if (const http::Proxies& proxies = http::AdoptedProxies();
+      !(loaded->config.meta.https_enabled ? proxies.https : proxies.http).empty()) {
+    log::Info("Requests to other nodes use the proxy set in the environment",
+              {{"no_proxy", proxies.no_proxy}});
+  }
   for (const std::string& warning : loaded->warnings) {
     log::Warn("Configuration", {{"file", loaded->path}, {"warning", warning}});
   }
@@ -179,8 +191,16 @@ int RunServer(const apps::ServerFlags& flags) {
   // Not before the directory is known to be ours: the file may be that of the server which has it.
   if (const Status written = pid_file.Write(); !written)
     return Complain("run: write pid file: " + written.error().message);
-  const ServiceManager manager(FromEnvironment("NOTIFY_SOCKET").value_or(""));
+  const ServiceManager manager(Variable("NOTIFY_SOCKET"));
   return Serve(**meta, signals, manager, pid_file);
+}
+
+int RunServerWithLogQueue(const apps::ServerFlags& flags) {
+  apps::PrepareForLimits();
+  log::StartQueue();
+  const int status = RunServer(flags);
+  log::FlushQueue();
+  return status;
 }
 
 int PrintConfig(const apps::ServerFlags& flags) {
@@ -247,6 +267,7 @@ int RunImport(const apps::ServerFlags& flags) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  apps::ExitWhenExhausted();
   const auto flags = apps::ParseServerFlags(std::vector<std::string>(argv + 1, argv + argc));
   if (!flags) return Complain(flags.error().message);
   const std::string usage = apps::UsageText(flags->command);
@@ -259,7 +280,7 @@ int main(int argc, char** argv) {
   }
   switch (flags->command) {
     case apps::ServerCommand::kRun:
-      return RunServer(*flags);
+      return RunServerWithLogQueue(*flags);
     case apps::ServerCommand::kConfig:
       return PrintConfig(*flags);
     case apps::ServerCommand::kImport:

@@ -2,16 +2,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "base/check.h"
 
-#include <cstdio>
 #include <cstdlib>
+#include <string>
+
+#include "base/log_queue.h"
 
 namespace almanac {
 
 void Panic(const char* file, int line, std::string_view what, std::string_view detail) {
-  std::fprintf(stderr, "%s:%d: check failed: %.*s%s%.*s\n", file, line,
-               static_cast<int>(what.size()), what.data(), detail.empty() ? "" : ": ",
-               static_cast<int>(detail.size()), detail.data());
-  std::fflush(stderr);
+  std::string text = std::string(file) + ":" + std::to_string(line) + ": check failed: ";
+  text.append(what).append(detail.empty() ? "" : ": ").append(detail).append("\n");
+  log::WriteToStderr(text);
+  log::FlushQueue();
   std::abort();
 }
 

@@ -13,10 +13,11 @@
 
 #include <unistd.h>
 
-#include <spdlog/sinks/ansicolor_sink.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
 #include "base/check.h"
+#include "base/log_queue.h"
 #include "base/text/utf8.h"
 
 namespace almanac::log {
@@ -38,14 +39,20 @@ spdlog::level::level_enum ToSpdlog(Level level) {
   return spdlog::level::info;
 }
 
+class StderrSink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    WriteToStderr({line.data(), line.size()});
+  }
+  void flush_() override {}
+};
+
 spdlog::logger& Logger() {
   // Never destroyed: clients that are global variables log until the very end.
   static const auto& logger = *new std::shared_ptr<spdlog::logger>([] {
-    auto sink =
-        std::make_shared<spdlog::sinks::ansicolor_stderr_sink_mt>(spdlog::color_mode::never);
-    auto made = std::make_shared<spdlog::logger>("almanac", std::move(sink));
+    auto made = std::make_shared<spdlog::logger>("almanac", std::make_shared<StderrSink>());
     made->set_pattern("ts=%Y-%m-%dT%H:%M:%S.%fZ %v", spdlog::pattern_time_type::utc);
-    made->flush_on(spdlog::level::debug);
     return made;
   }());
   return *logger;
@@ -189,7 +196,7 @@ void Configure(const Options& options) {
 }
 
 void SetSink(Sink sink, Level least) {
-  CHECK(!t_is_in_sink, "a log sink can't wait for its own end");
+  CHECK(!t_is_in_sink, "SetSink was called from inside a log sink");
   std::shared_ptr<Receiver> receiver;
   if (sink) {
     receiver = std::make_shared<Receiver>();

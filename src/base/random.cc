@@ -65,7 +65,7 @@ std::uint64_t SystemRandom::Next() {
     do {
       n = ::getrandom(words.data(), sizeof words, 0);
     } while (n < 0 && errno == EINTR);
-    CHECK(n == static_cast<ssize_t>(sizeof words), "the kernel gave no random bytes");
+    CHECK(n == static_cast<ssize_t>(sizeof words), "getrandom failed");
     left = words.size();
   }
   return std::exchange(words[--left], 0);

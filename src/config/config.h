@@ -55,6 +55,7 @@ struct MetaConfig {
   Duration idle_poll_time = std::chrono::microseconds(500);  ///< Accepted; has no effect.
   std::string raft_shared_secret;
   bool allow_insecure = false;
+  std::vector<std::string> allowed_hosts;
 };
 
 struct AdminConfig {
@@ -85,7 +86,7 @@ struct Config {
 
   [[nodiscard]] std::string AdvertisedHttpAddress() const;
   [[nodiscard]] std::string AdvertisedRaftAddress() const;
-  /// Hosts by which others call this server: `hostname`, and those of its listeners.
+  /// Hosts by which others call this server: `hostname`, its listeners' and `allowed-hosts`.
   [[nodiscard]] std::vector<std::string> Names() const;
   /// The raft listener's address: [meta] bind-address, or the top-level one if that is empty.
   [[nodiscard]] const std::string& RaftBindAddress() const;

@@ -82,6 +82,21 @@ TEST(Config, EnvironmentOverridesAndHidesSecretsInErrors) {
   EXPECT_TRUE(warnings[0].starts_with("INFLUXDB_LOGGING_LEVEL ")) << warnings[0];
 }
 
+TEST(Config, EnvironmentOverridesConfiguredListsAndTheirItems) {
+  const Environment environment = [](const std::string& name) -> std::optional<std::string> {
+    if (name == "INFLUXDB_META_JOIN") return "new:8091";
+    if (name == "INFLUXDB_TLS_CIPHERS_1") return "C";
+    return std::nullopt;
+  };
+  Config config;
+  config.meta.join = {"a:8091", "b:8091"};
+  config.tls.ciphers = {"A", "B"};
+  Warnings warnings;
+  ASSERT_TRUE(ApplyEnvironment(environment, &config, &warnings));
+  EXPECT_EQ(config.meta.join, std::vector<std::string>{"new:8091"});
+  EXPECT_EQ(config.tls.ciphers, (std::vector<std::string>{"A", "C"}));
+}
+
 TEST(Config, PrintedConfigurationIsReadBackUnchanged) {
   Config config;
   config.meta.dir = "/a \"b\"\\\r\n\t\x01\x7F";

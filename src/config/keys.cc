@@ -52,6 +52,7 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_KEY("meta", "idle-poll-time", meta.idle_poll_time),
       ALMANAC_SECRET("meta", "raft-shared-secret", meta.raft_shared_secret),
       ALMANAC_KEY("meta", "allow-insecure", meta.allow_insecure),
+      ALMANAC_KEY("meta", "allowed-hosts", meta.allowed_hosts),
       ALMANAC_KEY("admin", "enabled", admin.enabled),
       ALMANAC_KEY("admin", "bind-address", admin.bind_address),
       ALMANAC_KEY("logging", "format", logging.format),

@@ -25,6 +25,16 @@ std::vector<std::string> SplitList(std::string_view text) {
   return out;
 }
 
+/// NAME replaces the list. As in the reference, NAME_0, NAME_1 and so on replace existing items.
+void OverrideList(const Environment& environment, const std::string& name,
+                  std::vector<std::string>& list) {
+  if (const auto value = environment(name); value && !value->empty()) list = SplitList(*value);
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    const auto item = environment(name + "_" + std::to_string(i));
+    if (item && !item->empty()) list[i] = *item;
+  }
+}
+
 struct TextSetter {
   std::string_view text;
 
@@ -118,13 +128,12 @@ Status ApplyEnvironment(const Environment& environment, Config* config, Warnings
   for (const ConfigKey& key : ConfigKeys()) {
     const std::string name = EnvironmentName(key);
     const auto value = environment(name);
-    if (!value || value->empty()) continue;
-    ConfigKey::Target target = key.target(*config);
-    // The reference fills a list from the environment only where none was configured.
-    if (auto* const* list = std::get_if<std::vector<std::string>*>(&target);
-        list != nullptr && !(*list)->empty()) {
+    const ConfigKey::Target target = key.target(*config);
+    if (auto* const* list = std::get_if<std::vector<std::string>*>(&target)) {
+      OverrideList(environment, name, **list);
       continue;
     }
+    if (!value || value->empty()) continue;
     if (const Status set = SetFromText(key, config, *value); !set) {
       const std::string shown = key.is_secret ? "(hidden)" : *value;
       return Fail(ErrorCode::kInvalid, "apply env config: failed to apply " + name + " to " +

@@ -81,7 +81,8 @@ std::string Config::AdvertisedRaftAddress() const {
 }
 
 std::vector<std::string> Config::Names() const {
-  std::vector<std::string> names = {hostname};
+  std::vector<std::string> names = meta.allowed_hosts;
+  names.push_back(hostname);
   for (const std::string& address : {meta.http_bind_address, AdminBindAddress()}) {
     names.push_back(address.substr(0, address.rfind(':')));
   }

@@ -21,6 +21,14 @@ struct Measurements {
   Counter snapshots_received;
   Gauge snapshot_bytes;       ///< The newest one.
   Gauge is_snapshot_failing;  ///< 1: the last attempt to take one failed.
+  /// When the Raft loop must next finish a turn, in ticks of the steady clock; 0 without a loop.
+  Gauge next_turn;
+
+  /// Whether the Raft loop is overdue by more than a busy machine explains, whatever blocks it.
+  [[nodiscard]] bool IsLoopStalled(Instant now) const {
+    const Duration due(static_cast<Duration::rep>(next_turn.value()));
+    return due != Duration::zero() && now.time_since_epoch() > due + std::chrono::seconds(3);
+  }
 };
 
 }  // namespace almanac::consensus

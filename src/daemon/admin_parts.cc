@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/os/socket.h"
 #include "server/api/call.h"
 
 namespace almanac::apps {
@@ -43,6 +44,9 @@ Result<std::unique_ptr<admin::AdminService>> StartAdmin(const AdminEnvironment& 
                  done(who ? Status{} : Status(tl::unexpected(who.error())));
                });
   };
+  if (config.bind_address.empty() && !ListenTcp({"127.0.0.1", 0})) {
+    options.server.address = "[::1]:8084";  // An IPv6-only host.
+  }
   const std::string address = options.server.address;
   auto service = admin::AdminService::Listen(std::move(options), environment.clock);
   if (service) {
@@ -51,7 +55,7 @@ Result<std::unique_ptr<admin::AdminService>> StartAdmin(const AdminEnvironment& 
     return service;
   }
   if (!config.bind_address.empty()) return Annotate(service.error(), "listen for admin");
-  log::Warn("No admin service here: its default address is taken",
+  log::Warn("The admin service is disabled because its default address is unavailable",
             {{"addr", address},
              {"error", service.error().message},
              {"next", "set [admin] bind-address, or enabled = false"}});

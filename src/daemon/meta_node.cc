@@ -209,7 +209,8 @@ void MetaNode::Resume() {
   });
   if (submitted) return;
   const std::lock_guard lock(parts_->mutex);
-  parts_->resumed = Fail(ErrorCode::kInternal, "no worker");
+  parts_->resumed = Fail(ErrorCode::kInternal,
+                         "cannot start a worker thread; raise the limit of threads (ulimit -u)");
 }
 
 Result<Duration> MetaNode::Tick() {

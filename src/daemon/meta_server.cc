@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/log_queue.h"
 #include "base/os/posix_file_system.h"
 #include "base/os/socket.h"
 #include "base/random.h"
@@ -21,6 +21,7 @@
 #include "daemon/data_node_parts.h"
 #include "daemon/directory_watch.h"
 #include "daemon/meta_node.h"
+#include "daemon/process_limits.h"
 #include "daemon/raft_replicas.h"
 #include "daemon/tls_parts.h"
 #include "daemon/worker_pools.h"
@@ -36,23 +37,13 @@ namespace {
 constexpr std::chrono::seconds kDrainTimeout{1};
 
 [[noreturn]] void EndProcess(const Error& error) {
-  log::Failure("This member can't go on", {{"error", error.message}});
+  log::Failure("Fatal Raft error; exiting", {{"error", error.message}});
+  log::FlushQueue();
   std::_Exit(1);
 }
 
 /// Polls have none, and would hold it for as long as they are held.
 constexpr std::size_t kPollBodyBytesMax = 4 * limits::kKiB;
-
-/// What clients leave of the process's files to its log, its peers and its own calls: a log that
-/// can't open its next segment ends the server.
-constexpr std::size_t kOwnFilesMax = 512;
-
-std::size_t ConnectionsMax() {
-  rlimit files{};
-  if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return limits::kConnectionsMax;
-  const std::size_t all = files.rlim_cur;
-  return std::min(all - std::min(all / 2, kOwnFilesMax), limits::kConnectionsMax);
-}
 
 std::size_t BodyBytesMax(std::string_view path) {
   if (path == "/") return kPollBodyBytesMax;
@@ -100,14 +91,8 @@ struct MetaServer::Parts {
 };
 
 Status MetaServer::Parts::OpenFiles() {
-  // Tried out as root once, the server's own user could not start it any more. One that root has
-  // begun is root's.
-  const auto existing = files.Stat(config.meta.dir);
-  const auto marker = files.Stat(JoinPath(config.meta.dir, store::MetaDirectory::kMarkerName));
-  const bool is_anothers =
-      existing && existing->kind == FileKind::kDirectory && !existing->owned_by_self;
-  const bool is_begun = marker && marker->kind != FileKind::kNone && marker->owned_by_self;
-  if (is_anothers && !is_begun && ::geteuid() == 0) {
+  // Files that root creates there would lock out the server's own user.
+  if (::geteuid() == 0 && store::MetaDirectory::IsAnotherUsers(files, config.meta.dir)) {
     return tl::unexpected(BelongsToAnother(config.meta.dir, "run"));
   }
   auto opened = store::MetaDirectory::Open(files, config.meta.dir);
@@ -205,6 +190,7 @@ Result<std::unique_ptr<MetaServer>> MetaServer::Open(const server::Config& confi
   for (const std::string& exposure : server::FindExposures(config)) {
     log::Warn("allow-insecure is set", {{"exposed", exposure}});
   }
+  if (const Status enough = CheckFileLimit(); !enough) return tl::unexpected(enough.error());
   auto parts = std::make_unique<Parts>(config);
   auto tls = LoadTls(parts->config, parts->clock);
   if (!tls) return tl::unexpected(tls.error());
@@ -220,6 +206,7 @@ Result<std::unique_ptr<MetaServer>> MetaServer::Open(const server::Config& confi
                  parts->node->member().options().http_address, version);
   if (!admin) return tl::unexpected(admin.error());
   parts->admin = std::move(*admin);
+  if (const Status enough = CheckThreadLimit(); !enough) return tl::unexpected(enough.error());
   parts->node->Resume();
   return std::unique_ptr<MetaServer>(new MetaServer(std::move(parts)));
 }
@@ -231,13 +218,17 @@ Result<Duration> MetaServer::Tick() {
 
 std::optional<std::string> MetaServer::WhyNotUp() const { return parts_->node->WhyNotUp(); }
 
+bool MetaServer::IsStalled() const {
+  return parts_->measurements.IsLoopStalled(parts_->clock.Now());
+}
+
 void MetaServer::ReloadCertificates() {
   if (parts_->tls.server == nullptr) return;
   const Status reloaded = parts_->tls.server->Reload();
   if (reloaded) {
-    log::Info("Certificate read again", {{"file", parts_->config.meta.https_certificate}});
+    log::Info("Reloaded the certificate", {{"file", parts_->config.meta.https_certificate}});
   } else {
-    log::Warn("Certificate not read again: the one before stays in use",
+    log::Warn("Cannot reload the certificate; keeping the previous one",
               {{"error", reloaded.error().message}});
   }
 }

@@ -36,6 +36,8 @@ class MetaServer {
   /// Nothing: it serves, or waits for being added to a cluster, which takes a running server. Else
   /// what it waits for. Thread-safe.
   [[nodiscard]] std::optional<std::string> WhyNotUp() const;
+  /// Whether the Raft loop has stopped making progress. Thread-safe.
+  [[nodiscard]] bool IsStalled() const;
   /// Contracts 35: hands leadership over, answers what is held, ends everything. Within 5 s.
   void Stop();
 

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/log_queue.h"
 #include "base/os/thread.h"
 
 namespace almanac::apps {
@@ -28,8 +29,10 @@ class StopLimit {
       : thread_("stop-limit", [this, limit, clean_up = std::move(clean_up)] {
           std::unique_lock lock(mutex_);
           if (changed_.wait_for(lock, limit, [this] { return is_over_; })) return;
-          log::Warn("The stop takes too long: a disk or a name server doesn't answer; ending now");
+          log::Warn(
+              "Shutdown takes too long because a disk or a DNS server does not respond; exiting");
           clean_up();
+          log::FlushQueue();
           std::_Exit(0);
         }) {}
   ~StopLimit() {

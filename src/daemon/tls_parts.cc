@@ -22,7 +22,8 @@ Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
     log::Warn("https-insecure-tls is set: certificates of other meta servers are not verified");
   } else if (const auto address = http::ParseHostPort(config.AdvertisedHttpAddress())) {
     if (const Status named = (*server)->CheckIsFor(address->host); !named) {
-      log::Warn("Others won't talk to this server", {{"error", named.error().message}});
+      log::Warn("Clients will reject this server's certificate",
+                {{"error", named.error().message}});
     }
   }
   parts.server = std::move(*server);

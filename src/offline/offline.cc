@@ -16,9 +16,7 @@ Error BelongsToAnother(const std::string& directory, std::string_view command) {
 Result<std::unique_ptr<store::MetaDirectory>> OpenOffline(FileSystem& files,
                                                           const std::string& meta_directory,
                                                           std::string_view command) {
-  const auto status = files.Stat(meta_directory);
-  if (!status) return tl::unexpected(status.error());
-  if (status->kind == FileKind::kDirectory && !status->owned_by_self) {
+  if (store::MetaDirectory::IsAnotherUsers(files, meta_directory)) {
     return tl::unexpected(BelongsToAnother(meta_directory, command));
   }
   auto directory = store::MetaDirectory::Open(files, meta_directory);

@@ -7,7 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include <sys/stat.h>
+
 #include "base/log.h"
+#include "base/os/real_path.h"
 #include "consensus/state_files.h"
 #include "store/node_file.h"
 #include "store/recovery.h"
@@ -20,12 +23,27 @@ constexpr std::string_view kMarkerText =
 constexpr std::string_view kMarkerStart =
     "This is the meta directory of an Almanac metadata server";
 
-/// What an empty directory may hold: our own beginnings, what a data node or an older program keeps
-/// under the same path, and what a file system puts into its root.
-constexpr std::array<std::string_view, 9> kHarmlessNames = {
-    "almanac.lock",      "almanac.meta.tmp", "node.json",       "node.json.tmp", "node.json.sum",
-    "node.json.sum.tmp", "client.json",      "client.json.tmp", "lost+found",
+/// What an empty directory may hold: files of an interrupted first start, files that a data node
+/// keeps under the same path, and what a file system or a storage appliance puts into a volume.
+constexpr std::array<std::string_view, 11> kHarmlessNames = {
+    "almanac.lock",
+    "almanac.meta.tmp",
+    "node.json",
+    "node.json.tmp",
+    "node.json.sum",
+    "node.json.sum.tmp",
+    "client.json",
+    "client.json.tmp",
+    "lost+found",
+    "$RECYCLE.BIN",
+    "System Volume Information",
 };
+
+/// Volumes also come with .snapshot, .zfs, .nfs0001, ~snapshot, #recycle, @eaDir and the like.
+bool IsHarmless(std::string_view name) {
+  return name.find_first_of(".~#@") == 0 ||
+         std::ranges::find(kHarmlessNames, name) != kHarmlessNames.end();
+}
 
 /// State of other metadata servers: to start empty beside it would look like losing it.
 constexpr std::array<std::string_view, 4> kForeignState = {"raft.db", "snapshots", "meta.db",
@@ -33,9 +51,8 @@ constexpr std::array<std::string_view, 4> kForeignState = {"raft.db", "snapshots
 
 /// The way back for a marker that is damaged or gone: what it guards against is a wrong `dir`.
 constexpr std::string_view kMarkerAdvice =
-    "; if this is the meta directory, put the almanac.meta of another server in its place: it is "
-    "the "
-    "same on each";
+    "; if this is the meta directory, copy almanac.meta from another server (it is the same on "
+    "all servers)";
 
 tl::unexpected<Error> Refuse(std::string message) {
   return Fail(ErrorCode::kPrecondition, std::move(message));
@@ -69,7 +86,7 @@ Status CheckIsDirectory(FileSystem& files, const std::string& path) {
   const auto status = files.Stat(path);
   if (!status) return tl::unexpected(status.error());
   if (status->kind == FileKind::kLink) {
-    return Refuse(path + " is a symbolic link; name the meta directory itself");
+    return Refuse(path + " is a symbolic link; replace it with a directory");
   }
   if (status->kind != FileKind::kDirectory) return Refuse(path + " is not a directory");
   return {};
@@ -81,8 +98,8 @@ Result<bool> IsMarked(FileSystem& files, const std::string& path) {
   const auto text = ReadFile(files, marker, 4096);
   if (text && text->starts_with(kMarkerStart)) {
     if (*text == kMarkerText) return true;
-    return Refuse(marker + " is of another version: " + text->substr(0, text->find('\n')) +
-                  std::string(kMarkerAdvice));
+    return Refuse(marker + " has an unsupported format version: " +
+                  text->substr(0, text->find('\n')) + std::string(kMarkerAdvice));
   }
   if (!text && text.error().code == ErrorCode::kNotFound) return false;
   if (!text && text.error().code != ErrorCode::kCorrupt) return tl::unexpected(text.error());
@@ -98,8 +115,14 @@ MetaDirectory::MetaDirectory(FileSystem& files, std::string path)
 
 Result<std::unique_ptr<MetaDirectory>> MetaDirectory::Open(FileSystem& files, std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  // Resolved once: a link that changes later cannot move a running server to other files.
+  if (const auto status = files.Stat(path); status && status->kind == FileKind::kLink) {
+    auto target = FollowLink(path);
+    if (!target) return tl::unexpected(target.error());
+    path = std::move(*target);
+  }
   if (path.empty() || path == "/") {
-    return Refuse("the meta directory \"" + path + "\" is none; set dir in [meta]");
+    return Refuse("\"" + path + "\" cannot be the meta directory; set dir in [meta]");
   }
   if (auto made = MakeMissing(files, path); !made) return tl::unexpected(made.error());
   if (auto checked = CheckIsDirectory(files, path); !checked) {
@@ -115,6 +138,11 @@ Result<std::unique_ptr<MetaDirectory>> MetaDirectory::Open(FileSystem& files, st
   std::unique_ptr<MetaDirectory> out(new MetaDirectory(files, std::move(path)));
   auto lock = files.Lock(JoinPath(out->path_, kLockName));
   if (!lock) {
+    if (lock.error().code == ErrorCode::kDenied) {
+      return Fail(ErrorCode::kDenied, lock.error().message +
+                                          "; make the meta directory writable for the server's "
+                                          "user or group");
+    }
     if (lock.error().code != ErrorCode::kUnavailable) return tl::unexpected(lock.error());
     return Fail(ErrorCode::kUnavailable,
                 "another metadata server uses this meta directory: " + lock.error().message);
@@ -125,20 +153,29 @@ Result<std::unique_ptr<MetaDirectory>> MetaDirectory::Open(FileSystem& files, st
   return out;
 }
 
+bool MetaDirectory::IsAnotherUsers(FileSystem& files, const std::string& path) {
+  const auto marker = files.Stat(JoinPath(path, kMarkerName));
+  if (marker && marker->kind != FileKind::kNone) return !marker->owned_by_self;
+  const auto directory = files.Stat(JoinPath(path, "."));  // Through a link, if it is one.
+  const bool is_shared = directory && (directory->mode & (S_IWGRP | S_IWOTH)) != 0;
+  return directory && directory->kind == FileKind::kDirectory && !directory->owned_by_self &&
+         !is_shared;
+}
+
 Status MetaDirectory::CheckAdoptable(FileSystem& files, const std::string& path) {
   const auto listed = files.List(path);
   if (!listed) return tl::unexpected(listed.error());
   for (const DirectoryEntry& entry : *listed) {
-    if (std::ranges::find(kHarmlessNames, entry.name) != kHarmlessNames.end()) continue;
+    if (IsHarmless(entry.name)) continue;
     const std::string there = JoinPath(path, entry.name);
     if (std::ranges::find(kForeignState, entry.name) != kForeignState.end()) {
       return Refuse(there +
-                    " is the state of another metadata server; give dir in [meta] an empty "
-                    "directory, and take its metadata over by `influxd-meta import`");
+                    " is the state of another metadata server; set dir in [meta] to an empty "
+                    "directory and migrate the metadata with `influxd-meta import`");
     }
     return Refuse(there +
-                  " is in the way: the directory is neither empty nor a meta directory of "
-                  "ours (it has no file " +
+                  " is unexpected: the directory is neither empty nor an Almanac meta "
+                  "directory (it has no file " +
                   std::string(kMarkerName) + ")" + std::string(kMarkerAdvice));
   }
   return {};
@@ -146,11 +183,10 @@ Status MetaDirectory::CheckAdoptable(FileSystem& files, const std::string& path)
 
 Status MetaDirectory::Adopt(bool is_marked) {
   if (!is_marked) {
-    if (auto restricted = files_.RestrictDirectory(path_); !restricted) {
-      if (restricted.error().code != ErrorCode::kDenied) return restricted;
-      return Refuse(path_ +
-                    " belongs to another user: give it to the one that this server runs as, or "
-                    "name a directory in it as dir in [meta]");
+    // The mode of a volume that root owns cannot be changed. The files in it are private anyway.
+    if (auto restricted = files_.RestrictDirectory(path_);
+        !restricted && restricted.error().code != ErrorCode::kDenied) {
+      return restricted;
     }
     if (auto marked = ReplaceFile(files_, path_, kMarkerName, kMarkerText); !marked) return marked;
     log::Info("meta directory adopted", {{"directory", path_}});
@@ -176,7 +212,7 @@ Result<std::vector<std::string>> MetaDirectory::RaftDirectories() const {
     if (status->kind == FileKind::kDirectory) {
       out.push_back(directory);
     } else if (status->kind != FileKind::kNone) {
-      return Refuse(directory + " is not a directory, or only a link to one");
+      return Refuse(directory + " must be a directory, not a file or a symbolic link");
     }
   }
   return out;
@@ -236,9 +272,7 @@ Status MetaDirectory::CheckStart(const NodeIdentity& identity) const {
   const auto recovery = RecoveryFile(files_, path_).Load();
   if (!recovery) return tl::unexpected(recovery.error());
   if (*recovery) {
-    return Refuse(
-        "a recovery of this node was begun and not finished; run `influxd-meta recover` "
-        "again");
+    return Refuse("the recovery of this node was interrupted; run `influxd-meta recover` again");
   }
   if (identity.state != NodeState::kMember) return {};
   const auto found = ListRaftFiles();
@@ -256,8 +290,8 @@ Status MetaDirectory::CheckStart(const NodeIdentity& identity) const {
 Status MetaDirectory::WipeRaftState() {
   const auto status = files_.Stat(path_);
   if (!status) return tl::unexpected(status.error());
-  if (!status->owned_by_self) {
-    return Fail(ErrorCode::kDenied, path_ + " belongs to another user; nothing in it is deleted");
+  if (!status->owned_by_self && IsAnotherUsers(files_, path_)) {
+    return Fail(ErrorCode::kDenied, path_ + " belongs to another user; nothing was deleted");
   }
   auto found = ListRaftFiles();
   if (!found) return tl::unexpected(found.error());

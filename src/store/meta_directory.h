@@ -31,12 +31,16 @@ class MetaDirectory {
 
   /// Opens a directory that carries our marker, or adopts one that is missing or empty (files that
   /// other parts of a node leave in it do not count; adopted means mode 0700, marker file). A wipe
-  /// that was cut off is finished.
+  /// that was cut off is finished. A symbolic link is resolved once; path() is its target.
   ///
-  /// kPrecondition, naming what is in the way, for every other directory and for a link;
+  /// kPrecondition, naming what is in the way, for every other directory;
   /// kUnavailable, naming the process, if another one has it open.
   [[nodiscard]] static Result<std::unique_ptr<MetaDirectory>> Open(FileSystem& files,
                                                                    std::string path);
+
+  /// Whether files created in `path` would lock out another user: the one who owns the marker or,
+  /// before the first start, the only one who may write to the directory.
+  [[nodiscard]] static bool IsAnotherUsers(FileSystem& files, const std::string& path);
 
   [[nodiscard]] const std::string& path() const { return path_; }
   /// Where consensus keeps its files; exists.

@@ -82,12 +82,26 @@ TEST(MetaDirectoryOnDisk, WhatIsAboveItMayBeALink) {
   PosixFileSystem files;
   const auto opened = MetaDirectory::Open(files, link + "/meta");
   ASSERT_TRUE(opened) << opened.error().message;
-  EXPECT_FALSE(MetaDirectory::Open(files, link)) << "but it is none itself";
+}
+
+TEST(MetaDirectoryOnDisk, ALinkIsResolvedOnce) {
+  const testing::TemporaryDirectory directory;
+  const std::string link = directory.path() + "/link";
+  ASSERT_EQ(::symlink("real", link.c_str()), 0);
+  PosixFileSystem files;
+  EXPECT_THAT(MetaDirectory::Open(files, link).error().message, HasSubstr("cannot follow"));
+  ASSERT_EQ(::mkdir((directory.path() + "/real").c_str(), 0700), 0);
+  const auto opened = MetaDirectory::Open(files, link + "/");
+  ASSERT_TRUE(opened) << opened.error().message;
+  ASSERT_TRUE(files.RemoveFile(link));
+  EXPECT_TRUE((*opened)->path().ends_with("/real"));
+  EXPECT_FALSE((*opened)->IsGone());
 }
 
 TEST_F(MetaDirectoryTest, AdoptsAnEmptyMountPoint) {
   ASSERT_TRUE(files_.MakeDirectory(kPath));
   ASSERT_TRUE(files_.MakeDirectory(std::string(kPath) + "/lost+found"));
+  ASSERT_TRUE(files_.MakeDirectory(std::string(kPath) + "/.snapshot"));
   files_.SetContents(std::string(kPath) + "/client.json", "{}");
   MustOpen();
 }
@@ -133,7 +147,7 @@ TEST_F(MetaDirectoryTest, RefusesAMarkerOfAnotherVersionOrKind) {
   std::string text = files_.Contents(marker);
   files_.SetContents(marker, "something else");
   EXPECT_EQ(Refused().code, ErrorCode::kPrecondition);
-  EXPECT_THAT(Refused().message, HasSubstr("the almanac.meta of another server"));
+  EXPECT_THAT(Refused().message, HasSubstr("copy almanac.meta from another server"));
   text.replace(text.find("format 1"), 8, "format 2");
   files_.SetContents(marker, text);
   EXPECT_THAT(Refused().message, HasSubstr("format 2"));
@@ -145,7 +159,7 @@ TEST_F(MetaDirectoryTest, AMarkerThatIsGoneIsPutBackFromAnotherServer) {
   const std::string marker = JoinPath(kPath, "almanac.meta");
   const std::string text = files_.Contents(marker);
   ASSERT_TRUE(files_.RemoveFile(marker));
-  EXPECT_THAT(Refused().message, HasSubstr("the almanac.meta of another server"));
+  EXPECT_THAT(Refused().message, HasSubstr("copy almanac.meta from another server"));
   files_.SetContents(marker, text);
   MustOpen();
 }

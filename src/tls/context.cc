@@ -18,6 +18,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/log.h"
+#include "tls/authorities.h"
 
 namespace almanac::tls {
 namespace {
@@ -52,7 +53,7 @@ std::string Reason(std::string_view otherwise) {
 Status CheckReadable(std::string_view what, const std::string& file) {
   struct stat info{};
   if (::stat(file.c_str(), &info) != 0 || ::access(file.c_str(), R_OK) != 0) {
-    return Fail(ErrorCode::kInvalid, std::string(what) + " \"" + file + "\" can't be read: " +
+    return Fail(ErrorCode::kInvalid, std::string(what) + " \"" + file + "\" cannot be read: " +
                                          std::generic_category().message(errno) +
                                          "; check the path, its owner and its mode");
   }
@@ -102,30 +103,34 @@ Status LoadPair(const ServerSettings& settings, SSL_CTX* context) {
                                          "\" holds no usable certificate in PEM form (" +
                                          Reason("unknown") + ")");
   }
-  if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) == 1) {
+  // OpenSSL keeps a pair for each key type and compares only within one, so it accepts an RSA key
+  // beside an EC certificate. The context then has no complete pair.
+  const bool has_key = SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) == 1;
+  if (has_key && SSL_CTX_check_private_key(context) == 1) {
     SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
     SSL_CTX_set_default_passwd_cb(context, nullptr);
     return {};
   }
-  if (ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_VALUES_MISMATCH ||
+  if (has_key || ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_VALUES_MISMATCH ||
       ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_TYPE_MISMATCH) {
     ERR_clear_error();
-    return Fail(ErrorCode::kInvalid, "https-private-key \"" + key +
-                                         "\" does not belong to https-certificate \"" +
-                                         certificate + "\": name the key it was made with");
+    return Fail(ErrorCode::kInvalid,
+                "https-private-key \"" + key + "\" does not belong to https-certificate \"" +
+                    certificate + "\"" + (has_key ? " (the key types differ)" : "") +
+                    ": use the certificate's own key");
   }
   if (asked_passphrase) {
     ERR_clear_error();
-    return Fail(ErrorCode::kInvalid, "https-private-key \"" + key +
-                                         "\" is encrypted: store it without a passphrase, "
-                                         "readable by the server's user only");
+    return Fail(
+        ErrorCode::kInvalid,
+        "https-private-key \"" + key +
+            "\" is encrypted: store it without a passphrase, readable by the server's user only");
   }
   return Fail(ErrorCode::kInvalid,
               "https-private-key \"" + key + "\" holds no usable private key in PEM form (" +
                   Reason("unknown") + ")" +
                   (settings.private_key_file.empty()
-                       ? "; https-private-key is empty, so that it is looked for in the "
-                         "certificate's file"
+                       ? "; https-private-key is empty, so the key must be in the certificate file"
                        : ""));
 }
 
@@ -135,14 +140,14 @@ void WarnOfExpiry(const SSL_CTX* context, const std::string& file, const Clock& 
   time_t present = static_cast<time_t>(clock.WallNow().unix_nanos / 1'000'000'000);
   time_t soon = present + std::chrono::seconds(kExpiresSoon).count();
   if (X509_cmp_time(X509_get0_notBefore(certificate), &present) > 0) {
-    log::Warn("The certificate is not valid yet: others will refuse it", {{"file", file}});
+    log::Warn("The certificate is not valid yet; clients will reject it", {{"file", file}});
   }
   const ASN1_TIME* end = X509_get0_notAfter(certificate);
   if (X509_cmp_time(end, &present) < 0) {
-    log::Warn("The certificate has expired: others will refuse it until it is renewed",
+    log::Warn("The certificate has expired; clients will reject it until it is renewed",
               {{"file", file}});
   } else if (X509_cmp_time(end, &soon) < 0) {
-    log::Warn("The certificate expires within 14 days: renew it", {{"file", file}});
+    log::Warn("The certificate expires within 14 days; renew it", {{"file", file}});
   }
 }
 
@@ -201,9 +206,10 @@ Status ServerContext::CheckIsFor(const std::string& host) const {
                                             X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
   if (is_for) return {};
   return Fail(ErrorCode::kPrecondition,
-              "https-certificate \"" + settings_.certificate_file + "\" is not for \"" + host +
-                  "\", by which others call this server: they refuse it. Set hostname to a name "
-                  "that it is for: openssl x509 -noout -ext subjectAltName -in " +
+              "https-certificate \"" + settings_.certificate_file + "\" is not valid for \"" +
+                  host +
+                  "\", the advertised name of this server, so clients will reject it. Set hostname "
+                  "to one of the names listed by: openssl x509 -noout -ext subjectAltName -in " +
                   settings_.certificate_file);
 }
 
@@ -222,12 +228,13 @@ Result<std::shared_ptr<const ClientContext>> ClientContext::Load(const ClientSet
   SSL_CTX_set_verify(context.get(), settings.insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
   ERR_clear_error();
   SSL_CTX_set_default_verify_paths(context.get());  // None at all is no error.
+  AddTrustedAuthorities(context.get());
   ERR_clear_error();
   if (!settings.ca_file.empty()) {
-    if (const Status ok = CheckReadable("authorities' file", settings.ca_file); !ok)
+    if (const Status ok = CheckReadable("CA file", settings.ca_file); !ok)
       return tl::unexpected(ok.error());
     if (SSL_CTX_load_verify_file(context.get(), settings.ca_file.c_str()) != 1) {
-      return Fail(ErrorCode::kInvalid, "authorities' file \"" + settings.ca_file +
+      return Fail(ErrorCode::kInvalid, "CA file \"" + settings.ca_file +
                                            "\" holds no certificate in PEM form (" +
                                            Reason("unknown") + ")");
     }

@@ -125,13 +125,13 @@ void Session::DescribeFailure(int ssl_error) {
   const long verified = SSL_get_verify_result(ssl_.get());
   if (ssl_error == SSL_ERROR_SYSCALL || pipe_->has_ended || code == 0) {
     failure_ =
-        "the other side closed the connection during the TLS handshake: does it speak TLS there?";
+        "the peer closed the connection during the TLS handshake; check that it has TLS enabled";
   } else if (was_plain_http_) {
-    failure_ = "the other side speaks HTTP without TLS";
+    failure_ = "the peer sent plain HTTP to a TLS port";
   } else if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK) {
     failure_ = DescribeVerification(verified);
   } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_PACKET_LENGTH_TOO_LONG) {
-    failure_ = "the other side does not speak TLS: TLS must be on at both ends or at none";
+    failure_ = "the peer does not speak TLS; enable TLS on both ends or on neither";
   } else {
     const char* text = ERR_reason_error_string(code);
     failure_ = "TLS handshake: " + std::string(text == nullptr ? "failed" : text);
@@ -160,7 +160,7 @@ IoOutcome Session::ReadOutcome(int returned, std::size_t moved) {
   // The library owes an answer, to a change of keys, and reads nothing before it is out. Who waits
   // for a readable socket would be called without an end.
   is_broken_ = true;
-  failure_ = "the other side asks for new TLS keys, but takes no answers";
+  failure_ = "the peer requests new TLS keys but does not read the responses";
   return {IoOutcome::Kind::kFailed};
 }
 
@@ -238,7 +238,7 @@ Result<std::string> Session::ExportSecret(std::string_view label, std::size_t by
   if (SSL_export_keying_material(ssl_.get(), reinterpret_cast<unsigned char*>(secret.data()), bytes,
                                  label.data(), label.size(), nullptr, 0, 0) != 1) {
     ERR_clear_error();
-    return Fail(ErrorCode::kInternal, "the TLS session exports no secret");
+    return Fail(ErrorCode::kInternal, "cannot export keying material from the TLS session");
   }
   return secret;
 }

@@ -111,7 +111,7 @@ Result<CipherLists> ParseCiphers(const std::vector<std::string>& names) {
   }
   if (!names.empty() && lists.tls12.empty() && lists.tls13.empty()) {
     return Fail(ErrorCode::kInvalid,
-                "none of the ciphers is safe to use; name one of " + Names(Ciphers()));
+                "none of the ciphers is safe to use; choose from " + Names(Ciphers()));
   }
   return lists;
 }

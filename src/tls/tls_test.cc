@@ -275,7 +275,7 @@ TEST_F(TlsTest, M25_WhoAsksForNewKeysAndTakesNoAnswersIsCutOff) {
     got = session->Read(bytes);
   }
   EXPECT_EQ(got.kind, IoOutcome::Kind::kFailed);
-  EXPECT_NE(session->failure().find("takes no answers"), std::string::npos);
+  EXPECT_NE(session->failure().find("does not read the responses"), std::string::npos);
   // Also when there is room again.
   while (ReadSome(near.get(), bytes).kind == IoOutcome::Kind::kMoved) {
   }

@@ -18,7 +18,7 @@ import process_cluster as pc
 
 #: Of CI, in each file.
 ROUNDS = 60
-ADVICE = "influxd-ctl add-meta|almanac.meta of another server"
+ADVICE = "influxd-ctl add-meta|copy almanac.meta from another server"
 
 
 def files_of(directory):

@@ -171,7 +171,7 @@ class DiskFullTest(unittest.TestCase):
                 # Once the file system took more than there is, nothing that it says can be relied on: no second try.
                 pc.wait_for("the server ends", lambda: not node.alive(), 60)
             self.assertEqual(node.process.returncode, 1, node.tail())
-            self.assertIn("This member can't go on", node.tail(5000))
+            self.assertIn("Fatal Raft error", node.tail(5000))
             backing.make_room()
             disk.power_on()
             node.start()

@@ -44,7 +44,7 @@ class FailingCallsTest(unittest.TestCase):
         if power is None and node.process.returncode not in (0, 1):
             raise pc.ClusterError("it ended with %s: %s" % (node.process.returncode, node.tail()))
         ended_badly = node.process.returncode == 1
-        if ended_badly and "run: " not in node.tail() and "can't go on" not in node.tail():
+        if ended_badly and "run: " not in node.tail() and "Fatal Raft error" not in node.tail():
             raise pc.ClusterError("it ended without a reason: %s" % node.tail())
         calls = kit.Calls(node)
         kit.untraced(node)

@@ -307,8 +307,42 @@ class M25(unittest.TestCase):
             with open(node.settings["https-certificate"], "w", encoding="ascii") as f:
                 f.write("rubbish")
             node.process.send_signal(signal.SIGHUP)
-            pc.wait_for("the failure is logged", lambda: "Certificate not read again" in node.tail(), 10)
+            pc.wait_for("the failure is logged", lambda: "Cannot reload the certificate" in node.tail(), 10)
             self.assertNotEqual(peer_certificate(node), before)
+
+    def test_a_key_of_another_type_is_refused(self):
+        with self.cluster(1) as cluster:
+            node = cluster.start_all().nodes[0]
+            before = peer_certificate(node)
+            openssl("genrsa", "-out", node.settings["https-private-key"], "2048")
+            node.process.send_signal(signal.SIGHUP)
+            pc.wait_for("the reload is refused", lambda: "the key types differ" in node.tail(), 10)
+            self.assertEqual(peer_certificate(node), before)
+            node.stop()
+            checked = cluster.ctl("check-config", node.write_config())
+            self.assertEqual(checked.returncode, 1)
+            self.assertIn("the key types differ", checked.stdout + checked.stderr)
+            self.assertEqual(node.start(wait=False).process.wait(20), 1)
+            self.assertRegex(node.tail(), "run: .*the key types differ")
+
+    def test_the_environment_names_the_authority(self):
+        with self.cluster(2) as cluster:
+            directory = os.path.join(cluster.root, "authorities")
+            os.mkdir(directory)
+            shutil.copy(self.authority.file, os.path.join(directory, "not-a-hash.crt"))
+            variables = [{"SSL_CERT_FILE": self.authority.file}, {"SSL_CERT_DIR": "/nonexistent:" + directory}]
+            for node, environment in zip(cluster.nodes, variables):
+                node.settings = {**node.settings, "https-ca-certificate": ""}
+                node.environment = environment
+            cluster.form()
+            for node in cluster.nodes:   # Each server in turn dials the other one as the leader.
+                cluster.ctl("transfer-leader", node.http)
+                cluster.write_one("d-" + node.name)
+                cluster.add_meta(node)
+            cluster.check_whole(acknowledged=["d-" + node.name for node in cluster.nodes])
+            shown = subprocess.run([os.path.join(harness.BIN, "influxd-ctl"), "-bind-tls", "-bind", node.http, "show"],
+                                   env={"SSL_CERT_DIR": directory}, capture_output=True, text=True, timeout=60)
+            self.assertEqual(shown.returncode, 0, shown.stderr)
 
     def test_what_cannot_work_is_said_at_the_start(self):
         certificate, key = self.authority.issue("one")

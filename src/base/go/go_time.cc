@@ -131,7 +131,7 @@ Result<std::optional<WallTime>> ParseGoTime(std::string_view text) {
                                          std::chrono::month(static_cast<unsigned>(month)),
                                          std::chrono::day(static_cast<unsigned>(day))};
   if (!scan.is_done() || !date.ok()) {
-    return Fail(ErrorCode::kInvalid, "\"" + std::string(text) + "\" is no RFC 3339 time");
+    return Fail(ErrorCode::kInvalid, "\"" + std::string(text) + "\" is not an RFC 3339 time");
   }
   const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
   return Clamped(days * 86400 + hour * 3600LL + minute * 60LL + second - offset, nanos);

@@ -173,15 +173,18 @@ std::optional<SocketAddress> ParseNumeric(const HostPort& at) {
 
 Result<std::vector<SocketAddress>> Resolve(const HostPort& at) {
   if (const auto numeric = ParseNumeric(at)) return std::vector{*numeric};
-  return Lookup(at, AI_ADDRCONFIG);
+  // Not AI_ADDRCONFIG: it ignores loopback, and so hides 127.0.0.1 on an IPv6-only host.
+  return Lookup(at, 0);
 }
 
 Result<UniqueFd> ListenTcp(const HostPort& at) {
-  auto addresses = Lookup(at, AI_PASSIVE);
+  // As in Go, each spelling of the wildcard means both families, or the one that the host has.
+  const bool is_wildcard = at.host.empty() || at.host == "0.0.0.0" || at.host == "::";
+  auto addresses = Lookup({is_wildcard ? "" : at.host, at.port}, AI_PASSIVE);
   if (!addresses) return tl::unexpected(addresses.error());
   // Every local address: the IPv6 one first, since it takes IPv4 as well. Of a name's addresses the
   // IPv4 one, as the original does: most machines call ::1 localhost too, and name it first.
-  const int first_family = at.host.empty() ? AF_INET6 : AF_INET;
+  const int first_family = is_wildcard ? AF_INET6 : AF_INET;
   std::ranges::stable_sort(*addresses, [&](const SocketAddress& a, const SocketAddress& b) {
     return a.family() == first_family && b.family() != first_family;
   });
@@ -231,7 +234,7 @@ Status ProbeTcp(const SocketAddress& to, std::chrono::milliseconds patience) {
   pollfd waiting{socket->get(), POLLOUT, 0};
   // A signal ends the wait early, which is a failure like another: whoever asks, asks again.
   if (::poll(&waiting, 1, static_cast<int>(patience.count())) != 1)
-    return Fail(ErrorCode::kTimeout, "connect to " + to.ToString() + ": no answer");
+    return Fail(ErrorCode::kTimeout, "connect to " + to.ToString() + ": timed out");
   return ConnectOutcome(socket->get());
 }
 

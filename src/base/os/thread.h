@@ -37,7 +37,7 @@ class Executor {
 class Thread {
  public:
   /// `name` is cut to the kernel's 15 characters. Signals are blocked in it: the main thread alone
-  /// takes them.
+  /// takes them. Throws std::system_error if the system has no thread to give.
   Thread(std::string name, std::function<void()> body);
   ~Thread();
   Thread(const Thread&) = delete;
@@ -53,11 +53,11 @@ class Thread {
   Scheduler::ThreadId scheduled_ = 0;
 };
 
-/// A fixed pool of threads for work that may block: calls to other nodes, snapshot files, password
-/// hashing.
+/// Up to `threads` threads, started on demand, for work that may block: calls to other nodes,
+/// snapshot files, password hashing.
 ///
-/// Thread-safe. The queue is bounded; Submit refuses (false) when it is full or the pool is
-/// stopped.
+/// Thread-safe. The queue is bounded; Submit refuses (false) when it is full, the pool is
+/// stopped, or the pool has no thread and cannot start one.
 class WorkerPool {
  public:
   WorkerPool(std::string name, unsigned threads, std::size_t queue_max);

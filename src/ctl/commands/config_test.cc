@@ -131,8 +131,7 @@ TEST_F(CtlCheckConfig, ACertificateIsForTheNameThatOthersUse) {
   EXPECT_EQ(Check("hostname = \"meta1.example\"\n" + meta).out, Line("good"));
   const Ran ran = Check("hostname = \"meta1\"\n" + meta);
   EXPECT_EQ(ran.status, 1);
-  EXPECT_NE(ran.out.find("is not for \"meta1\", by which others call this server"),
-            std::string::npos)
+  EXPECT_NE(ran.out.find("is not valid for \"meta1\", the advertised name"), std::string::npos)
       << ran.out;
   EXPECT_EQ(Check("hostname = \"meta1\"\n" + meta + "https-insecure-tls = true\n").status, 0);
 }

@@ -88,7 +88,7 @@ class Sender {
 
 /// Over real sockets. Thread-safe.
 ///
-/// Environment variables that name proxies are ignored, and no protocol but http and https is
+/// Proxies are used only after AdoptEnvironment(), and no protocol but http and https is
 /// spoken. An error names method, URL (without query and credentials) and cause, in the form `Get
 /// "http://h:1/status": connection refused`. Its code says whether the request may have been
 /// carried out: kUnknownOutcome only for methods other than GET and HEAD, and only if it may have

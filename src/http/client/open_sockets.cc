@@ -11,6 +11,10 @@
 namespace almanac::http {
 namespace {
 
+/// A connection ends when the peer's kernel has acknowledged nothing for this long. The next
+/// request then resolves the name again.
+constexpr std::chrono::seconds kUnacknowledgedMax{8};
+
 /// Bytes, the end or an error wait to be read.
 bool HasNews(curl_socket_t socket) {
   char byte = 0;
@@ -42,6 +46,7 @@ bool OpenSockets::IsOver(int local_port, const HostPort& peer) {
 curl_socket_t OpenSockets::Open(void* self, curlsocktype /*purpose*/, curl_sockaddr* address) {
   const int socket = ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
   if (socket < 0) return CURL_SOCKET_BAD;
+  SetUserTimeout(socket, kUnacknowledgedMax);
   const SocketAddress peer(&address->addr, address->addrlen);
   static_cast<OpenSockets*>(self)->uses_.emplace(socket, Use{peer.ToString()});
   return socket;

@@ -7,6 +7,7 @@
 
 #include <openssl/x509_vfy.h>
 
+#include "tls/authorities.h"
 #include "tls/verification.h"
 
 namespace almanac::http {
@@ -16,6 +17,11 @@ namespace {
 std::string VerificationCause(long code, std::string_view detail) {
   if (code != X509_V_OK && code != X509_V_ERR_UNSPECIFIED) return tls::DescribeVerification(code);
   return tls::DescribeVerification(X509_V_ERR_HOSTNAME_MISMATCH) + " (" + std::string(detail) + ")";
+}
+
+CURLcode OnTlsContext(CURL* /*easy*/, void* context, void* /*unused*/) {
+  tls::AddTrustedAuthorities(static_cast<ssl_ctx_st*>(context));
+  return CURLE_OK;
 }
 
 }  // namespace
@@ -43,6 +49,8 @@ void ApplyTls(CURL* easy, const ClientTls& tls) {
   curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, tls.insecure ? 0L : 2L);
   curl_easy_setopt(easy, CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
   if (!tls.ca_file.empty()) curl_easy_setopt(easy, CURLOPT_CAINFO, tls.ca_file.c_str());
+  curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, &OnTlsContext);
+  curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);  // A cached store would replace ours.
 }
 
 std::optional<std::string> TlsCause(CURL* easy, CURLcode code, std::string_view detail) {

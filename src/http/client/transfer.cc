@@ -3,17 +3,23 @@
 #include "http/client/transfer.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <memory>
 #include <system_error>
 #include <utility>
 
 #include <openssl/crypto.h>
 
+#include "http/client/environment.h"
 #include "http/client/tls.h"
 
 namespace almanac::http {
 namespace {
 
 constexpr long kRedirectsMax = 10;
+/// With the timeout in open_sockets.cc, this ends idle connections and held polls to an address
+/// that has vanished.
+constexpr long kKeepAliveSeconds = 3;
 
 /// OpenSSL frees what it has when the process exits, and clients that are global variables use it
 /// until they end. What is registered first runs last: so this comes before all such variables.
@@ -47,6 +53,24 @@ std::string PublicUrl(std::string_view url) {
   const std::size_t user = url.substr(0, path).rfind('@');
   if (user == std::string_view::npos || user < authority) return std::string(url);
   return std::string(url.substr(0, authority)).append(url.substr(user + 1));
+}
+
+/// Empty for a direct connection.
+std::string ProxyFor(const std::string& url) {
+  const Proxies& proxies = AdoptedProxies();
+  if (proxies.http.empty() && proxies.https.empty()) return "";
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
+  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return "";
+  const auto part = [&](CURLUPart which) {
+    char* text = nullptr;
+    curl_url_get(parsed.get(), which, &text, CURLU_DEFAULT_PORT);
+    std::string value = text == nullptr ? "" : text;
+    curl_free(text);
+    return value;
+  };
+  const auto port =
+      static_cast<std::uint16_t>(std::strtoul(part(CURLUPART_PORT).c_str(), nullptr, 10));
+  return ChooseProxy(proxies, part(CURLUPART_SCHEME) == "https", {part(CURLUPART_HOST), port});
 }
 
 std::string LowerFirst(std::string text) {
@@ -106,13 +130,19 @@ Status Transfer::Prepare(const ClientOptions& options, Duration remaining, OpenS
   Set(handle, CURLOPT_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  Set(handle, CURLOPT_PROXY, "");  // Whatever the environment says.
+  // Both are set, so that libcurl does not read the environment by its own rules.
+  Set(handle, CURLOPT_PROXY, ProxyFor(url).c_str());
+  Set(handle, CURLOPT_NOPROXY, "");
+  // Each new connection resolves the name again: a restarted container has a new address.
+  Set(handle, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
   Set(handle, CURLOPT_NOSIGNAL, 1L);
   if (!options.local_address.empty()) {
     Set(handle, CURLOPT_INTERFACE, ("host!" + options.local_address).c_str());
   }
   Set(handle, CURLOPT_QUICK_EXIT, 1L);  // Stop() doesn't wait for a name server.
   Set(handle, CURLOPT_TCP_KEEPALIVE, 1L);
+  Set(handle, CURLOPT_TCP_KEEPIDLE, kKeepAliveSeconds);
+  Set(handle, CURLOPT_TCP_KEEPINTVL, kKeepAliveSeconds);
   Set(handle, CURLOPT_MAXLIFETIME_CONN, static_cast<long>(options.connection_age_max.count()));
   Set(handle, CURLOPT_FOLLOWLOCATION, request_.follow_redirects ? 1L : 0L);
   Set(handle, CURLOPT_MAXREDIRS, kRedirectsMax);
@@ -215,7 +245,12 @@ std::string Transfer::Cause(CURLcode code) const {
     return "the answer has more than " + std::to_string(request_.max_response_bytes) + " bytes";
   }
   switch (code) {
+    case CURLE_COULDNT_RESOLVE_PROXY:  // libcurl's text may quote the proxy's password.
+      return "cannot use the proxy; check HTTP_PROXY, HTTPS_PROXY and NO_PROXY";
     case CURLE_COULDNT_CONNECT: {
+      if (!ProxyFor(request_.url).empty()) {
+        return "cannot connect to the proxy; check HTTP_PROXY, HTTPS_PROXY and NO_PROXY";
+      }
       long os_error = 0;
       curl_easy_getinfo(easy_.get(), CURLINFO_OS_ERRNO, &os_error);
       if (os_error == 0) break;

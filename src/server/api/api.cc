@@ -66,6 +66,7 @@ const std::vector<Route>& Routes() {
       {"POST", "/copy-shard", Right::kAdmin, WhenClosing::k503, kInfo, routes::CopyShard},
       {"POST", "/remove-shard", Right::kAdmin, WhenClosing::k503, kInfo, routes::RemoveShard},
       {"POST", "/truncate-shards", Right::kAdmin, WhenClosing::k503, kInfo, routes::TruncateShards},
+      {"GET", "/live", Right::kNone, WhenClosing::kServe, kDebug, routes::Live},
       {"GET", "/ready", Right::kNone, WhenClosing::k503, kDebug, routes::Ready},
       {"GET", "/health", Right::kNone, WhenClosing::kServe, kDebug, routes::GetHealth},
       {"GET", "/metrics", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Metrics},

@@ -51,6 +51,7 @@ void ListLeases(const CallPtr& call);
 void Snapshot(const CallPtr& call);
 
 // routes_operate.cc
+void Live(const CallPtr& call);
 void Ready(const CallPtr& call);
 void GetHealth(const CallPtr& call);
 void Metrics(const CallPtr& call);

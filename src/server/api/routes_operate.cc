@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// Routes for those who operate the server: /ready, /health, /metrics.
+// Routes for those who operate the server: /live, /ready, /health, /metrics.
 #include <string>
 #include <utility>
 
@@ -22,6 +22,15 @@ void ReplyHealth(const CallPtr& call, const HealthFacts& facts) {
 }
 
 }  // namespace
+
+void Live(const CallPtr& call) {
+  const HealthSources& sources = call->context().observed.health;
+  if (sources.consensus.IsLoopStalled(sources.clock.Now())) {
+    call->Fail(503, "the Raft loop has stopped making progress");
+  } else {
+    call->Json(R"({"live":true})");
+  }
+}
 
 void Ready(const CallPtr& call) {
   const auto reason = WhyNotReady(GatherHealth(call->context().observed.health));

@@ -14,6 +14,7 @@ namespace {
 TEST(Routes, TakeTheRightsOfTheDocumentation) {
   const std::map<std::string_view, Right> special = {
       {"/ping", Right::kNone},
+      {"/live", Right::kNone},
       {"/ready", Right::kNone},
       {"/health", Right::kNone},
       {"/join", Right::kAddRemoveNode},

@@ -22,8 +22,8 @@ enum class HostCheck {
 };
 
 /// kDenied with the reason: an Origin that is not the service itself, a browser's word that another
-/// site asks, or a Host by which nobody calls this server: neither an address, nor localhost, nor
-/// one of `names`. The latter is how a page gets around the rest: its own name leads here then.
+/// site asks, or a Host by which nobody calls this server: neither an address, nor a Service name,
+/// nor one of `names`. The latter is how a page gets around the rest: its own name leads here then.
 [[nodiscard]] Status CheckWebPage(const http::Headers& headers, HostCheck check,
                                   const std::vector<std::string>& names);
 

@@ -16,7 +16,8 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 bool Passes(const Fields& fields, HostCheck check = HostCheck::kOfEverybody) {
   http::Headers headers;
   for (const auto& [name, value] : fields) headers.Set(name, value);
-  const Status checked = CheckWebPage(headers, check, {"", "meta1"});
+  const Status checked =
+      CheckWebPage(headers, check, {"", "meta1", "Meta.example.com", "*.corp.example"});
   EXPECT_TRUE(checked || checked.error().code == ErrorCode::kDenied);
   return checked.has_value();
 }
@@ -52,6 +53,38 @@ TEST(WebPages, ANameThatWasMovedHereIsNotOurs) {
   EXPECT_TRUE(Passes({{"Host", "any.name:8091"}}, HostCheck::kOfPages)) << "nodes have no Origin";
   const Fields reading = {{"Host", "evil.com:8091"}, {"Accept-Language", "en"}};
   EXPECT_FALSE(Passes(reading, HostCheck::kOfPages)) << "nor has a page that reads from its own";
+}
+
+TEST(WebPages, ServiceNamesAndListedNamesAreOurs) {
+  for (const char* host : {"meta:8091", "meta.db.svc", "meta-0.meta.db.svc.cluster.local.:8091",
+                           "meta.example.com.", "a.corp.example:443"}) {
+    EXPECT_TRUE(Passes({{"Host", host}})) << host;
+  }
+  for (const char* host : {"svc.evil.com", "x.svc.cluster.local.evil.com", "evilcorp.example",
+                           "corp.example", "ai."}) {
+    EXPECT_FALSE(Passes({{"Host", host}})) << host;
+  }
+}
+
+TEST(WebPages, AScriptIsNotAPage) {
+  Fields fields = {{"Host", "meta.db:8091"}, {"Accept-Language", "*"}};
+  EXPECT_FALSE(Passes(fields, HostCheck::kOfPages)) << "a page can set Accept-Language";
+  fields.emplace_back("Sec-Fetch-Mode", "cors");
+  EXPECT_TRUE(Passes(fields, HostCheck::kOfPages));
+  fields.emplace_back("Sec-Fetch-Site", "same-origin");
+  EXPECT_FALSE(Passes(fields, HostCheck::kOfPages));
+}
+
+TEST(WebPages, AnIngressMayReplaceTheHost) {
+  const auto passes = [](const char* origin, const char* name, const char* value) {
+    return Passes({{"Host", "meta.db.svc:8091"}, {"Origin", origin}, {name, value}});
+  };
+  EXPECT_TRUE(passes("https://meta.example.com", "X-Forwarded-Host", "meta.example.com"));
+  EXPECT_TRUE(passes("https://meta.example.com", "Sec-Fetch-Site", "same-origin"));
+  EXPECT_FALSE(passes("https://meta.example.com", "Sec-Fetch-Site", "cross-site"));
+  EXPECT_FALSE(passes("https://meta.example.com:81", "X-Forwarded-Host", "meta.example.com"));
+  EXPECT_FALSE(passes("https://evil.com", "X-Forwarded-Host", "evil.com"));
+  EXPECT_FALSE(passes("https://evil.com", "Sec-Fetch-Site", "same-origin"));
 }
 
 TEST(WebPages, AnImageChangesNothing) {

@@ -43,6 +43,7 @@ HealthFacts GatherHealth(const HealthSources& sources) {
         {member.raft_id, member.http_address, configuration.HasVoter(member.raft_id), {}, false});
   }
   facts.is_snapshot_failing = sources.consensus.is_snapshot_failing.value() != 0;
+  facts.is_loop_stalled = sources.consensus.IsLoopStalled(sources.clock.Now());
   facts.is_directory_gone = sources.is_directory_gone();
   facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);

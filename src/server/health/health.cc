@@ -40,24 +40,24 @@ std::string DescribeVoters(const HealthFacts& facts) {
   for (const MemberFact& member : facts.members) {
     if (!member.is_voter) continue;
     auto& list = !member.is_up ? unknown : (*member.is_up ? up : down);
-    list.push_back(NameOf(facts, member.id) + (member.is_empty ? " (without its files)" : ""));
+    list.push_back(NameOf(facts, member.id) + (member.is_empty ? " (empty meta directory)" : ""));
   }
   std::string out = "up: " + Join(up);
   if (!down.empty()) out += "; down: " + Join(down);
-  if (!unknown.empty()) out += "; not asked: " + Join(unknown);
+  if (!unknown.empty()) out += "; not checked: " + Join(unknown);
   return out;
 }
 
 /// The others went on without this server: by `recover`, or in a cluster founded anew.
 HealthReason LeftBehind(const HealthFacts& facts, const std::string& other) {
   return {Verdict::kFail, "left-behind",
-          "no leader is known; " + other + ", a member on record here, belongs to another cluster",
-          "look what that one has (influxd-ctl -bind " + other +
-              " show). The metadata, since it was recovered without this server: stop this one, "
-              "empty its meta directory, start it, and influxd-ctl -bind " +
+          "no leader is known; " + other + ", listed here as a member, belongs to another cluster",
+          "inspect that server (influxd-ctl -bind " + other +
+              " show). If it has the metadata, it was recovered without this server: stop this "
+              "server, empty its meta directory, start it, and run influxd-ctl -bind " +
               other + " add-meta " + facts.self_http +
-              ". Nothing, since it lost its files: this server may have the only copy; stop that "
-              "one, and run influxd-meta recover here"};
+              ". If it is empty, this server may have the only copy: stop both servers and run "
+              "influxd-meta recover here"};
 }
 
 HealthReason NoLeader(const HealthFacts& facts) {
@@ -72,12 +72,12 @@ HealthReason NoLeader(const HealthFacts& facts) {
   }
   const std::string advice =
       up > voters / 2
-          ? "wait a moment; if it stays so, they don't reach each other's raft port, or refuse "
-            "each other: compare their internal-shared-secret, raft-shared-secret and https "
-            "settings, and see what their logs say of raft peers"
+          ? "wait for the election; if it fails, check that the servers reach each other's Raft "
+            "port, compare their internal-shared-secret, raft-shared-secret and https settings, "
+            "and search their logs for \"raft peer\""
           : "at least " + Count(voters / 2 + 1) + " of " + Count(voters) +
-                " voters must run and reach each other's raft port; if most are lost for good: "
-                "influxd-meta recover";
+                " voters must run and reach each other's Raft port; if a majority is lost "
+                "permanently, run influxd-meta recover";
   return {Verdict::kFail, "no-leader", "no leader is known; " + DescribeVoters(facts), advice};
 }
 
@@ -99,19 +99,19 @@ void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
     const std::string name = NameOf(facts, peer.id);
     const std::uint64_t lag = Lag(raft.last_index, peer.matched);
     if (!peer.is_active) {
-      out->push_back({Verdict::kDegraded, "peer-down", name + " has not been heard lately",
-                      "start it, or check its raft port; gone for good: influxd-ctl remove-meta "
-                      "-force -tcpAddr <its raft address> " +
+      out->push_back({Verdict::kDegraded, "peer-down", name + " is not responding",
+                      "start it, or check its Raft port; if it is lost permanently, run "
+                      "influxd-ctl remove-meta -force -tcpAddr <its raft address> " +
                           name});
     } else if (peer.is_learner) {
       out->push_back({Verdict::kDegraded, "learner",
                       name + " is catching up, " + Count(lag) + " entries behind",
-                      "wait; if it stays so: influxd-ctl add-meta " + name + " again"});
+                      "wait; if this persists, run influxd-ctl add-meta " + name + " again"});
     } else if (peer.needs_snapshot || lag > kLagMax) {
       out->push_back({Verdict::kDegraded, "peer-behind",
                       name + " is " + Count(lag) + " entries behind" +
                           (peer.needs_snapshot ? " and needs a snapshot" : ""),
-                      "look at its log, its disk and the network between"});
+                      "check its log, its disk and the network"});
     }
   }
 }
@@ -121,12 +121,12 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
     out->push_back({Verdict::kDegraded, "apply-behind",
                     Count(Lag(facts.raft->commit, facts.raft->applied)) +
                         " committed entries are not applied here yet",
-                    "wait; if it stays so, this machine is too slow"});
+                    "wait; if this persists, give this server more CPU"});
   }
   if (facts.is_snapshot_failing) {
     out->push_back({Verdict::kDegraded, "snapshot-failing",
-                    "the last snapshot could not be written: the log grows",
-                    "look for `snapshot failed` in the log; make room on the disk"});
+                    "the last snapshot could not be written, so the Raft log keeps growing",
+                    "check the log for the snapshot error, and free disk space"});
   }
   if (!facts.upgrade_blockers.empty()) {
     out->push_back({Verdict::kDegraded, "upgrade-pending",
@@ -134,9 +134,10 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
                     "run the new version of influxd-meta on every member, or remove the member"});
   }
   if (!facts.silent_nodes.empty()) {
-    out->push_back({Verdict::kDegraded, "silent-nodes",
-                    "nothing was heard for announcement-expiration of " + Join(facts.silent_nodes),
-                    "start them, or check that they reach this server's HTTP port"});
+    out->push_back(
+        {Verdict::kDegraded, "silent-nodes",
+         "no announcement within announcement-expiration from " + Join(facts.silent_nodes),
+         "start them, or check that they reach this server's HTTP port"});
   }
 }
 
@@ -168,48 +169,55 @@ std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
     return NoCluster(facts);
   }
   if (facts.is_directory_gone) {
-    return HealthReason{
-        Verdict::kFail, "directory-gone",
-        "the meta directory was deleted or replaced: what this server writes is lost when it ends",
-        "a member of several: stop it, influxd-ctl -bind <another member> remove-meta -force "
-        "-tcpAddr " +
-            facts.self_raft + " " + facts.self_http +
-            ", start it and add-meta it again; alone: keep it running and copy what matters"};
+    return HealthReason{Verdict::kFail, "directory-gone",
+                        "the meta directory was deleted or replaced: this server's writes will be "
+                        "lost when it stops",
+                        "if the cluster has other servers, stop this one, run influxd-ctl -bind "
+                        "<another member> remove-meta -force -tcpAddr " +
+                            facts.self_raft + " " + facts.self_http +
+                            ", then start it and add it again; if it is the only server, keep it "
+                            "running and back up the metadata now"};
   }
   if (facts.raft && facts.raft->is_disk_full) {
     return HealthReason{Verdict::kFail, "disk-full",
-                        "the disk is full: this server is read-only until there is room",
-                        "make room where [meta] dir is; the server goes on by itself"};
+                        "the disk is full: this server is read-only until space is freed",
+                        "free space on the volume of [meta] dir; the server resumes automatically"};
   }
   if (facts.raft && facts.raft->lacks_room_for_snapshot) {
-    return HealthReason{Verdict::kFail, "disk-full",
-                        "the disk is full: this server can't take in the state that it lacks",
-                        "make room where [meta] dir is; the server goes on by itself"};
+    return HealthReason{
+        Verdict::kFail, "disk-full",
+        "the disk is full: this server cannot store the snapshot that it needs to catch up",
+        "free space on the volume of [meta] dir; the server resumes automatically"};
   }
   if (facts.raft && facts.raft->is_disk_stalled) {
     return HealthReason{Verdict::kFail, "disk-stalled",
-                        "writes to the log don't go through: the disk hangs",
-                        "repair the disk of [meta] dir; the server goes on by itself"};
+                        "the disk hangs: writes to the Raft log do not complete",
+                        "repair the disk of [meta] dir; the server resumes automatically"};
+  }
+  if (facts.is_loop_stalled) {
+    return HealthReason{
+        Verdict::kFail, "raft-stalled", "the Raft loop has stopped making progress",
+        "check this host's CPU, memory and disk; restart the server if it persists"};
   }
   if (facts.state == NodeState::kJoining) {
     return HealthReason{Verdict::kDegraded, "joining", "this server is joining a cluster",
-                        "wait; if it stays so: influxd-ctl add-meta " + facts.self_http +
+                        "wait; if this persists, run influxd-ctl add-meta " + facts.self_http +
                             " against another server"};
   }
   if (!facts.raft || facts.raft->leadership.leader == RaftId()) return NoLeader(facts);
   const consensus::Leadership& leadership = facts.raft->leadership;
   if (leadership.role == consensus::Role::kLeader && !leadership.is_serving) {
     return HealthReason{Verdict::kDegraded, "leader-starting",
-                        "this server leads, and has not committed an entry of its own term yet",
+                        "this server is the leader but has not yet committed an entry in its term",
                         "wait"};
   }
   if (facts.leader_http.empty()) {
     return HealthReason{Verdict::kDegraded, "leader-unnamed",
-                        "the leader's address has not come here yet", "wait"};
+                        "the leader's address is not known yet", "wait"};
   }
   if (facts.readability != Member::Readability::kFresh) {
     return HealthReason{Verdict::kDegraded, "catching-up",
-                        "not everything that was committed before the start is applied here yet",
+                        "this server has not yet applied all entries committed before it started",
                         "wait"};
   }
   return std::nullopt;

@@ -49,6 +49,7 @@ struct HealthFacts {
   std::string leader_http;          ///< Empty: not known.
   std::vector<MemberFact> members;  ///< All but this one.
   bool is_snapshot_failing = false;
+  bool is_loop_stalled = false;    ///< The Raft loop is blocked, so `raft` is out of date.
   bool is_directory_gone = false;  ///< Deleted, or replaced by a copy.
   /// Nodes of the metadata that have not said a word for announcement-expiration.
   std::vector<std::string> silent_nodes;

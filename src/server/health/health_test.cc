@@ -66,6 +66,7 @@ TEST(Health, EachReasonHasItsVerdictAndAdvice) {
        Verdict::kFail, false},
       {"disk-full", [](auto* f) { f->raft->lacks_room_for_snapshot = true; }, Verdict::kFail,
        false},
+      {"raft-stalled", [](auto* f) { f->is_loop_stalled = true; }, Verdict::kFail, false},
       {"directory-gone", [](auto* f) { f->is_directory_gone = true; }, Verdict::kFail, false},
       {"no-leader", [](auto* f) { f->raft->leadership = {}; }, Verdict::kFail, false},
       {"no-leader", [](auto* f) { f->raft.reset(); }, Verdict::kFail, false},
@@ -116,7 +117,7 @@ TEST(Health, ALostQuorumNamesTheVotersAndTheNextStep) {
   EXPECT_THAT(health.reasons[0].advice, Not(HasSubstr("recover")));
   facts.members[0].is_up = false;
   facts.members[0].is_empty = true;
-  EXPECT_THAT(Assess(facts).reasons.at(0).text, HasSubstr("down: b:8091 (without its files)"));
+  EXPECT_THAT(Assess(facts).reasons.at(0).text, HasSubstr("down: b:8091 (empty meta directory)"));
   const std::string advice = Assess(facts).reasons.at(0).advice;
   EXPECT_THAT(advice, HasSubstr("2 of 3 voters"));
   EXPECT_THAT(advice, HasSubstr("influxd-meta recover"));

@@ -12,6 +12,7 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
+#include "base/log_queue.h"
 #include "server/membership/cluster_members.h"
 
 namespace almanac::server {
@@ -85,6 +86,8 @@ void AddProcess(const MetricsSources& from, Families& to) {
   to.Value(1, {{"version", from.version}});
   to.Gauge("start_time_seconds", "When the process began, Unix time.",
            static_cast<double>(from.started.unix_nanos) / 1e9);
+  to.Counter("log_lines_dropped_total", "Log lines dropped because stderr was full or failed.",
+             log::DroppedLines());
 }
 
 void AddRole(const consensus::Leadership& leadership, Families& to) {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "consensus/raft/node/member_loop.h"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <utility>
@@ -101,6 +102,8 @@ void MemberLoop::Tick(std::uint32_t count) {
 
 void MemberLoop::WakeForTicks() {
   const Instant when = ticks_->Defer(log_->wants_flush() ? 0 : core_->quiet_ticks());
+  const Instant due = std::max(when, loop_->clock().Now());
+  measurements_.next_turn.Set(static_cast<std::uint64_t>(due.time_since_epoch().count()));
   if (when == tick_timer_.first) return;
   loop_->Cancel(tick_timer_);
   tick_timer_ = loop_->RunAt(when, [] {});  // The end of its turn makes them.
@@ -171,6 +174,7 @@ void MemberLoop::SendQueued() {
 
 void MemberLoop::BeginStop() {
   if (std::exchange(is_stopping_, true)) return;
+  measurements_.next_turn.Set(0);
   environment_.listener.Detach();
   core_->Stop();
   log_->Flush();
