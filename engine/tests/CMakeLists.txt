@@ -5,7 +5,7 @@
 almanac_test(engine_surface_test SOURCES surface_test.cc group.cc DEPS almanac_engine_guard_switches)
 almanac_test(engine_guards_test SOURCES guards_test.cc guards_range_test.cc group.cc
   DEPS almanac_engine_guard_switches)
-almanac_test(engine_messages_test SOURCES messages_test.cc group.cc
+almanac_test(engine_messages_test OPTIMIZED SOURCES messages_test.cc group.cc
   DEPS almanac_engine_guard_switches)
 
 # In tests/, where every test's program is. Not labelled unit: no sanitizer makes it another test.

@@ -11,16 +11,16 @@ almanac_library(model
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 
-almanac_test(model_structures_test
+almanac_test(model_structures_test OPTIMIZED
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
 almanac_test(model_rules_test
   SOURCES last_copies_test.cc apply/lease_limits_test.cc apply/rules_test.cc
   DEPS almanac_model)
-almanac_test(model_apply_test
+almanac_test(model_apply_test OPTIMIZED
   SOURCES apply/apply_test.cc apply/scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
-almanac_test(model_exactly_once_test
+almanac_test(model_exactly_once_test OPTIMIZED
   SOURCES apply/exactly_once_test.cc apply/exactly_once_scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
 almanac_test(model_transcript_test
