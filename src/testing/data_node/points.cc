@@ -43,6 +43,7 @@ Result<Point> ParsePoint(std::string_view line, std::int64_t unit, std::int64_t 
   if (parts.size() == 2) return point;
   const char* end = parts[2].data() + parts[2].size();
   std::int64_t time = 0;
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): `end` bounds the read.
   const auto [stop, error] = std::from_chars(parts[2].data(), end, time);
   if (parts.size() > 3 || error != std::errc() || stop != end ||
       __builtin_mul_overflow(time, unit, &point.time)) {
