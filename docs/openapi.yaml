@@ -628,6 +628,7 @@ components:
       headers:
         <<: *answered
         X-Influxdb-Error: {description: The same text., required: true, schema: {type: string}}
+        Almanac-Error: {description: What a 503 means., schema: {enum: [starting, not-done, unknown-outcome]}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     PlainError:
       description: A parameter that is missing or can't be read; as JSON before there is an admin user.

@@ -89,6 +89,7 @@ components:
       headers:
         <<: *answered
         X-Influxdb-Error: {description: The same text., schema: {type: string}}
+        Almanac-Error: {description: What became of a failed removal., schema: {enum: [not-done, unknown-outcome, removed]}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Unauthenticated:
       <<: *error

@@ -80,6 +80,7 @@ struct AdminService::Parts {
 
   void Reply(const ExchangePtr& exchange, int status, std::string json) const;
   void Fail(const ExchangePtr& exchange, int status, std::string_view message) const;
+  void FailRemoval(const ExchangePtr& exchange, const RemovalError& error) const;
   [[nodiscard]] bool Pause(Duration span);
   /// Runs `work` with a client that has just read the metadata: one for each request, so that a
   /// node that changes clusters never acts on what it knew of the old one.
@@ -99,6 +100,20 @@ void AdminService::Parts::Fail(const ExchangePtr& exchange, int status,
                                std::string_view message) const {
   http::Response response = http::ErrorResponse(status, message);
   response.headers.Set("X-Influxdb-Version", options.version);
+  exchange->Respond(std::move(response));
+}
+
+void AdminService::Parts::FailRemoval(const ExchangePtr& exchange,
+                                      const RemovalError& error) const {
+  http::Response response = http::ErrorResponse(error.status, error.message);
+  response.headers.Set("X-Influxdb-Version", options.version);
+  if (error.kind != http::ErrorKind::kOther) {
+    response.headers.Set(http::kErrorKindHeader, http::HeaderValue(error.kind));
+  }
+  if (!error.cause.empty()) {
+    response.body = http::Body("{\"error\":" + http::JsonQuote(error.message) +
+                               ",\"cause\":" + http::JsonQuote(error.cause) + "}\n");
+  }
   exchange->Respond(std::move(response));
 }
 
@@ -187,12 +202,8 @@ void AdminService::Parts::RemoveMeta(const ExchangePtr& exchange) {
       Reply(exchange, 200,
             "{\"removed\":" + http::JsonQuote(request->address) + ",\"steps\":" +
                 JsonList(removed->steps) + ",\"warnings\":" + JsonList(removed->warnings) + "}");
-    } else if (removed.error().cause.empty()) {
-      Fail(exchange, removed.error().status, removed.error().message);
     } else {
-      Reply(exchange, removed.error().status,
-            "{\"error\":" + http::JsonQuote(removed.error().message) +
-                ",\"cause\":" + http::JsonQuote(removed.error().cause) + "}");
+      FailRemoval(exchange, removed.error());
     }
   });
 }

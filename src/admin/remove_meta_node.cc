@@ -53,7 +53,7 @@ class Removal {
       const std::string text =
           "Removed meta node from raft cluster, but remove meta data dir failed. " +
           wiped.error().message;
-      if (!request_.force) return Refuse(500, text, "");
+      if (!request_.force) return Refuse(500, text, "", http::ErrorKind::kRemoved);
       removed_.warnings.push_back(text);
     } else {
       removed_.steps.emplace_back("wiped");
@@ -62,9 +62,10 @@ class Removal {
   }
 
  private:
-  [[nodiscard]] static tl::unexpected<RemovalError> Refuse(int status, std::string message,
-                                                           std::string cause) {
-    return tl::unexpected(RemovalError{status, std::move(message), std::move(cause)});
+  [[nodiscard]] static tl::unexpected<RemovalError> Refuse(
+      int status, std::string message, std::string cause,
+      http::ErrorKind kind = http::ErrorKind::kOther) {
+    return tl::unexpected(RemovalError{status, std::move(message), std::move(cause), kind});
   }
 
   [[nodiscard]] Result<http::ClientResponse> Ask(std::string_view path, bool with_credential,
@@ -146,7 +147,7 @@ class Removal {
                       " was not removed: no leader could be reached, and nothing has changed; "
                       "start the other servers first, or, if they are gone for good, stop the "
                       "one with the newest state and run `influxd-meta recover` there",
-                  error.message);
+                  error.message, http::ErrorKind::kNotDone);
   }
 
   [[nodiscard]] tl::unexpected<RemovalError> Explain(const ClientError& error) const {
@@ -167,7 +168,7 @@ class Removal {
             "whether " + request_.address +
                 " was removed could not be confirmed; if the removal is recorded, it goes "
                 "on by itself once there is a leader: see who is left, then try again",
-            error.message);
+            error.message, http::ErrorKind::kUnknownOutcome);
       default:
         return Refuse(503, error.message, "");
     }

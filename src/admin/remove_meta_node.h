@@ -15,6 +15,7 @@
 #include "almanac/meta_client.h"
 #include "base/clock.h"
 #include "http/client/client.h"
+#include "http/error_kind.h"
 
 namespace almanac::admin {
 
@@ -28,6 +29,7 @@ struct RemovalError {
   int status = 500;
   std::string message;  ///< The documented text.
   std::string cause;    ///< May be empty.
+  http::ErrorKind kind = http::ErrorKind::kOther;
 };
 
 /// Everything around it, borrowed for the call.

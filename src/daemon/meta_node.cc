@@ -14,6 +14,7 @@
 #include "daemon/membership_parts.h"
 #include "daemon/read_parts.h"
 #include "daemon/tick_pace.h"
+#include "http/error_kind.h"
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
@@ -60,6 +61,7 @@ http::Response NotOpenYet(const http::Request& request) {
   http::Response response;
   response.status = 503;
   response.headers.Set("Influxdb-Metaindex", "0");
+  response.headers.Set(http::kErrorKindHeader, http::HeaderValue(http::ErrorKind::kStarting));
   response.body = http::Body(std::string("not open yet\n"));
   server::AdaptToDataNode(request, response);
   return response;

@@ -1,11 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(http
-  SOURCES error_body.cc form.cc gzip.cc message.cc url.cc
+  SOURCES error_body.cc error_kind.cc form.cc gzip.cc message.cc url.cc
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate)
 almanac_test(http_test
-  SOURCES error_body_test.cc form_test.cc gzip_test.cc message_test.cc url_credentials_test.cc url_test.cc
+  SOURCES error_body_test.cc error_kind_test.cc form_test.cc gzip_test.cc message_test.cc url_credentials_test.cc url_test.cc
   DEPS almanac_http)
 almanac_library(http_rope_gzip SOURCES rope_gzip.cc DEPS almanac_base PRIVATE_DEPS ZLIB::ZLIB)
 almanac_test(http_rope_gzip_test SOURCES rope_gzip_test.cc DEPS almanac_http almanac_http_rope_gzip)

@@ -13,6 +13,7 @@
 #include "client/api/command_call.h"
 #include "client/client_errors.h"
 #include "client/json_answers.h"
+#include "http/error_kind.h"
 #include "http/url.h"
 #include "model/apply/rejections.h"
 #include "model/commands.h"
@@ -33,9 +34,9 @@ Verdict JudgeMembership(const http::ClientResponse& response) {
     case 504:
       return Verdict::kMaybeDone;
     case 503: {
-      const std::string text = client::ErrorTextOf(response);
-      const bool is_refused = text.starts_with("no leader") || text == "server closed" ||
-                              text.starts_with("not for this server");
+      const auto kind = http::ErrorKindOf(response.headers, client::ErrorTextOf(response));
+      const bool is_refused =
+          kind == http::ErrorKind::kNotDone || kind == http::ErrorKind::kStarting;
       return is_refused ? Verdict::kNotDone : Verdict::kMaybeDone;
     }
     default:

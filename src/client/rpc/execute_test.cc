@@ -11,6 +11,7 @@
 
 #include <gtest/gtest.h>
 
+#include "http/error_kind.h"
 #include "testing/kits/client_test_kit.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
@@ -182,6 +183,32 @@ TEST_F(Execute, ALeaseWhoseAnswerIsLostMayBeHeld) {
     ASSERT_FALSE(lease);
     EXPECT_EQ(lease.error().code, code) << lease.error().message;
   }
+}
+
+TEST_F(Execute, ARemovalThatMayBeRecordedHasAnUnknownOutcome) {
+  const auto is_removal = [](const http::ClientRequest& request) {
+    return request.url.ends_with("/remove");
+  };
+  const auto code_for = [&](const std::string& text) {
+    service_.SetOverride(Unavailable(is_removal, text));
+    return client_->RemoveMetaNode("m9:8091", false, milliseconds(300)).error().code;
+  };
+  EXPECT_EQ(code_for("no leader"), ClientErrorCode::kUnavailable);
+  EXPECT_EQ(code_for("no leader; the removal may be recorded, and goes on by itself"),
+            ClientErrorCode::kUnknownOutcome);
+}
+
+TEST_F(Execute, TheErrorHeaderCountsAndNotTheText) {
+  service_.SetOverride([](const std::string& server, const http::ClientRequest& request) {
+    auto response = Unavailable(IsExecute, "no leader")(server, request);
+    if (response) {
+      response->headers.Set(http::kErrorKindHeader,
+                            http::HeaderValue(http::ErrorKind::kUnknownOutcome));
+    }
+    return response;
+  });
+  EXPECT_EQ(client_->DropDatabase("a", milliseconds(300)).error().code,
+            ClientErrorCode::kUnknownOutcome);
 }
 
 TEST_F(Execute, ServersThatAreStartingHaveDoneNothing) {

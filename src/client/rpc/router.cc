@@ -10,6 +10,7 @@
 #include "client/cache/snapshot_answer.h"
 #include "client/client_errors.h"
 #include "client/json_answers.h"
+#include "http/error_kind.h"
 #include "http/url.h"
 
 namespace almanac::client {
@@ -58,7 +59,8 @@ Verdict JudgeRead(const http::ClientResponse& response) {
 
 bool SaysNotDone(const http::ClientResponse& response) {
   return response.status == 503 && response.headers.Get("Influxdb-Metaindex") &&
-         !ErrorTextOf(response).starts_with("outcome unknown");
+         http::ErrorKindOf(response.headers, ErrorTextOf(response)) !=
+             http::ErrorKind::kUnknownOutcome;
 }
 
 /// What the attempts so far have come to.

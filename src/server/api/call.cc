@@ -6,6 +6,7 @@
 
 #include "base/planted.h"
 #include "http/error_body.h"
+#include "http/error_kind.h"
 #include "http/gzip.h"
 #include "server/api/request_id.h"
 #include "server/failover/data_node_requests.h"
@@ -154,6 +155,13 @@ void Call::ReplyShared(int status, std::string_view content_type,
 void Call::Fail(int status, std::string_view message) {
   http::Response error = http::ErrorResponse(status, message);
   http::Response response = Start(status, "");
+  // A 503 promises that nothing was done, unless the header is set already.
+  if (status == 503 && !response.headers.Get(http::kErrorKindHeader)) {
+    const bool is_starting = !context_.member.has_started() && !context_.member.is_stopping();
+    response.headers.Set(
+        http::kErrorKindHeader,
+        http::HeaderValue(is_starting ? http::ErrorKind::kStarting : http::ErrorKind::kNotDone));
+  }
   for (const http::Header& header : error.headers) response.headers.Set(header.name, header.value);
   response.body = std::move(error.body);
   Send(std::move(response));
@@ -163,6 +171,8 @@ void Call::Fail(const Error& error) {
   if (error.code == ErrorCode::kNotLeader) {
     RedirectToLeader();
   } else if (error.code == ErrorCode::kUnknownOutcome && !PLANTED(UnknownCalledNotDone)) {
+    SetHeader(http::kErrorKindHeader,
+              std::string(http::HeaderValue(http::ErrorKind::kUnknownOutcome)));
     Fail(503, "outcome unknown: " + error.message);
   } else {
     Fail(StatusOf(error.code), error.message);

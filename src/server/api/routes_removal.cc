@@ -23,7 +23,9 @@ std::string Joined(const std::vector<std::string>& warnings) {
 
 /// Refused for a reason that the operator can do something about: 409; the rest as the table says.
 void FailRemoval(const CallPtr& call, const Error& error) {
-  if (error.code == ErrorCode::kUnavailable && !call->context().member.IsUnjoined()) {
+  const bool lacks_leader =
+      error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kUnknownOutcome;
+  if (lacks_leader && !call->context().member.IsUnjoined()) {
     call->SetHeader(kWarningHeader,
                     "without a majority nothing can be removed; if the other servers are gone for "
                     "good, run `influxd-meta recover` on the one with the newest state");
@@ -71,6 +73,8 @@ void Leave(const CallPtr& call) {
     const Status left = call->context().membership.removals.Leave();
     if (left) {
       call->Empty(204);
+    } else if (left.error().code == ErrorCode::kUnknownOutcome) {
+      call->Fail(left.error());
     } else {
       call->Fail(503, left.error().message);
     }

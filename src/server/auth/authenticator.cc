@@ -49,7 +49,7 @@ void Authenticator::Admit(const http::Request& request, Right right, AdmitDone d
     }
     if (!principal) {
       refusals_.Note(from, principal.error().message);
-      if (principal.error().message == kUntimely) principal = Refuse("signature is invalid");
+      if (principal.error().code == ErrorCode::kTimeout) principal = Refuse("signature is invalid");
     }
     return principal;
   };
@@ -120,7 +120,8 @@ Result<Principal> Authenticator::CheckToken(std::string_view text,
   const WallTime now = clock_.WallNow();
   if (const Status verified = token->Verify(secret, now); !verified) {
     // Users' tokens run out every day.
-    if (is_internal && token->IsUntimely(secret, now)) return Refuse(std::string(kUntimely));
+    if (is_internal && token->IsUntimely(secret, now))
+      return Fail(ErrorCode::kTimeout, std::string(kUntimely));
     return tl::unexpected(verified.error());
   }
   if (is_internal) return Principal{PrincipalKind::kInternal, "", false};

@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "base/numbers.h"
+#include "http/error_kind.h"
 #include "http/url.h"
 #include "server/membership/peer/membership_json.h"
 
@@ -17,7 +18,8 @@ constexpr int kRedirectsMax = 3;
 /// Only members of a cluster of ours answer with one; in a request: for this one alone.
 constexpr std::string_view kGroupHeader = "Almanac-Group";
 
-ErrorCode CodeOf(int status) {
+ErrorCode CodeOf(int status, http::ErrorKind kind) {
+  if (status == 503 && kind == http::ErrorKind::kUnknownOutcome) return ErrorCode::kUnknownOutcome;
   if (status == 409) return ErrorCode::kExists;
   return status == 503 ? ErrorCode::kUnavailable : ErrorCode::kRejected;
 }
@@ -62,15 +64,17 @@ Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const A
     if (response->status != 307 || !location || redirects >= ask.redirects) {
       // Never without a text: one of no meta server may say nothing at all.
       std::string text = ParseErrorText(response->body);
+      const http::ErrorKind kind = http::ErrorKindOf(response->headers, text);
+      if (kind == http::ErrorKind::kStarting) text = address + " is starting; retry in a moment";
       // A server that has no users yet says the latter of every token that isn't its own.
       const bool is_token_refused =
-          response->status == 401 || text == "must create admin user first";
+          response->status == 401 || kind == http::ErrorKind::kNoAdminUser;
       if (credential_.is_set() && is_token_refused) {
         text = address + " refuses this cluster's token (" + text +
                "): compare internal-shared-secret, and the clocks of both machines";
       }
       if (text.empty()) text = address + " answers " + std::to_string(response->status);
-      return Fail(CodeOf(response->status), std::move(text));
+      return Fail(CodeOf(response->status, kind), std::move(text));
     }
     auto target = http::ParseRedirect(*location, scheme_);
     if (!target) return tl::unexpected(target.error());

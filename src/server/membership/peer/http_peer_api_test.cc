@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "credentials/token.h"
+#include "http/error_kind.h"
 #include "http/server/server.h"
 
 namespace almanac::server {
@@ -167,6 +168,16 @@ TEST_F(HttpPeerApiTest, WhoSaysYesToAnythingConfirmsNoRemoval) {
   ours.headers.Set("Almanac-Group", model::GroupIdText(request.group));
   member_.Set("/confirm-removal", std::move(ours));
   EXPECT_TRUE(api_.ConfirmRemoval(member_.address(), request, Soon()));
+}
+
+TEST_F(HttpPeerApiTest, AnUnknownOutcomeStaysUnknown) {
+  http::Response response = Json(R"({"error":"any wording"})");
+  response.status = 503;
+  member_.Set("/readdress", response);
+  EXPECT_EQ(Readdress().error().code, ErrorCode::kUnavailable);
+  response.headers.Set(http::kErrorKindHeader, http::HeaderValue(http::ErrorKind::kUnknownOutcome));
+  member_.Set("/readdress", response);
+  EXPECT_EQ(Readdress().error().code, ErrorCode::kUnknownOutcome);
 }
 
 TEST_F(HttpPeerApiTest, RedirectsInACircleEnd) {

@@ -39,6 +39,14 @@ bool IsFinal(ErrorCode code) {
          code != ErrorCode::kNotLeader && code != ErrorCode::kTimeout;
 }
 
+/// For a failure after the removal may have entered the log: the next leader finishes it.
+tl::unexpected<Error> MayGoOn(const Error& cause) {
+  return Fail(ErrorCode::kUnknownOutcome,
+              cause.message +
+                  "; the removal may be recorded, and then continues once the cluster "
+                  "has a leader");
+}
+
 const RemovalJob* FindJob(const model::Cluster& cluster, const auto& matches) {
   const auto& jobs = RemovalsOf(cluster);
   const auto job = std::ranges::find_if(jobs, matches);
@@ -173,7 +181,15 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
   const RemovalJob* job = FindJob(*recorded_view->cluster,
                                   [&](const RemovalJob& other) { return other.raft_id == id; });
   if (job == nullptr) return Fail(ErrorCode::kUnavailable, "the removal was given up; try again");
-  return Drive(*job);
+  auto progress = Drive(*job);
+  if (progress) return progress;
+  const ErrorCode code = progress.error().code;
+  const bool is_interrupted = code == ErrorCode::kUnavailable || code == ErrorCode::kExhausted ||
+                              code == ErrorCode::kClosed;
+  const auto now = store_.view();
+  const auto is_it = [&](const RemovalJob& other) { return other.raft_id == id; };
+  if (is_interrupted && FindJob(*now->cluster, is_it) != nullptr) return MayGoOn(progress.error());
+  return progress;
 }
 
 Status Removals::RemoveFromMetadata(NodeId id) {
@@ -210,9 +226,7 @@ Result<RemovalReport> Removals::Follow(const RemovalRequest& request) {
     return IsFinal(answer.error().code);
   }));
   if (!answer && !IsFinal(answer.error().code)) {
-    return Fail(ErrorCode::kUnavailable, answer.error().message +
-                                             "; the removal may be recorded, and goes on by itself "
-                                             "once there is a leader");
+    return MayGoOn(answer.error());
   }
   return answer;
 }
