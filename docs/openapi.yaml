@@ -372,6 +372,10 @@ paths:
           description: Asks the data nodes for state and size.
           schema: {type: boolean, default: false}
           example: true
+        - name: failures
+          in: query
+          description: With `verbose`, the `err` of an owner that listed no shards gives the cause instead of `not found`.
+          schema: {type: boolean, default: false}
       responses:
         "200":
           description: null where there is none.
@@ -502,7 +506,9 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "503":
           description: They are not; `text` and `do` for callers with credentials.
-          headers: *answered
+          headers:
+            <<: *answered
+            Almanac-Error: {schema: {enum: [starting, not-done]}}
           content: {application/json: {schema: {anyOf: [{$ref: "#/components/schemas/NotReady"}, {$ref: "#/components/schemas/Error"}]}}}
   /health:
     get:
@@ -519,7 +525,9 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "503":
           description: "`fail`."
-          headers: *answered
+          headers:
+            <<: *answered
+            Almanac-Error: {schema: {enum: [starting, not-done]}}
           content: {application/json: {schema: {anyOf: [{$ref: "#/components/schemas/Health"}, {$ref: "#/components/schemas/Error"}]}}}
   /metrics:
     get:

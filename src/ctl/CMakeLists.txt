@@ -4,10 +4,10 @@ almanac_library(ctl
   SOURCES commands/add_meta.cc arguments.cc commands/backup.cc changes.cc commands/check_config.cc command_table.cc commands/data_nodes.cc commands/documents.cc errors.cc commands/health.cc invocation.cc commands/join.cc json_answers.cc lost_quorum.cc
           output/metadata_changes.cc dry_run/plan_data.cc dry_run/plan_meta.cc prompt_input.cc commands/show_config.cc survey.cc wait.cc commands/watch.cc
           commands/leases.cc commands/leave.cc commands/raft.cc commands/remove_meta.cc run.cc secrets.cc commands/shards.cc commands/show.cc commands/show_shards.cc output/table.cc output/terminal_text.cc commands/token.cc
-          commands/transfer_leader.cc
-  DEPS almanac_credentials almanac_http_client
+          commands/transfer_leader.cc flag_order.cc refusals.cc
+  DEPS almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_model almanac_server_config Boost::json)
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
-          tls_advice_test.cc
+          mistakes_test.cc tls_advice_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)

@@ -8,6 +8,19 @@
 namespace almanac::ctl {
 namespace {
 
+constexpr std::string_view kMetaPort = "8091";
+constexpr std::string_view kRaftPort = "8089";
+constexpr std::string_view kDataPort = "8088";
+
+/// Checks the first `count` arguments, unless the earlier checks failed.
+CommandResult ThenAddresses(CommandResult earlier, const Arguments& arguments, std::size_t count,
+                            std::string_view port) {
+  for (std::size_t i = 0; earlier && i < count && i < arguments.size(); ++i) {
+    earlier = CheckAddress(arguments[i], port);
+  }
+  return earlier;
+}
+
 CommandResult CheckNothing(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
                            const Arguments& arguments) {
   if (!arguments.empty()) return ExtraArguments(arguments);
@@ -17,7 +30,7 @@ CommandResult CheckNothing(const Invocation& /*invocation*/, const CommandFlags&
 CommandResult CheckOneAtMost(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
                              const Arguments& arguments) {
   if (arguments.size() > 1) return UsageError("unknown argument: " + arguments[1]);
-  return {};
+  return ThenAddresses({}, arguments, 1, kMetaPort);
 }
 
 CommandResult CheckTransferLeader(const Invocation& invocation, const CommandFlags& flags,
@@ -28,26 +41,33 @@ CommandResult CheckTransferLeader(const Invocation& invocation, const CommandFla
 
 CommandResult CheckAddData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
                            const Arguments& arguments) {
-  return TakeArguments(arguments, {"tcpAddr value is empty"});
+  return ThenAddresses(TakeArguments(arguments, {"tcpAddr value is empty"}), arguments, 1,
+                       kDataPort);
 }
 
 CommandResult CheckAddMeta(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
                            const Arguments& arguments) {
-  return TakeArguments(arguments, {"httpAddr value is empty"});
+  return ThenAddresses(TakeArguments(arguments, {"httpAddr value is empty"}), arguments, 1,
+                       kMetaPort);
 }
 
 CommandResult CheckRemoveData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
                               const Arguments& arguments) {
-  return TakeArguments(arguments, {"addr value is empty"});
+  return ThenAddresses(TakeArguments(arguments, {"addr value is empty"}), arguments, 1, kDataPort);
 }
 
 CommandResult CheckRemoveMeta(const Invocation& invocation, const CommandFlags& flags,
                               const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"addr is required"}); !taken) return taken;
   if (!invocation.uses_admin() && flags.force && flags.tcp_address.empty()) {
-    return UsageError("-tcpAddr is required with -force");
+    const CommandResult valid = CheckAddress(arguments[0], kMetaPort);
+    if (valid) return {};  // RaftAddressMissing() refuses it, after a look at the cluster.
+    CommandError error{true, std::string(kRaftAddressRequired), valid.error().message};
+    error.is_next_quiet = !ParseUnsigned(arguments[0]);
+    return tl::unexpected(std::move(error));
   }
-  return {};
+  if (auto checked = CheckAddress(arguments[0], kMetaPort); !checked) return checked;
+  return flags.tcp_address.empty() ? CommandResult() : CheckAddress(flags.tcp_address, kRaftPort);
 }
 
 CommandResult CheckUpdateData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
@@ -57,7 +77,7 @@ CommandResult CheckUpdateData(const Invocation& /*invocation*/, const CommandFla
     return taken;
   }
   if (arguments[0] == arguments[1]) return UsageError("new-addr and old-addr are the same");
-  return {};
+  return ThenAddresses({}, arguments, 2, kDataPort);
 }
 
 CommandResult CheckShardId(const std::string& text) {
@@ -75,7 +95,7 @@ CommandResult CheckCopyShard(const Invocation& /*invocation*/, const CommandFlag
     return taken;
   }
   if (arguments[0] == arguments[1]) return UsageError("destAddr and srcAddr are the same");
-  return CheckShardId(arguments[2]);
+  return ThenAddresses(CheckShardId(arguments[2]), arguments, 2, kDataPort);
 }
 
 CommandResult CheckRemoveShard(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
@@ -84,7 +104,7 @@ CommandResult CheckRemoveShard(const Invocation& /*invocation*/, const CommandFl
       !taken) {
     return taken;
   }
-  return CheckShardId(arguments[1]);
+  return ThenAddresses(CheckShardId(arguments[1]), arguments, 1, kDataPort);
 }
 
 }  // namespace

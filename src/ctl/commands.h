@@ -29,6 +29,7 @@ struct CommandError {
   bool is_next_quiet = false;  ///< As recorded there is no such line; people and -o json get it.
   std::string node = {};       ///< Who said it, or didn't answer; empty: nobody was asked.
   int status = 0;              ///< Of its answer; 0: there was none.
+  bool names_node = false;     ///< `message` is the tool's own, and names `node` already.
 };
 using CommandResult = tl::expected<void, CommandError>;
 
@@ -41,11 +42,20 @@ using CommandResult = tl::expected<void, CommandError>;
 /// A request that failed. Without `next` there is one for every kind of refusal.
 [[nodiscard]] tl::unexpected<CommandError> Failed(const Invocation& invocation,
                                                   const Refusal& refusal, std::string next = "");
-/// Somebody answers there, and only TLS is in the way, by what is said of it.
-[[nodiscard]] bool IsAboutTls(const Refusal& refusal);
-/// Which port is meant, where the node to be added (of `type` "meta" or "data") could not be talked
-/// to as such; else empty.
-[[nodiscard]] std::string PortStep(const Refusal& refusal, std::string_view type);
+/// Failed() for a request to add the node at `address`. If that is the wrong port for `wanted`, the
+/// error says so.
+[[nodiscard]] tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation,
+                                                       const Refusal& refusal,
+                                                       const std::string& address,
+                                                       http::Service wanted);
+/// Failed() for POST /remove-data. If the node was removed nevertheless, the error says so.
+[[nodiscard]] tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation,
+                                                              const Refusal& refusal,
+                                                              const std::string& address);
+inline constexpr std::string_view kRaftAddressRequired = "-tcpAddr is required with -force";
+/// The reference's refusal of `remove-meta -force` without -tcpAddr, with the command to run.
+[[nodiscard]] tl::unexpected<CommandError> RaftAddressMissing(Invocation& invocation,
+                                                              const std::string& address);
 /// Of a change that was sent and not answered; a command that shows it follows.
 inline constexpr std::string_view kMayHaveBeenDone =
     "it may have been done all the same; look before you run it again: ";
@@ -59,6 +69,8 @@ inline constexpr std::string_view kMayHaveBeenDone =
 /// missing, else "unknown argument: x" for the first one too many.
 [[nodiscard]] CommandResult TakeArguments(const Arguments& arguments,
                                           const std::vector<std::string>& complaints);
+/// Fails unless `address` is host:port or :port. The hint names `default_port`.
+[[nodiscard]] CommandResult CheckAddress(const std::string& address, std::string_view default_port);
 /// "unexpected extra arguments: [a b]"
 [[nodiscard]] tl::unexpected<CommandError> ExtraArguments(const Arguments& arguments);
 
@@ -83,6 +95,7 @@ using CommandFunction = CommandResult (*)(Invocation& invocation, const CommandF
 struct Plan {
   std::vector<std::string> would;
   std::vector<std::string> against;
+  std::vector<std::string> loses = {};  ///< Data that is lost for good if the command succeeds.
 };
 
 /// How a command that changes something is looked at before it runs.

@@ -1,8 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Errors as people and as programs read them.
-#include <algorithm>
-#include <array>
 #include <ostream>
 
 #include "ctl/commands.h"
@@ -16,9 +14,8 @@ bool IsRecorded(const Refusal& refusal) {
   switch (refusal.status) {
     case 0:    // Nobody answered: the text is the system's.
     case 403:  // Ours: the original lets every user do everything.
-      return false;
     case 409:
-      return refusal.message.find("is a member of another cluster") != std::string::npos;
+      return false;
     case 503:
       return refusal.message == "no leader" || refusal.message == "server closed";
     default:
@@ -26,24 +23,22 @@ bool IsRecorded(const Refusal& refusal) {
   }
 }
 
-/// Where a server is up and only TLS is in the way, by what http::Client says; else empty.
+/// Where a server is up and only TLS is in the way; else empty.
 std::string TlsStep(const Invocation& invocation, const Refusal& refusal) {
   const std::string& program = invocation.environment().program;
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
   const std::string rest = (is_admin ? " -admin " : " -bind ") + refusal.node +
                            invocation.Given(kUserFlags) + " " + invocation.command_line();
-  const auto says = [&](std::string_view text) {
-    return refusal.message.find(text) != std::string::npos;
-  };
-  if (says("speaks HTTPS"))
-    return "ask it by https: " + program + " -bind-tls" + invocation.Given(kTlsFlags) + rest;
-  if (says("does not speak TLS")) return "ask it by http: " + program + rest;
-  if (says("unknown authority")) {
-    return "trust its authority: SSL_CERT_FILE=<path> " + program + " -bind-tls" + rest +
-           "; or don't verify: -k";
+  const http::Listener& found = refusal.found;
+  if (found.service == http::Service::kNone || refusal.is_wrong_port) return "";
+  const GlobalFlags& flags = invocation.flags();
+  if (found.uses_tls && !flags.bind_tls) {
+    return "use HTTPS: " + program + " -bind-tls" + invocation.Given(kTlsFlags) + rest;
   }
-  if (says("the server's certificate")) return "if you know that it is the right server: -k";
-  return "";
+  if (!found.uses_tls && flags.bind_tls) return "use HTTP: " + program + rest;
+  if (!found.uses_tls || flags.insecure) return "";
+  return "to trust the certificate's authority: SSL_CERT_FILE=<path> " + program + " -bind-tls" +
+         rest + "; to skip verification, add -k";
 }
 
 constexpr std::string_view kByPassword = " -auth-type basic -user <name> -pwd-file <path>";
@@ -51,13 +46,19 @@ constexpr std::string_view kByPassword = " -auth-type basic -user <name> -pwd-fi
 /// What helps against a refusal of any command.
 std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
+  const std::string& line = invocation.command_line();
+  if (refusal.code == ErrorCode::kUnknownOutcome ||
+      refusal.kind == http::ErrorKind::kUnknownOutcome) {
+    const bool is_of_shards = line.substr(0, line.find(' ')).find("shard") != std::string::npos;
+    return std::string(kMayHaveBeenDone) +
+           invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
+  }
+  if (refusal.is_wrong_port) return "";
+  if (refusal.kind == http::ErrorKind::kStarting) {
+    return "retry with a longer -timeout, or read the log of " + refusal.node;
+  }
   switch (refusal.status) {
     case 0:
-      if (refusal.code == ErrorCode::kUnknownOutcome) {
-        const bool is_of_shards = invocation.command_line().find("shard") != std::string::npos;
-        return std::string(kMayHaveBeenDone) +
-               invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
-      }
       if (std::string step = TlsStep(invocation, refusal); !step.empty()) return step;
       if (refusal.node != invocation.flags().bind) {
         return "see that " + refusal.node + " is up and can be reached from here";
@@ -73,7 +74,7 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
       // The admin service has no such page.
       return "see why: " + invocation.Run(is_admin ? "<host:8091>" : refusal.node, "health");
     default:
-      if (refusal.message == "must create admin user first") {
+      if (refusal.kind == http::ErrorKind::kNoAdminUser) {
         return "until there is one, the cluster's own token is let in: " +
                invocation.RunHereAs(
                    " -auth-type jwt -secret-file <a file with internal-shared-secret>",
@@ -86,26 +87,25 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
 
 }  // namespace
 
-bool IsAboutTls(const Refusal& refusal) {
-  return std::ranges::any_of(std::array{"TLS", "HTTPS", "certificate"}, [&](const char* word) {
-    return refusal.message.find(word) != std::string::npos;
-  });
-}
-
-std::string PortStep(const Refusal& refusal, std::string_view type) {
-  // What servers say of one that they could not talk to.
-  const auto says = [&](std::string_view text) {
-    return refusal.message.find(text) != std::string::npos;
-  };
-  if (refusal.status != 500) return "";
-  if (type == "data") {
-    const bool is_strange = says(" to a request of type ") || says("read from");
-    return is_strange ? "a data node is named by its TCP port, mostly 8088" : "";
+tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation, const Refusal& refusal,
+                                         const std::string& address, http::Service wanted) {
+  if (refusal.status != 500) return Failed(invocation, refusal);
+  const http::Listener found = http::Identify(invocation.environment().clock, address);
+  if (found.service == http::Service::kNone) {
+    return Failed(invocation, refusal, "check the address, and that " + address + " is running");
   }
-  if (says("connection refused")) return "start it, or see that its address is right";
-  if (IsAboutTls(refusal)) return "compare the https settings of that server and of the cluster";
-  const bool is_strange = says("/status") || says("is not a meta node");
-  return is_strange ? "a meta node is named by its HTTP port, mostly 8091" : "";
+  Refusal explained = refusal;
+  const bool is_meta = wanted == http::Service::kMeta;
+  if (http::IsWrongPort(found.service, wanted)) {
+    explained.message = http::DescribeWrongPort(address, found.service, wanted);
+    explained.is_wrong_port = true;
+  } else if (is_meta && found.service != wanted) {
+    explained.message += "; " + http::DescribeWrongPort(address, found.service, wanted);
+    explained.is_wrong_port = true;
+  } else if (is_meta && found.uses_tls != invocation.flags().bind_tls) {
+    explained.message += "; https-enabled must be the same on " + address + " and in the cluster";
+  }
+  return Failed(invocation, explained);
 }
 
 tl::unexpected<CommandError> Failed(const Invocation& invocation, const Refusal& refusal,
@@ -115,13 +115,15 @@ tl::unexpected<CommandError> Failed(const Invocation& invocation, const Refusal&
   error.is_next_quiet = IsRecorded(refusal);
   error.node = refusal.node;
   error.status = refusal.status;
+  error.names_node = refusal.is_wrong_port || refusal.kind == http::ErrorKind::kStarting;
   return tl::unexpected(std::move(error));
 }
 
 tl::unexpected<CommandError> NewError(CommandError error) {
   error.is_recorded = false;
   error.is_next_quiet = false;
-  if (error.status != 0) error.message = error.node + " answered: " + error.message;
+  if (error.status != 0 && !error.names_node)
+    error.message = error.node + " answered: " + error.message;
   return tl::unexpected(std::move(error));
 }
 

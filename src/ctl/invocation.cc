@@ -6,20 +6,23 @@
 #include <istream>
 #include <ostream>
 
+#include "base/go/go_duration.h"
+#include "base/os/await.h"
 #include "base/text/base64.h"
 #include "credentials/token.h"
 #include "ctl/json_answers.h"
 #include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
+#include "ctl/refusals.h"
 #include "http/url.h"
 
 namespace almanac::ctl {
 namespace {
 
 constexpr int kRedirectsMax = 10;
-
-/// What servers with TLS, the original's as well, say to plain HTTP: no answer to the question.
-constexpr std::string_view kWantsTls = "Client sent an HTTP request to an HTTPS server";
+constexpr std::chrono::milliseconds kStartingPause{200};
+/// The last retry has this long, so that it reports the server's state and not a timeout.
+constexpr std::chrono::seconds kLastRetryTimeout{1};
 
 std::string Encode(FormFields form) {
   std::ranges::sort(form);
@@ -140,30 +143,56 @@ Result<std::string> Invocation::FollowRedirect(const http::ClientResponse& respo
 }
 
 tl::expected<http::ClientResponse, Refusal> Invocation::Send(const Question& question) {
+  const Clock& clock = environment_.clock;
+  const bool has_timeout = flags_.timeout > Duration::zero();
+  const bool is_told = has_timeout && (!question.is_probe || flags_.timeout < question.patience);
+  const Duration patience = is_told ? flags_.timeout : question.patience;
+  const Instant began = clock.Now();
+  auto response = Attempt(question, began + patience);
+  const auto is_starting = [&response] {
+    return !response && response.error().kind == http::ErrorKind::kStarting;
+  };
+  // A probe of another member reports that member's state instead of waiting for it.
+  const bool is_aside = question.is_probe && question.address != flags_.bind;
+  if (!is_starting() || is_aside || has_waited_in_vain_) return response;
+  const Duration limit = has_timeout ? flags_.timeout : Duration(kRequestPatience);
+  err() << PrintableText(response.error().message) << "; retrying for up to "
+        << FormatGoDuration(limit) << "\n";
+  has_waited_in_vain_ = !PollUntil(clock, began + limit, kStartingPause, [&] {
+    const Instant now = clock.Now();
+    const Deadline deadline = question.is_probe ? now + patience : began + patience;
+    response = Attempt(question, std::max<Deadline>(deadline, now + kLastRetryTimeout));
+    return !is_starting();
+  });
+  if (has_waited_in_vain_) {
+    response.error().message =
+        response.error().node + " is still starting after " + FormatGoDuration(limit);
+  }
+  return response;
+}
+
+http::Service Invocation::WantedAt(const Question& question, const std::string& address) const {
+  if (question.is_anonymous) return http::Service::kDataTcp;
+  return uses_admin() && address == flags_.admin ? http::Service::kAdmin : http::Service::kMeta;
+}
+
+tl::expected<http::ClientResponse, Refusal> Invocation::Attempt(const Question& question,
+                                                                Deadline deadline) {
   std::string address = question.address;
   std::string path = question.path;
   const std::string body = Encode(question.form);
-  const bool is_told = flags_.timeout > Duration::zero() &&
-                       (!question.is_probe || flags_.timeout < question.patience);
-  const Duration patience = is_told ? flags_.timeout : question.patience;
-  const Deadline deadline = environment_.clock.Now() + patience;
   for (int redirects = 0; redirects <= kRedirectsMax; ++redirects) {
     auto response = SendOnce(question, address, path, body, deadline);
-    if (!response) {
-      const Error& error = response.error();
-      return tl::unexpected(Refusal{0, error.message, address, error.code});
-    }
-    if (response->status == question.expected || response->status == question.or_expected) {
+    const Destination to{environment_.clock, address, WantedAt(question, address)};
+    if (!response) return tl::unexpected(RefusalOf(to, response.error()));
+    if (response->status != 307 || !response->headers.Get("Location")) {
+      if (auto refusal = RefusalOf(to, question, *response)) {
+        return tl::unexpected(std::move(*refusal));
+      }
       // The original says nothing there, and scripts may take a word on stderr for a failure.
       const auto warning = response->headers.Get("Almanac-Warning");
       if (warning && (environment_.has_reader || output_ == Output::kJson)) Warn(*warning);
       return std::move(*response);
-    }
-    if (response->status == 400 && response->body.starts_with(kWantsTls)) {
-      return tl::unexpected(Refusal{0, address + " speaks HTTPS, and was asked by HTTP", address});
-    }
-    if (response->status != 307 || !response->headers.Get("Location")) {
-      return tl::unexpected(Refusal{response->status, ErrorTextOf(response->body), address});
     }
     auto next = FollowRedirect(*response, address, deadline, &path);
     if (!next) return tl::unexpected(Refusal{0, next.error().message, address});
@@ -209,8 +238,16 @@ void Invocation::Extend(const JsonObject& fields) {
 }
 
 std::string Invocation::Given(std::span<const std::string_view> names) const {
+  return environment_.has_reader || output_ == Output::kJson ? Spell(names) : "";
+}
+
+std::string Invocation::Repeat(std::string_view command) const {
+  return environment_.program + Spell(kPlaceFlags) + Spell(kTlsFlags) + Spell(kUserFlags) + " " +
+         std::string(command);
+}
+
+std::string Invocation::Spell(std::span<const std::string_view> names) const {
   std::string out;
-  if (!environment_.has_reader && output_ != Output::kJson) return out;
   for (const FlagSpec<GlobalFlags>& flag : GlobalFlagTable()) {
     const auto has = [&flag](const auto& list) {
       return std::ranges::find(list, flag.name) != list.end();

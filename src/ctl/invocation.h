@@ -22,6 +22,8 @@
 #include "ctl/flag_table.h"
 #include "ctl/output/json_object.h"
 #include "http/client/client.h"
+#include "http/client/identify.h"
+#include "http/error_kind.h"
 
 namespace almanac::ctl {
 
@@ -104,6 +106,11 @@ struct Refusal {
   /// Without an answer: kUnknownOutcome if the question was sent, and changes something; kTimeout;
   /// kUnavailable for the rest.
   ErrorCode code = ErrorCode::kUnavailable;
+  http::ErrorKind kind = http::ErrorKind::kOther;
+  /// What listens at `node`, if the failure gave a reason to look.
+  http::Listener found = {};
+  /// `message` says which port to use instead.
+  bool is_wrong_port = false;
 };
 using Answer = tl::expected<std::string, Refusal>;
 
@@ -164,7 +171,7 @@ class Invocation {
   /// The body of the expected answer. Redirects between servers are followed, with the credentials
   /// only where the redirecting server lists the other one as a meta node of its cluster.
   [[nodiscard]] Answer Ask(const Question& question);
-  /// The same with its headers.
+  /// The same with its headers. Both retry while the server says that it is starting.
   [[nodiscard]] tl::expected<http::ClientResponse, Refusal> Send(const Question& question);
   [[nodiscard]] Answer Get(const std::string& address, std::string path);
   [[nodiscard]] Answer Post(const std::string& address, std::string path, FormFields form,
@@ -184,6 +191,8 @@ class Invocation {
   [[nodiscard]] std::string RunHere(std::string_view command) const {
     return RunHereAs(Given(kUserFlags), command);
   }
+  /// `command` with all the global flags that were given, so that it can be run as it stands.
+  [[nodiscard]] std::string Repeat(std::string_view command) const;
   /// With other flags to say who asks: " -user ann".
   [[nodiscard]] std::string RunHereAs(std::string_view user, std::string_view command) const {
     return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + std::string(user) + " " +
@@ -195,6 +204,10 @@ class Invocation {
   [[nodiscard]] bool Confirm(std::string_view question);
 
  private:
+  /// One attempt of Send(), with its redirects.
+  [[nodiscard]] tl::expected<http::ClientResponse, Refusal> Attempt(const Question& question,
+                                                                    Deadline deadline);
+  [[nodiscard]] http::Service WantedAt(const Question& question, const std::string& address) const;
   [[nodiscard]] Result<http::ClientResponse> SendOnce(const Question& question,
                                                       const std::string& address,
                                                       const std::string& path,
@@ -205,6 +218,7 @@ class Invocation {
   [[nodiscard]] Status CheckListed(const std::string& by, const std::string& address,
                                    Deadline deadline);
   void Authorize(http::Headers& headers) const;
+  [[nodiscard]] std::string Spell(std::span<const std::string_view> names) const;
   [[nodiscard]] std::string_view Scheme(const Question& question) const {
     return flags_.bind_tls != question.has_other_scheme ? "https" : "http";
   }
@@ -216,6 +230,7 @@ class Invocation {
   Output output_ = Output::kText;
   std::string command_line_;
   std::string answer_;
+  bool has_waited_in_vain_ = false;  ///< For a starting server; one run waits only once.
   std::ostream nowhere_{nullptr};
 };
 

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/json_answers.h"
 
+#include <algorithm>
+
 #include <boost/json.hpp>
 
 namespace almanac::ctl {
@@ -9,29 +11,10 @@ namespace {
 
 namespace json = boost::json;
 
-/// Go's decoder on what is no JSON at all: a proxy's page, a data node's `404 page not found`.
-std::string WhyNotJson(std::string_view body) {
-  const auto quoted = [&](std::size_t at) {
-    return "invalid character '" + std::string(1, body[at]);
-  };
-  const std::size_t start = body.find_first_not_of(" \t\r\n");
-  if (start == std::string_view::npos) return "EOF";
-  constexpr std::string_view kDigits = "0123456789";
-  if (kDigits.find(body[start]) != std::string_view::npos) {
-    const std::size_t next =
-        body.find_first_not_of(" \t\r\n", body.find_first_not_of(kDigits, start));
-    if (next != std::string_view::npos) return quoted(next) + "' after top-level value";
-  }
-  if (std::string_view("{[\"-tfn0123456789").find(body[start]) == std::string_view::npos) {
-    return quoted(start) + "' looking for beginning of value";
-  }
-  return "the answer is no JSON";
-}
-
 Result<json::value> ParseJson(std::string_view body) {
   boost::system::error_code error;
   json::value value = json::parse(json::string_view(body.data(), body.size()), error);
-  if (error) return Fail(ErrorCode::kInvalid, WhyNotJson(body));
+  if (error) return Fail(ErrorCode::kInvalid, "the response is not JSON" + QuotedStart(body));
   return value;
 }
 
@@ -119,7 +102,14 @@ ShownShard Shard(const json::object& object) {
 
 std::string ErrorTextOf(std::string_view body) {
   const auto object = ParseObject(body);
-  return object ? Text(*object, "error") : object.error().message;
+  return object ? Text(*object, "error") : "";
+}
+
+std::string QuotedStart(std::string_view body) {
+  constexpr std::size_t kQuotedBytesMax = 100;
+  const std::string_view line =
+      body.substr(0, std::min(body.find_first_of("\r\n"), kQuotedBytesMax));
+  return line.empty() ? "" : " (\"" + std::string(line) + "\")";
 }
 
 Result<ShownNode> ParseNode(std::string_view body) {

@@ -99,8 +99,10 @@ struct ShownShard {
   std::vector<ShownOwner> owners;
 };
 
-/// The text of {"error": ".."}; else what is wrong with the body as JSON.
+/// The text of {"error": ".."}; empty for any other body.
 [[nodiscard]] std::string ErrorTextOf(std::string_view body);
+/// The start of the first line, as ` ("text")` to append to a message; empty for an empty body.
+[[nodiscard]] std::string QuotedStart(std::string_view body);
 /// What /join and /add-data answer.
 [[nodiscard]] Result<ShownNode> ParseNode(std::string_view body);
 [[nodiscard]] Result<ShownCluster> ParseCluster(std::string_view body);

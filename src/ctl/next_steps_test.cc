@@ -6,6 +6,7 @@
 // Layer: ctl (test).
 #include <gtest/gtest.h>
 
+#include "ctl/commands.h"
 #include "testing/answering_node.h"
 #include "testing/kits/run_test_kit.h"
 
@@ -28,11 +29,13 @@ class CtlNextStep : public ::testing::Test {
   const std::string at_ = " -bind " + node_.address();
 };
 
-TEST_F(CtlNextStep, HealthSaysWhatAServerThatStartsSays) {
+TEST_F(CtlNextStep, HealthSaysThatAServerIsStarting) {
   node_.Set("/health", 503, "not open yet\n");
-  const Ran ran = Call("influxd-ctl", {"-bind", node_.address(), "health"});
+  const Ran ran = Call("influxd-ctl", {"-bind", node_.address(), "-timeout", "300ms", "health"});
   EXPECT_EQ(ran.status, 1);
-  EXPECT_EQ(ran.err, "health: " + node_.address() + " answers: not open yet\n");
+  EXPECT_NE(ran.err.find("\nhealth: " + node_.address() + " is still starting after 300ms\n"),
+            std::string::npos)
+      << ran.err;
 }
 
 TEST_F(CtlNextStep, KeepsTheFlagsThatWereGiven) {
@@ -69,24 +72,32 @@ TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
 }
 
 TEST_F(CtlNextStep, SaysWhichPortANodeIsAddedBy) {
-  const auto add = [&](const std::string& command) {
-    return std::vector<std::string>{"-bind", node_.address(), command, "a:1"};
+  testing::AnsweringNode target;
+  const auto add = [&](const std::string& command, const std::string& address) {
+    return CallAsPerson("influxd-ctl", {"-bind", node_.address(), command, address});
   };
-  Refuse("/add-data", 500, "a:1: an answer of type 72 to a request of type 39");
-  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", add("add-data"))),
-            "a data node is named by its TCP port, mostly 8088\n");
-  EXPECT_EQ(NextOf(Call("influxd-ctl", add("add-data"))), "") << "as recorded";
-  Refuse("/join", 500, "Get http://a:1/status: connection refused");
-  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", add("add-meta"))),
-            "start it, or see that its address is right\n");
-  for (const std::string error : {"there is no GET /status here", "a:1 is not a meta node"}) {
-    Refuse("/join", 500, error);
-    EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", add("add-meta"))),
-              "a meta node is named by its HTTP port, mostly 8091\n");
-  }
-  Refuse("/join", 500, "founded a group, but no leader came up");
-  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", add("add-meta"))),
+  Refuse("/add-data", 500, "any wording");
+  Refuse("/join", 500, "any wording");
+  EXPECT_EQ(NextOf(add("add-meta", kNobody)),
+            "check the address, and that 127.0.0.1:1 is running\n");
+  target.Set("/status", 200, R"({"nodeType":"meta"})");
+  EXPECT_EQ(add("add-data", target.address()).err,
+            "add-data: operation exited with error: " + target.address() +
+                " is not the TCP port of a data node: it is the HTTP port of a meta node; use the "
+                "port of the data node's bind-address (default 8088)\n");
+  EXPECT_EQ(NextOf(add("add-meta", target.address())),
             "see what is there: influxd-ctl" + at_ + " show\n");
+  target.Set("/status", 200, R"({"nodeType":"data"})");
+  EXPECT_EQ(add("add-meta", target.address()).err,
+            "add-meta: operation exited with error: " + target.address() +
+                " is not a meta node: it is the TCP port of a data node; use the HTTP port of a "
+                "meta node (default 8091)\n");
+}
+
+TEST_F(CtlNextStep, AnUnknownOutcomeIsToBeCheckedBeforeARetry) {
+  Refuse("/truncate-shards", 503, "outcome unknown: leadership was lost");
+  EXPECT_EQ(NextOf(Call("influxd-ctl", {"-bind", node_.address(), "truncate-shards"})),
+            std::string(kMayHaveBeenDone) + "influxd-ctl -bind <host:8091> show-shards\n");
 }
 
 }  // namespace

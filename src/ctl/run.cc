@@ -11,7 +11,9 @@
 #include "ctl/commands.h"
 #include "ctl/commands/local_nodes.h"
 #include "ctl/dry_run/plans.h"
+#include "ctl/flag_order.h"
 #include "ctl/lost_quorum.h"
+#include "ctl/output/table.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {
@@ -24,9 +26,12 @@ constexpr std::string_view kAdminAddress = "localhost:8084";
 constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kUnsupportedFlags = {
     {{"add-data", "-p"}, {"join", "-p"}, {"show-shards", "-e"}, {"show-shards", "-m"}}};
 
-bool IsUnsupportedFlag(const Command& command, std::string_view problem) {
+bool HasUnsupportedFlag(const Command& command, const Arguments& rest) {
   return std::ranges::any_of(kUnsupportedFlags, [&](const auto& flag) {
-    return flag.first == command.name && problem.ends_with(": " + std::string(flag.second));
+    return flag.first == command.name && std::ranges::any_of(rest, [&](std::string_view word) {
+             if (word.starts_with("--")) word.remove_prefix(1);
+             return word.substr(0, word.find('=')) == flag.second;
+           });
   });
 }
 
@@ -44,14 +49,13 @@ void PrintUsage(const Environment& environment) {
   PrintFlags(GlobalFlagTable(), out);
 }
 
-void PrintCommandUsage(const Command& command, const Environment& environment) {
-  std::ostream& err = environment.err;
-  err << "Usage: " << environment.program << " " << command.name
+void PrintCommandUsage(const Command& command, const Environment& environment, std::ostream& out) {
+  out << "Usage: " << environment.program << " " << command.name
       << (command.flags.empty() ? "" : " [flags]") << (command.arguments.empty() ? "" : " ")
       << command.arguments << "\n\n  " << command.summary << "\n";
   if (command.flags.empty()) return;
-  err << "\nThe flags are:\n\n";
-  PrintFlags(command.flags, err);
+  out << "\nThe flags are:\n\n";
+  PrintFlags(command.flags, out);
 }
 
 const Command* Find(std::string_view name) {
@@ -133,6 +137,10 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
     return NewError(CommandError{true, "invalid -wait: it is negative", ""});
   }
   if (auto checked = command.change->check(invocation, flags, arguments); !checked) return checked;
+  if (command.name == "remove-meta" && flags.force && flags.tcp_address.empty() &&
+      !invocation.uses_admin()) {
+    return RaftAddressMissing(invocation, arguments[0]);
+  }
   if (flags.dry_run) {
     const auto plan = command.change->plan(invocation, flags, arguments);
     return plan ? PrintPlan(invocation, command.name, *plan)
@@ -144,6 +152,20 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
   if (auto done = RunChange(command, flags, arguments, invocation); !done) return done;
   if (!invocation.has_changed()) return {};
   return AwaitEverywhere(invocation, witnesses, flags.wait);
+}
+
+/// The reference refuses a flag after an argument. Returns the command to run instead, if it is
+/// valid with the flags first; else an empty string.
+std::string WithFlagsFirst(const Command& command, const Arguments& rest,
+                           const Invocation& invocation) {
+  const Arguments ordered = FlagsFirst(command, rest);
+  CommandFlags flags;
+  Arguments arguments;
+  const bool is_valid = ordered != rest && command.change != nullptr &&
+                        ParseRest(command, ordered, false, &flags, &arguments, nullptr) &&
+                        command.change->check(invocation, flags, arguments);
+  if (!is_valid) return "";
+  return "flags go before arguments; run: " + invocation.Repeat(CommandLine(command, ordered));
 }
 
 /// Runs one command; the exit status is 2 for usage, but 1 where that is recorded.
@@ -159,15 +181,18 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   if (!parsed) {
     const bool is_help = parsed.error().code == ErrorCode::kNotFound;
     if (!is_help) environment.err << parsed.error().message << "\n";
-    PrintCommandUsage(command, environment);
+    PrintCommandUsage(command, environment, environment.err);
     // The original swallows this error.
-    const bool is_told = is_new || IsUnsupportedFlag(command, parsed.error().message);
+    const bool is_told = is_new || HasUnsupportedFlag(command, rest);
     return is_told && !is_help ? 2 : 0;
   }
   invocation.Begin(flags.output == "json" ? Output::kJson : Output::kText,
                    CommandLine(command, rest));
   CommandResult result = RunChecked(command, flags, arguments, invocation);
   if (!result && result.error().is_usage && is_new) result.error().is_recorded = false;
+  if (!result && result.error().is_usage && result.error().next.empty()) {
+    result.error().next = WithFlagsFirst(command, rest, invocation);
+  }
   invocation.PrintAnswer();
   if (result && !environment.out.flush()) {
     result = NewError(CommandError{false, "the answer can't be written to standard output", ""});
@@ -180,9 +205,38 @@ bool IsNoName(const std::string& name) {
   return name.empty() || name.starts_with("-") || name == "help";
 }
 
-/// `help add-meta x` is `add-meta -h`; `help` and `help add-meta` alone show the whole.
+/// As in the reference, `help nonsense` prints the general help, and a further word sends the
+/// command's help to stderr.
 bool IsHelpAboutOne(const Arguments& arguments, std::size_t at) {
-  return arguments.size() > at + 2 && arguments[at] == "help" && !IsNoName(arguments[at + 1]);
+  if (arguments.size() < at + 2 || arguments[at] != "help") return false;
+  return arguments.size() == at + 2 ? Find(arguments[at + 1]) != nullptr
+                                    : !IsNoName(arguments[at + 1]);
+}
+
+/// The method that the credential flags imply where -auth-type is not given.
+std::string ImpliedAuthType(const GlobalFlags& flags) {
+  const auto is_given = [&flags](std::string_view flag) {
+    return std::ranges::find(flags.named, flag) != flags.named.end();
+  };
+  if (is_given("auth-type")) return flags.auth_type;
+  if (is_given("pwd") || is_given("pwd-file")) return "basic";
+  if (is_given("secret") || is_given("secret-file")) return "jwt";
+  if (!is_given("user")) return flags.auth_type;
+  return flags.password.empty() && !flags.secret.empty() ? "jwt" : "basic";
+}
+
+/// Checks -bind and -admin, and says on stderr what is wrong.
+bool HasValidAddresses(const GlobalFlags& flags, std::ostream& err) {
+  if (flags.bind.find("://") != std::string::npos) {
+    err << "invalid -bind " << flags.bind << ": write it as host:port; for HTTPS, add -bind-tls\n";
+    return false;
+  }
+  const auto is_valid = [&err](std::string_view flag, const CommandResult& checked) {
+    if (!checked) err << flag << ": " << PrintableText(checked.error().message) << "\n";
+    return checked.has_value();
+  };
+  return is_valid("-bind", CheckAddress(flags.bind, "8091")) &&
+         (flags.admin.empty() || is_valid("-admin", CheckAddress(flags.admin, "8084")));
 }
 
 int RefuseUnknown(const std::string& name, bool is_admin, const Environment& environment) {
@@ -202,7 +256,8 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
   const Command* command = Find(name);
   if (command == nullptr) return RefuseUnknown(name, !flags.admin.empty(), environment);
   if (is_help) {
-    PrintCommandUsage(*command, environment);
+    PrintCommandUsage(*command, environment,
+                      at + 2 == arguments.size() ? environment.out : environment.err);
     return 0;
   }
   http::ClientOptions options;
@@ -221,13 +276,14 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
 }  // namespace
 
 int Run(const std::vector<std::string>& arguments, const Environment& environment) {
+  const Arguments words = OrderFlags(arguments);
   GlobalFlags flags;
   flags.password = environment.password;
   flags.secret = environment.secret;
   const bool is_admin_name = environment.program == kAdminName;
   if (is_admin_name) flags.admin = kAdminAddress;
   std::size_t at = 0;
-  if (const Status parsed = Declare(GlobalFlagTable(), &flags).Parse(arguments, &at, &flags.named);
+  if (const Status parsed = Declare(GlobalFlagTable(), &flags).Parse(words, &at, &flags.named);
       !parsed) {
     if (parsed.error().code == ErrorCode::kNotFound) {
       PrintUsage(environment);
@@ -239,16 +295,13 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
     environment.err << parsed.error().message << "\n";
     return is_admin_name ? 2 : 1;
   }
+  flags.auth_type = ImpliedAuthType(flags);
   const auto auth = ParseAuthType(flags.auth_type);
   if (!auth) {
     environment.err << auth.error().message << "\n";
     return flags.admin.empty() ? 1 : 2;
   }
-  if (flags.bind.find("://") != std::string::npos) {
-    environment.err << "invalid -bind " << flags.bind
-                    << ": it is host:port; for HTTPS there is -bind-tls\n";
-    return flags.admin.empty() ? 1 : 2;
-  }
+  if (!HasValidAddresses(flags, environment.err)) return flags.admin.empty() ? 1 : 2;
   if (flags.timeout < Duration::zero()) {
     environment.err << "invalid -timeout: it is negative\n";
     return 2;
@@ -257,7 +310,7 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
     environment.err << read.error().message << "\n";
     return 1;
   }
-  return RunParsed(arguments, at, std::move(flags), *auth, environment);
+  return RunParsed(words, at, std::move(flags), *auth, environment);
 }
 
 }  // namespace almanac::ctl

@@ -100,7 +100,7 @@ TEST(CtlArguments, AreCheckedBeforeAnythingIsAsked) {
   EXPECT_EQ(complaint({"leave", "x"}), "leave: unexpected extra arguments: [x]\n");
   EXPECT_EQ(complaint({"show", "x", "y"}), "show: unexpected extra arguments: [x y]\n");
   EXPECT_EQ(complaint({"-bind", "http://m1:8091", "show"}),
-            "invalid -bind http://m1:8091: it is host:port; for HTTPS there is -bind-tls\n");
+            "invalid -bind http://m1:8091: write it as host:port; for HTTPS, add -bind-tls\n");
 }
 
 TEST(CtlArguments, OfDataNodesAndShardsAreCheckedInTheRecordedOrder) {
@@ -159,7 +159,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       {"add-data", {"a:1"}},
       {"add-meta", {"a:1"}},
       {"backup", {"-strategy", "only-meta", "/nowhere"}},
-      {"copy-shard", {"a", "b", "1"}},
+      {"copy-shard", {"a:1", "b:1", "1"}},
       {"join", {kNobody}},
       {"remove-data", {"a:1"}},
       {"remove-meta", {kNobody}},
@@ -242,7 +242,8 @@ TEST(CtlPrompt, WithoutInputNothingIsRemovedAndSomebodyHearsOfIt) {
 // A name that clears the screen, and a line that is none.
 TEST(CtlText, HoldsNamesOnTheirLine) {
   const Ran asked = Call("influxd-ctl", {"remove-meta", "a\x1b[2J\n:1"});
-  EXPECT_EQ(asked.out, "Remove a\\u001b[2J\\u000a:1 from the cluster [y/N]: ");
+  EXPECT_NE(asked.err.find("invalid address \"a\\u001b[2J\\u000a:1\""), std::string::npos)
+      << asked.err;
   const Ran refused = Call("influxd-ctl", {"health", "-o", "\x1b[2J\n"});
   EXPECT_EQ(refused.err, "health: invalid -o: \\u001b[2J\\u000a\nit is text or json\n");
 }

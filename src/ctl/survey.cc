@@ -48,10 +48,13 @@ Answer AskStatus(Invocation& invocation, const std::string& address, std::string
 tl::expected<ShownStatus, std::string> Probe(Invocation& invocation, const std::string& address,
                                              std::string_view type) {
   const auto body = AskStatus(invocation, address, type, kProbePatience);
-  if (!body) return tl::unexpected(address + " does not answer: " + body.error().message);
+  if (!body && body.error().is_wrong_port) return tl::unexpected(body.error().message);
+  if (!body) return tl::unexpected(address + " is unreachable: " + body.error().message);
   auto status = ParseStatus(*body);
   if (!status || status->node_type != type) {
-    return tl::unexpected(address + " is no " + std::string(type) + " node");
+    const auto wanted = type == "data" ? http::Service::kDataTcp : http::Service::kMeta;
+    return tl::unexpected(
+        http::DescribeWrongPort(address, http::ServiceOf({200, {}, *body}), wanted));
   }
   return std::move(*status);
 }
@@ -106,8 +109,8 @@ tl::expected<Survey, CommandError> Look(Invocation& invocation, const std::strin
 tl::expected<std::vector<ShownShard>, CommandError> LookAtShards(Invocation& invocation,
                                                                  const std::string& address,
                                                                  bool asks_owners) {
-  const auto body =
-      invocation.Get(address, asks_owners ? "/show-shards?verbose=true" : "/show-shards");
+  const auto body = invocation.Get(
+      address, asks_owners ? "/show-shards?verbose=true&failures=true" : "/show-shards");
   if (!body) return Failed(invocation, body.error());
   auto shards = ParseShards(*body);
   if (!shards) return OperationError(shards.error().message);

@@ -32,22 +32,21 @@ class CtlTls : public ::testing::Test {
 };
 
 TEST_F(CtlTls, NamesTheFlagThatAServerWithTlsNeeds) {
-  ExpectAdvice(Call("influxd-ctl", {"-bind", node_.address(), "show"}), "speaks HTTPS",
-               "ask it by https: influxd-ctl -bind-tls -bind " + node_.address() + " show");
+  ExpectAdvice(Call("influxd-ctl", {"-bind", node_.address(), "show"}), "uses HTTPS",
+               "use HTTPS: influxd-ctl -bind-tls -bind " + node_.address() + " show");
 }
 
 TEST_F(CtlTls, NamesWhatMakesAnUnknownAuthorityKnown) {
-  ExpectAdvice(Call("influxd-ctl", {"-bind-tls", "-bind", node_.address(), "show"}),
-               "unknown authority",
-               "trust its authority: SSL_CERT_FILE=<path> influxd-ctl -bind-tls -bind " +
-                   node_.address() + " show; or don't verify: -k");
+  ExpectAdvice(
+      Call("influxd-ctl", {"-bind-tls", "-bind", node_.address(), "show"}), "unknown authority",
+      "to trust the certificate's authority: SSL_CERT_FILE=<path> influxd-ctl -bind-tls -bind " +
+          node_.address() + " show; to skip verification, add -k");
 }
 
 TEST_F(CtlTls, TakesTheFlagBackWhereAServerHasNone) {
   const testing::AnsweringNode plain;
   ExpectAdvice(Call("influxd-ctl", {"-bind-tls", "-bind", plain.address(), "show"}),
-               "does not speak TLS",
-               "ask it by http: influxd-ctl -bind " + plain.address() + " show");
+               "does not speak TLS", "use HTTP: influxd-ctl -bind " + plain.address() + " show");
 }
 
 // -bind-tls is about meta nodes; data nodes have a setting of their own.

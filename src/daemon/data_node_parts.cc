@@ -65,9 +65,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       departing_(env.store),
       nodes_({env.store, env.member, rpc_, probe_, departing_, calls_, env.clock}),
       shards_({env.store, rpc_, departing_, calls_, env.clock}),
-      held_(
-          [this] { return std::make_shared<const Result<server::HeldCopies>>(shards_.ListAll()); },
-          pool_),
+      held_([this] { return std::make_shared<const Result<server::Inventory>>(shards_.ListAll()); },
+            pool_),
       departed_(
           env.store,
           [this, look_up = env.look_up](

@@ -32,9 +32,9 @@ class DryRun(unittest.TestCase):
         self.assertEqual((json_status, plan["dry_run"], plan["command"]), (status, True, command))
         self.assertEqual(status, 1 if plan["against"] else 0)
         self.assertEqual("error" in json.loads(err or "{}"), status == 1)
-        lines = ["Would " + step for step in plan["would"]] + ["Against it: " + reason for reason in plan["against"]]
+        lines = ["Would " + step for step in plan["would"]] + ["Problem: " + reason for reason in plan["against"]]
         if command != "truncate-shards":  # It names a time.
-            self.assertEqual(out.splitlines(), lines + ([] if plan["against"] else ["Nothing speaks against it"]))
+            self.assertEqual(out.splitlines(), lines + ([] if plan["against"] else ["No problems found"]))
         return status, plan["would"], plan["against"]
 
     def test_data_nodes_and_shards(self):
@@ -54,7 +54,7 @@ class DryRun(unittest.TestCase):
                 0, ["add data node %s to the cluster, which has 2 data nodes" % spare.tcp], []))
             status, _, against = self.plan(cluster, ask, "add-data", NOBODY)
             self.assertEqual(status, 1)
-            self.assertIn(NOBODY + " does not answer: ", against[0])
+            self.assertIn(NOBODY + " is unreachable: ", against[0])
             self.assertEqual(self.plan(cluster, ask, "add-data", first.tcp)[0], 0, "attached again")
             self.assertEqual(self.plan(cluster, ask, "remove-data", owner.tcp)[2],
                              ["the only copy is there of 1 shard: " + shard])
@@ -109,7 +109,7 @@ class DryRun(unittest.TestCase):
                              ["of the 2 voters that would remain 1 is up, which is no majority"])
             by_admin = ctl(cluster, leader, "-admin", leader.admin, "remove-meta", others[1].http, "-dry-run")
             self.assertEqual((by_admin[0], by_admin[1].splitlines()[-1]), (
-                1, "Against it: of the 2 voters that would remain 1 is up, which is no majority"))
+                1, "Problem: of the 2 voters that would remain 1 is up, which is no majority"))
             self.assertEqual(self.plan(cluster, leader, "remove-meta", "-force", "-tcpAddr", others[0].raft,
                                        others[0].http)[0], 0)
             after = cluster.wait_equal(among=[leader, others[1]])

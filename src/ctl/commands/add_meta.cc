@@ -12,7 +12,7 @@ CommandResult AddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
                       const Arguments& arguments) {
   const auto body =
       invocation.Post(invocation.flags().bind, "/join", {{"addr", arguments[0]}}, 200);
-  if (!body) return Failed(invocation, body.error(), PortStep(body.error(), "meta"));
+  if (!body) return FailedToAdd(invocation, body.error(), arguments[0], http::Service::kMeta);
   const auto node = ParseNode(*body);
   if (!node) return OperationError(node.error().message);
   invocation.Report("Added meta node " + std::to_string(node->id) + " at " + node->address,

@@ -13,9 +13,9 @@ constexpr int kInternalError = 500;
 
 /// The node that the server answers with.
 tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
-                                                  FormFields form) {
+                                                  FormFields form, const std::string& address) {
   const auto body = invocation.Post(invocation.flags().bind, std::move(path), std::move(form), 200);
-  if (!body) return Failed(invocation, body.error(), PortStep(body.error(), "data"));
+  if (!body) return FailedToAdd(invocation, body.error(), address, http::Service::kDataTcp);
   auto node = ParseNode(*body);
   if (!node) return OperationError(node.error().message);
   return std::move(*node);
@@ -35,9 +35,21 @@ bool IsOut(Invocation& invocation, const Refusal& refusal, const std::string& ad
 
 }  // namespace
 
+tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Refusal& refusal,
+                                                const std::string& address) {
+  if (!IsOut(invocation, refusal, address)) return Failed(invocation, refusal);
+  Refusal removed = refusal;
+  removed.message =
+      "data node " + address +
+      " was removed from the cluster, but did not delete its data: " + refusal.message;
+  return Failed(invocation, removed,
+                "do not repeat the removal; stop the node, and clear its directories before you "
+                "reuse it");
+}
+
 CommandResult AddData(Invocation& invocation, const CommandFlags& /*flags*/,
                       const Arguments& arguments) {
-  const auto node = PostForNode(invocation, "/add-data", {{"addr", arguments[0]}});
+  const auto node = PostForNode(invocation, "/add-data", {{"addr", arguments[0]}}, arguments[0]);
   if (!node) return tl::unexpected(node.error());
   invocation.Report("Added data node " + std::to_string(node->id) + " at " + node->tcp_address,
                     FieldsOf(*node));
@@ -59,11 +71,7 @@ CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
                   "see who owns what: " + invocation.Run(invocation.flags().bind, "show-shards") +
                       "; copy it elsewhere first (copy-shard), or give it up with -force");
   }
-  if (!removed) {
-    const bool is_out = IsOut(invocation, removed.error(), address);
-    return Failed(invocation, removed.error(),
-                  is_out ? address + " is out of the cluster all the same" : "");
-  }
+  if (!removed) return FailedToRemoveData(invocation, removed.error(), address);
   invocation.Report("Removed data node at " + address, JsonObject().Text("tcpAddr", address));
   // As recorded, it is not told: it goes on taking writes that nobody will find.
   if (flags.force && invocation.environment().has_reader && Probe(invocation, address, "data"))
@@ -80,8 +88,9 @@ CommandResult UpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
     return OperationError("cannot update data node " + arguments[0] + " to " + arguments[1] + "; " +
                           arguments[1] + " is already part of cluster");
   }
-  const auto node = PostForNode(invocation, "/update-data",
-                                {{"oldAddr", arguments[0]}, {"newAddr", arguments[1]}});
+  const auto node =
+      PostForNode(invocation, "/update-data",
+                  {{"oldAddr", arguments[0]}, {"newAddr", arguments[1]}}, arguments[1]);
   if (!node) return tl::unexpected(node.error());
   invocation.Report("Updated data node " + std::to_string(node->id) + " to " + node->tcp_address,
                     FieldsOf(*node));

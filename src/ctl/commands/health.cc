@@ -11,8 +11,6 @@
 namespace almanac::ctl {
 namespace {
 
-constexpr std::size_t kPlainLineMax = 100;
-
 void Print(const ShownHealth& health, std::ostream& out) {
   out << health.verdict << ": " << (health.is_ready ? "ready" : "not ready") << "\n";
   for (const ShownReason& reason : health.reasons) {
@@ -35,12 +33,7 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto health = ParseHealth(*body);
   if (!health) {
-    // In its first moments a server says in a plain line that it isn't open yet.
-    const std::string line = body->substr(0, body->find('\n'));
-    const bool is_plain = !line.empty() && line.size() <= kPlainLineMax;
-    return NewError(OperationError(is_plain ? invocation.flags().bind + " answers: " + line
-                                            : health.error().message)
-                        .value());
+    return NewError(OperationError(question.address + ": " + health.error().message).value());
   }
   invocation.SetAnswer(*body);
   Print(*health, invocation.out());

@@ -125,6 +125,9 @@ CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Argu
   out.setf(std::ios::unitbuf);  // Each step may take its time, or be the last one seen.
   out << "Joining meta node at " << target << "\n";
   const auto body = invocation.Get(target, "/status");
+  if (!body && http::IsWrongPort(body.error().found.service, http::Service::kMeta)) {
+    return Failed(invocation, body.error());
+  }
   if (!body) {
     ExplainUnreachable(invocation, target, body.error());
     if (invocation.output() == Output::kJson) return Failed(invocation, body.error());
@@ -132,7 +135,12 @@ CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Argu
   }
   const auto status = ParseStatus(*body);
   if (!status) return OperationError(status.error().message);
-  if (status->node_type != "meta") return OperationError(target + " is not a meta node");
+  if (status->node_type != "meta") {
+    CommandError error{false, target + " is not a meta node",
+                       "use the HTTP port of a meta node (default 8091)"};
+    error.is_next_quiet = true;
+    return tl::unexpected(std::move(error));
+  }
   const std::string meta_address = LocalMetaAddress(invocation);
   const std::string data_address = LocalDataAddress(invocation);
   out << "Searching for meta node on " << meta_address << "...\n"

@@ -61,7 +61,10 @@ Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
   }
   const auto removed =
       invocation.Post(meta, "/remove-data", {{"addr", address}, {"force", "false"}}, 204);
-  if (!removed) return PrintFailure(invocation, Failed(invocation, removed.error()).value());
+  if (!removed) {
+    return PrintFailure(invocation,
+                        FailedToRemoveData(invocation, removed.error(), address).value());
+  }
   out << "Removed " << address << " from the cluster\n";
   return address;
 }

@@ -38,7 +38,8 @@ inline tl::expected<std::optional<ShownStatus>, Refusal> FindNode(Invocation& in
   if (!body && body.error().code == ErrorCode::kTimeout) return tl::unexpected(body.error());
   if (!body) {
     // The original says that nobody is there. People may wipe the machine then.
-    const bool is_there = body.error().status != 0 || IsAboutTls(body.error());
+    const bool is_there =
+        body.error().status != 0 || body.error().found.service != http::Service::kNone;
     if (is_there && type == "meta" && invocation.environment().has_reader) {
       invocation.Warn(address + " answers, and refuses: " + body.error().message);
     }

@@ -111,13 +111,13 @@ TEST(CtlRemoveData, TellsPeopleThatADeadNodeIsOutAllTheSame) {
   meta.Set("/show-cluster", 200, list);
   meta.Set("/remove-data", 500, R"({"error":"connect to a:8088: no"})");
   const std::vector<std::string> line = {"-bind", meta.address(), "remove-data", "a:8088"};
-  const std::string error = "remove-data: operation exited with error: connect to a:8088: no\n";
-  EXPECT_EQ(Call("influxd-ctl", line).err, error);
-  const Ran out = CallAsPerson("influxd-ctl", line);
+  const Ran out = Call("influxd-ctl", line);
   EXPECT_EQ(out.status, 1);
-  EXPECT_EQ(out.err, error + "a:8088 is out of the cluster all the same\n");
+  EXPECT_EQ(out.err,
+            "remove-data: operation exited with error: data node a:8088 was removed from the "
+            "cluster, but did not delete its data: connect to a:8088: no\n");
   const std::vector<std::string> other = {"-bind", meta.address(), "remove-data", "b:8088"};
-  EXPECT_EQ(CallAsPerson("influxd-ctl", other).err.find("is out of"), std::string::npos);
+  EXPECT_EQ(CallAsPerson("influxd-ctl", other).err.find("was removed"), std::string::npos);
 }
 
 /// What a server says of itself and its group; nobody answers at these addresses.
@@ -146,7 +146,7 @@ TEST(CtlRemoveMeta, ByForceTakesBothAddressesOfOneServer) {
   EXPECT_EQ(refused.status, 1);
   EXPECT_NE(refused.err.find(reason), std::string::npos) << refused.err;
   const Ran planned = remove("127.0.0.3:2", "-dry-run");
-  EXPECT_NE(planned.out.find("Against it: " + reason + "\n"), std::string::npos) << planned.out;
+  EXPECT_NE(planned.out.find("Problem: " + reason + "\n"), std::string::npos) << planned.out;
   EXPECT_EQ(meta.posted().size(), 1U);
   EXPECT_EQ(remove("127.0.0.2:2", "-y").status, 0);
   EXPECT_EQ(meta.posted().size(), 2U);

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl remove-meta <httpAddr>: takes a meta node out of the cluster; by the meta servers
 // themselves, or by the admin service of one of them.
+#include <algorithm>
+
 #include "ctl/commands.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"
@@ -10,18 +12,17 @@
 namespace almanac::ctl {
 namespace {
 
-/// How the admin service begins where only the last step has failed.
-constexpr std::string_view kOutButNotWiped = "Removed meta node from raft cluster";
-
 /// What to do about a refusal of the admin service.
 std::string NextStep(const Refusal& refusal, const Invocation& invocation,
                      const std::string& address) {
   const std::string program = invocation.environment().program + invocation.Given(kTlsFlags);
+  if (refusal.code == ErrorCode::kUnknownOutcome ||
+      refusal.kind == http::ErrorKind::kUnknownOutcome) {
+    return std::string(kMayHaveBeenDone) + invocation.RunHere("show");
+  }
+  if (refusal.is_wrong_port) return "";
   switch (refusal.status) {
     case 0:
-      if (refusal.code == ErrorCode::kUnknownOutcome) {
-        return std::string(kMayHaveBeenDone) + invocation.RunHere("show");
-      }
       return "start influxd-meta on that machine, or name another admin service: " + program +
              " -admin <host:8084>" + invocation.Given(kUserFlags) + " remove-meta " + address;
     case 401:
@@ -33,7 +34,7 @@ std::string NextStep(const Refusal& refusal, const Invocation& invocation,
       return "see what is there: " + invocation.RunHere("show");
     case 500:
       // Documented for this text, and answered for others.
-      if (!refusal.message.starts_with(kOutButNotWiped)) return "";
+      if (refusal.kind != http::ErrorKind::kRemoved) return "";
       return address +
              " is out of the cluster, and wipes itself once it hears so; to have it done "
              "now, on that machine: curl -X POST " +
@@ -49,6 +50,12 @@ std::string NextStep(const Refusal& refusal, const Invocation& invocation,
 /// By GET, which is what every admin service of this kind understands.
 CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
                             const std::string& address) {
+  // On the HTTP port of a meta node, this path asks that node to delete its own state.
+  const std::string& admin = invocation.flags().admin;
+  const http::Service found = http::Identify(invocation.environment().clock, admin).service;
+  if (http::IsWrongPort(found, http::Service::kAdmin)) {
+    return OperationError(http::DescribeWrongPort(admin, found, http::Service::kAdmin));
+  }
   const std::string path = "/remove-meta?metahttp=" + http::Escape(address) +
                            "&force=" + (flags.force ? "true" : "false");
   Question question{"GET", invocation.flags().admin, path, {}, 200};
@@ -69,6 +76,9 @@ CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
 /// The node takes itself out; -bind is not used, as in the original.
 CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
   const auto body = AskStatus(invocation, address, "meta", kProbePatience);
+  if (!body && (body.error().is_wrong_port || body.error().kind == http::ErrorKind::kStarting)) {
+    return Failed(invocation, body.error());
+  }
   if (!body) {
     return Failed(invocation, body.error(),
                   "if it is gone for good: " +
@@ -77,7 +87,10 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
   }
   const auto status = ParseStatus(*body);
   if (!status) return OperationError(status.error().message);
-  if (status->node_type != "meta") return OperationError(address + " is not a meta node");
+  if (status->node_type != "meta") {
+    return OperationError(
+        http::DescribeWrongPort(address, http::ServiceOf({200, {}, *body}), http::Service::kMeta));
+  }
   if (status->leader.empty()) return OperationError(address + " is not part of a cluster");
   if (const auto left = invocation.Post(address, "/leave", {}, 204); !left) {
     return Failed(invocation, left.error());
@@ -117,6 +130,24 @@ CommandResult CheckByList(Invocation& invocation, const CommandFlags& flags,
 }
 
 }  // namespace
+
+tl::unexpected<CommandError> RaftAddressMissing(Invocation& invocation,
+                                                const std::string& address) {
+  std::string raft = "<its Raft address>";
+  const auto survey = Look(invocation, invocation.flags().bind);
+  // Without a leader the list of nodes is empty, but the server still knows its members.
+  if (survey && survey->state) {
+    const auto& members = survey->state->members;
+    const auto member = std::ranges::find(members, address, &ShownMember::http_address);
+    if (member != members.end()) raft = member->raft_address;
+  } else if (const ShownNode* node = survey ? survey->FindMeta(address) : nullptr) {
+    raft = node->tcp_address;
+  }
+  const std::string& line = invocation.command_line();
+  const std::string command = "remove-meta -tcpAddr " + raft + line.substr(line.find(' '));
+  return tl::unexpected(
+      CommandError{true, std::string(kRaftAddressRequired), "run: " + invocation.Repeat(command)});
+}
 
 CommandResult RemoveMeta(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {

@@ -60,9 +60,11 @@ std::vector<Setting> Settings(const Invocation& invocation) {
       out.push_back(SecretSetting(invocation, name, flags.secret, flags.secret_file,
                                   "INFLUXD_CTL_SECRET", environment.secret));
     } else {
+      const bool is_implied = name == "auth-type" && invocation.auth() != AuthType::kNone;
       const bool by_name = name == "admin" && invocation.uses_admin();
       out.push_back({name, ValueOf(flag, flags),
                      IsNamed(flags, name) ? "flag"
+                     : is_implied         ? "credential flags"
                      : by_name            ? "name " + environment.program
                                           : "default"});
     }

@@ -56,8 +56,9 @@ CommandResult ShowShards(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
   if (!arguments.empty()) return ExtraArguments(arguments);
   const bool verbose = flags.verbose;
-  const auto body = invocation.Get(invocation.flags().bind,
-                                   verbose ? "/show-shards?verbose=true" : "/show-shards");
+  const auto body =
+      invocation.Get(invocation.flags().bind,
+                     verbose ? "/show-shards?verbose=true&failures=true" : "/show-shards");
   if (!body) return Failed(invocation, body.error());
   const auto shards = ParseShards(*body);
   if (!shards) return OperationError(shards.error().message);

@@ -114,6 +114,7 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
     const std::string lost = Count(only_here.size(), "shard") + ": " + ListOf(only_here);
     if (flags.force) {
       plan.would.push_back("give up the only copy of " + lost);
+      plan.loses.push_back("all points in " + lost);
     } else {
       plan.against.push_back("the only copy is there of " + lost);
     }
@@ -178,7 +179,8 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
     } else if (const auto only = OnlyCopiesOn(facts->shards, from);
                std::ranges::find(only, shard->id) != only.end()) {
       if (flags.force) {
-        plan.would.emplace_back("give up the data: it is the only copy");
+        plan.would.push_back("give up the only copy of " + ShardText(*shard));
+        plan.loses.push_back("all points in " + ShardText(*shard));
       } else {
         plan.against.emplace_back("it is the only copy");
       }

@@ -206,22 +206,23 @@ PlanResult PlanLeave(Invocation& invocation, const CommandFlags& /*flags*/,
 CommandResult PrintPlan(Invocation& invocation, std::string_view command, const Plan& plan) {
   std::ostream& out = invocation.out();
   for (const std::string& step : plan.would) out << "Would " << step << "\n";
-  for (const std::string& reason : plan.against) out << "Against it: " << reason << "\n";
+  for (const std::string& reason : plan.against) out << "Problem: " << reason << "\n";
   invocation.SetAnswer(JsonObject()
                            .Text("command", command)
                            .Flag("dry_run", true)
                            .Texts("would", plan.would)
                            .Texts("against", plan.against)
+                           .Texts("loses", plan.loses)
                            .ToString());
+  for (const std::string& loss : plan.loses)
+    out << "DATA LOSS: the cluster would lose " << loss << "\n";
   if (plan.against.empty()) {
-    out << "Nothing speaks against it\n";
+    if (plan.loses.empty()) out << "No problems found\n";
     return {};
   }
-  const std::size_t count = plan.against.size();
-  return NewError(CommandError{false,
-                               Count(count, "thing") + (count == 1 ? " speaks" : " speak") +
-                                   " against it; nothing was changed",
-                               ""});
+  return NewError(CommandError{
+      false, "the dry run found " + Count(plan.against.size(), "problem") + "; nothing was changed",
+      ""});
 }
 
 }  // namespace almanac::ctl

@@ -7,3 +7,4 @@ almanac_library(http_client
 almanac_test(http_client_test
   SOURCES client_test.cc environment_test.cc
   DEPS almanac_kit_sockets almanac_http_client almanac_tls)
+almanac_library(http_identify SOURCES identify.cc DEPS almanac_http_client PRIVATE_DEPS almanac_http_json)

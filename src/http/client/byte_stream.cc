@@ -29,6 +29,14 @@ int OnProgress(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
 
+std::string ConnectFailure(CURL* easy, CURLcode code, std::string_view detail) {
+  if (auto cause = TlsCause(easy, code, detail)) return std::move(*cause);
+  long os_error = 0;
+  curl_easy_getinfo(easy, CURLINFO_OS_ERRNO, &os_error);
+  if (code == CURLE_COULDNT_CONNECT && os_error == ECONNREFUSED) return "connection refused";
+  return std::string(detail.empty() ? curl_easy_strerror(code) : detail);
+}
+
 tl::unexpected<Error> Stopped() { return Fail(ErrorCode::kClosed, "this server is stopping"); }
 
 }  // namespace
@@ -107,11 +115,8 @@ Result<std::unique_ptr<ByteStream>> ByteStream::Connect(const Clock& clock,
   if (state->stop.stop_requested()) return Stopped();
   if (code != CURLE_OK) {
     const std::string_view text = state->error_text.data();
-    const auto tls_cause = TlsCause(easy, code, text);
-    return Fail(
-        ErrorCode::kUnavailable,
-        "connect to " + address + ": " +
-            (tls_cause ? *tls_cause : std::string(text.empty() ? curl_easy_strerror(code) : text)));
+    return Fail(ErrorCode::kUnavailable,
+                "connect to " + address + ": " + ConnectFailure(easy, code, text));
   }
   curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &state->socket);
   if (state->socket == CURL_SOCKET_BAD) {

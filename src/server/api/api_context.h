@@ -45,7 +45,7 @@ struct MembershipServices {
 using GroupIndex = SharedQuestion<std::optional<MetaIndex>>;
 
 /// What all data nodes say of their copies. Null: nobody has time to ask them.
-using HeldCopiesQuestion = SharedQuestion<std::shared_ptr<const Result<HeldCopies>>>;
+using HeldCopiesQuestion = SharedQuestion<std::shared_ptr<const Result<Inventory>>>;
 
 /// The metadata as it is read and followed.
 struct ReadServices {

@@ -54,9 +54,11 @@ void AnswerStatus(const CallPtr& call, const Status& status) {
 
 void ShowShards(const CallPtr& call) {
   const bool is_verbose = call->Parameter("verbose") == "true";
-  const auto answer = [call](const HeldCopies* held) {
+  const bool with_failures = call->Parameter("failures") == "true";
+  const auto answer = [call, with_failures](const Inventory* held) {
     const ApiContext& context = call->context();
-    call->Json(ShardsJson(*context.store.view()->cluster, context.clock.WallNow(), held));
+    call->Json(
+        ShardsJson(*context.store.view()->cluster, context.clock.WallNow(), held, with_failures));
   };
   if (!is_verbose) return answer(nullptr);
   // Anybody may ask, and each question keeps every data node busy.

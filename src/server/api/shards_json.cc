@@ -28,8 +28,9 @@ std::optional<model::UnixNanos> ExpiryOf(const model::ShardGroup& group,
 
 class ShardsWriter {
  public:
-  ShardsWriter(const model::Cluster& cluster, WallTime now, const HeldCopies* held)
-      : now_(now), held_(held) {
+  ShardsWriter(const model::Cluster& cluster, WallTime now, const Inventory* held,
+               bool with_failures)
+      : now_(now), held_(held), with_failures_(with_failures) {
     for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
       addresses_.emplace(node.id, node.tcp_address);
     }
@@ -75,8 +76,10 @@ class ShardsWriter {
   std::string Details(ShardId shard, NodeId owner) const {
     HeldShard shown;
     if (held_ != nullptr) {
-      const auto held = held_->find({shard, owner});
-      if (held != held_->end()) shown = held->second;
+      const auto held = held_->copies.find({shard, owner});
+      if (held != held_->copies.end()) shown = held->second;
+      const auto failure = held_->failures.find(owner);
+      if (with_failures_ && failure != held_->failures.end()) shown.error = failure->second;
       if (shown.state.empty() && shown.error.empty()) shown.error = "not found";
     }
     return ",\"state\":" + Quote(shown.state) + ",\"last-modified\":" +
@@ -85,15 +88,17 @@ class ShardsWriter {
   }
 
   const WallTime now_;
-  const HeldCopies* const held_;
+  const Inventory* const held_;
+  const bool with_failures_;
   std::map<NodeId, std::string> addresses_;
   std::string out_;
 };
 
 }  // namespace
 
-std::string ShardsJson(const model::Cluster& cluster, WallTime now, const HeldCopies* held) {
-  ShardsWriter writer(cluster, now, held);
+std::string ShardsJson(const model::Cluster& cluster, WallTime now, const Inventory* held,
+                       bool with_failures) {
+  ShardsWriter writer(cluster, now, held, with_failures);
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "base/os/socket.h"
+#include "server/datanode/diagnosis.h"
 
 namespace almanac::server {
 namespace {
@@ -41,20 +41,23 @@ tl::unexpected<Error> Lost(Error error) {
 Result<std::string> TcpDataNodeRpc::Ask(const std::string& address, dn::RecordType type,
                                         const std::string& record, Duration patience) {
   // Without a port it would be a web server's; and it goes into a URL.
-  if (const auto parsed = ParseHostPort(address); !parsed) {
+  if (const auto parsed = CheckDataNodeAddress(address); !parsed) {
     return Fail(ErrorCode::kRejected, "dial tcp: " + parsed.error().message);
   }
   auto stream = http::ByteStream::Connect(clock_, address, options_, stop_);
-  if (!stream) return tl::unexpected(stream.error());
+  const auto explained = [&](const Error& error) {
+    return Diagnose(error, clock_, address, options_.use_tls, stop_);
+  };
+  if (!stream) return options_.use_tls ? explained(stream.error()) : tl::unexpected(stream.error());
   const Deadline deadline = clock_.Now() + patience;
   if (const Status sent = (*stream)->Write(std::string(1, dn::kHeaderByte) + record, deadline);
       !sent) {
-    return Lost(sent.error());
+    return explained(Lost(sent.error()).value());
   }
   const auto head = (*stream)->Read(dn::kRecordHeadBytes, deadline);
-  if (!head) return Lost(head.error());
+  if (!head) return explained(Lost(head.error()).value());
   const auto length = dn::DecodeAnswerHead(*head, type, limits::kDataNodeAnswerBytesMax);
-  if (!length) return Annotate(length.error(), address);
+  if (!length) return explained(Annotate(length.error(), address).value());
   auto answer = (*stream)->Read(*length, deadline);
   if (!answer) return Lost(answer.error());
   return answer;

@@ -49,7 +49,7 @@ TEST_F(DataNodeRpcTest, Joins) {
 }
 
 TEST_F(DataNodeRpcTest, AsksNobodyAtAnAddressWithoutAPort) {
-  for (const std::string address : {"data1", "data1/x", "joe@data1:8088", ""}) {
+  for (const std::string address : {"12", "12:8088", "data1", "data1/x", "joe@data1:8088", ""}) {
     const Status left = rpc_.LeaveCluster(address);
     ASSERT_FALSE(left);
     EXPECT_EQ(left.error().message, "dial tcp: address \"" + address + "\" is not host:port");

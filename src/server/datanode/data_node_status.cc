@@ -4,8 +4,8 @@
 
 #include <boost/json.hpp>
 
-#include "base/os/socket.h"
 #include "http/json.h"
+#include "server/datanode/diagnosis.h"
 
 namespace almanac::server {
 namespace {
@@ -18,24 +18,27 @@ constexpr std::chrono::seconds kStatusTimeout{5};
 
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {
   // The address goes into a URL.
-  if (const auto parsed = ParseHostPort(address); !parsed) {
+  if (const auto parsed = CheckDataNodeAddress(address); !parsed) {
     return Fail(ErrorCode::kRejected, parsed.error().message);
   }
   http::ClientRequest request;
   request.url = scheme_ + "://" + address + "/status";
   request.deadline = clock_.Now() + kStatusTimeout;
   const auto answer = http::Fetch(client_, std::move(request));
-  if (!answer) return tl::unexpected(answer.error());
+  const auto explained = [&](const Error& error) {
+    return Diagnose(error, clock_, address, scheme_ == "https");
+  };
+  if (!answer) return explained(answer.error());
   boost::system::error_code error;
   const json::value value = json::parse(answer->body, error);
   if (answer->status != 200 || error || !value.is_object()) {
-    return Fail(ErrorCode::kRejected, address + " answers /status with " +
-                                          std::to_string(answer->status) +
-                                          " and no status of a data node");
+    return explained({ErrorCode::kRejected, address +
+                                                " did not return the status of a data node (HTTP " +
+                                                std::to_string(answer->status) + ")"});
   }
   const json::object& fields = value.as_object();
   if (http::JsonText(fields, "nodeType") != "data") {
-    return Fail(ErrorCode::kRejected, address + " is not the TCP address of a data node");
+    return explained({ErrorCode::kRejected, address + " is not the TCP address of a data node"});
   }
   DataNodeStatus status{http::JsonText(fields, "nodeStatus") == "joined",
                         http::JsonText(fields, "httpAddr"), http::JsonText(fields, "tcpAddr")};

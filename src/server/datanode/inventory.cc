@@ -40,7 +40,13 @@ struct Gathering {
       lock.unlock();
       const auto listed = rpc.ListShards(node.tcp_address);
       lock.lock();
-      if (listed) inventory.Add(node.id, *listed);
+      if (listed) {
+        inventory.Add(node.id, *listed);
+      } else {
+        const bool has_responded = listed.error().code == ErrorCode::kRejected;
+        inventory.failures[node.id] =
+            (has_responded ? "cannot list its shards: " : "unreachable: ") + listed.error().message;
+      }
       if (!listed && listed.error().code == ErrorCode::kClosed) is_stopped = true;
       --outstanding;
       changed.NotifyAll();
@@ -66,6 +72,7 @@ bool Inventory::Replaces(NodeId other, NodeId node, ShardId shard) const {
 
 void Inventory::Add(NodeId node, const std::map<ShardId, HeldShard>& listed) {
   answered.insert(node);
+  failures.erase(node);
   std::erase_if(copies, [&](const auto& copy) { return copy.first.second == node; });
   for (const auto& [shard, held] : listed) copies[{shard, node}] = held;
 }
@@ -78,6 +85,9 @@ Result<Inventory> TakeInventory(const store::Store& store, DataNodeRpc& rpc, Wor
   gathering->inventory.is_taken = true;
   gathering->unasked.assign(nodes.begin(), nodes.end());
   gathering->outstanding = nodes.size();
+  for (const model::Node& node : nodes) {
+    gathering->inventory.failures[node.id] = "unreachable: timed out";
+  }
   const std::size_t wanted = std::min(nodes.size(), kAskedAtOnceMax);
   std::size_t askers = 0;
   while (askers < wanted && pool.Submit([gathering, rpc = &rpc] { gathering->AskOn(*rpc); }))

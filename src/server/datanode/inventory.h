@@ -8,6 +8,7 @@
 
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "base/clock.h"
@@ -27,6 +28,8 @@ struct Inventory {
   bool is_taken = false;
   HeldCopies copies;          ///< By who listed them.
   std::set<NodeId> answered;  ///< Whoever is not here may have anything.
+  /// Why each of the other data nodes listed nothing.
+  std::map<NodeId, std::string> failures;
 
   /// What `node` has by now.
   void Add(NodeId node, const std::map<ShardId, HeldShard>& listed);

@@ -183,12 +183,13 @@ Status ShardMoves::DisownAndRemove(const model::Node& node, ShardId shard) {
                               "it has none");
 }
 
-Result<HeldCopies> ShardMoves::ListAll() {
-  const auto inventory = TakeInventory(env_.store, env_.rpc, env_.pool, env_.clock, nullptr);
+Result<Inventory> ShardMoves::ListAll() {
+  auto inventory = TakeInventory(env_.store, env_.rpc, env_.pool, env_.clock, nullptr);
   if (!inventory) return tl::unexpected(inventory.error());
   HeldCopies out;
   for (const auto& [place, held] : inventory->copies) out[{place.first, held.node}] = held;
-  return out;
+  inventory->copies = std::move(out);
+  return inventory;
 }
 
 }  // namespace almanac::server

@@ -45,7 +45,7 @@ class ShardMoves {
   /// last copy. On the leader.
   [[nodiscard]] Status Remove(const std::string& from, ShardId shard, Force force);
   /// What TakeInventory() gives, by whose copies they are in the data nodes' own words.
-  [[nodiscard]] Result<HeldCopies> ListAll();
+  [[nodiscard]] Result<Inventory> ListAll();
 
  private:
   /// In this order no leader counts on a copy that another one is having deleted, and who leads no

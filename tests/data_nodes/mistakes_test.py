@@ -1,0 +1,77 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""What influxd-ctl tells an operator about a wrong port, differing TLS settings and a dead data node."""
+import json
+import os
+import subprocess
+import unittest
+
+import scenario
+from scenario import data_node, pc
+
+
+def make_certificate(directory):
+    certificate, key = os.path.join(directory, "data.crt"), os.path.join(directory, "data.key")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=data", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    return certificate, key
+
+
+class Mistakes(unittest.TestCase):
+    def assert_refused(self, done, *parts):
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        for part in parts:
+            self.assertIn(part, done.stderr)
+
+    def test_a_wrong_port_is_named_with_the_right_one(self):
+        with scenario.Cluster(size=1) as cluster:
+            meta = cluster.nodes[0]
+            meta.admin = f"{pc.LOOPBACK}:{pc.free_port()}"
+            (node,) = cluster.form().join_data(1)
+            ports = {meta.http: "it is the HTTP port of a meta node", meta.admin: "it is the admin service",
+                     meta.raft: "", node.tcp: "it is the TCP port of a data node",
+                     node.http: "it is the HTTP port of a data node"}
+            for address, what in ports.items():
+                with self.subTest(what or "the Raft port"):
+                    if address != node.tcp:
+                        self.assert_refused(cluster.ctl("add-data", address), what, "8088")
+                        self.assert_refused(cluster.ctl("update-data", node.tcp, address), what, "8088")
+                        body = pc.request(meta.http, "POST", "/add-data?addr=" + address, timeout=30)[2]
+                        self.assertIn(what or "8088", json.loads(body)["error"])
+                    if address != meta.http:
+                        self.assert_refused(cluster.ctl("add-meta", address), what, "8091")
+                        self.assert_refused(cluster.ctl("remove-meta", "-y", address), what, "8091")
+                        for command in ("show", "health", "truncate-shards"):
+                            self.assert_refused(cluster.ctl(command, bind=address), what, "8091")
+            self.assert_refused(cluster.ctl("remove-meta", meta.http, "-admin", meta.http), "8084")
+            self.assertIn(node.tcp, cluster.must("show"))
+
+    def test_differing_tls_settings_name_data_use_tls(self):
+        for use_tls in (False, True):
+            with scenario.Cluster(size=1, settings={"data-use-tls": use_tls, "data-insecure-tls": True}) as cluster:
+                cluster.form()
+                files = None if use_tls else make_certificate(cluster.root)
+                node = cluster.new_data(data_node.Settings(tcp_tls=files)).start()
+                self.assert_refused(cluster.ctl("add-data", node.tcp), f"set data-use-tls = {json.dumps(not use_tls)}")
+
+    def test_a_dead_node_is_unreachable_and_its_removal_is_reported(self):
+        with scenario.Cluster(size=1) as cluster:
+            alive, dead = cluster.form().join_data(2)
+            cluster.create_database("db", copies=2)
+            alive.write("db", data_node.points(8, scenario.START), consistency="all")
+            dead.kill()
+            shown = cluster.must("show-shards", "-v")
+            self.assertIn(f"Err:unreachable: connect to {dead.tcp}: connection refused", shown)
+            self.assertNotIn("not found", shown)
+
+            (shard,) = json.loads(cluster.must("-o", "json", "show-shards"))
+            for words in (["remove-data", alive.tcp], ["remove-shard", alive.tcp, str(shard["id"])]):
+                plan = cluster.must(words[0], "-force", "-dry-run", *words[1:])
+                self.assertRegex(plan.splitlines()[-1], "^DATA LOSS: .*shard")
+
+            self.assert_refused(cluster.ctl("remove-data", dead.tcp), f"{dead.tcp} was removed from the cluster")
+            self.assertNotIn(dead.tcp, cluster.must("show"))
+
+
+if __name__ == "__main__":
+    scenario.main()
