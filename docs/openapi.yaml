@@ -255,7 +255,7 @@ paths:
           application/x-www-form-urlencoded:
             schema:
               type: object
-              properties: {addr: {type: string, description: "HTTP address; without it, the voter that is furthest"}}
+              properties: {addr: {type: string, description: "HTTP address; without it, the most up-to-date voter"}}
       responses:
         "200":
           description: It leads.

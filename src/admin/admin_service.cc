@@ -156,7 +156,7 @@ void AdminService::Parts::Route(const ExchangePtr& exchange) {
 void AdminService::Parts::OnWorker(const ExchangePtr& exchange,
                                    void (Parts::*work)(const ExchangePtr&)) {
   if (!pool.Submit([this, exchange, work] { (this->*work)(exchange); })) {
-    Fail(exchange, 503, "too many requests wait already; try again");
+    Fail(exchange, 503, "too many requests are queued; retry later");
   }
 }
 
@@ -218,8 +218,8 @@ void AdminService::Parts::Show(const ExchangePtr& exchange) {
     // What a server without a leader says; it must not look like an empty cluster (contracts 34).
     if (shown->find(R"("meta":null)") != std::string::npos) {
       Fail(exchange, 503,
-           "the cluster has no leader: a majority of its meta nodes must be up; see which are: "
-           "influxd-ctl -bind <host:8091> show");
+           "the cluster has no leader: a majority of its meta nodes must be up; to see which are "
+           "up, run: influxd-ctl -bind <host:8091> show");
       return;
     }
     if (!shown->empty() && shown->back() == '\n') shown->pop_back();

@@ -21,7 +21,8 @@ bool HasFormBody(const http::Request& request) {
 Status ReadJson(std::string_view body, RemovalRequest* out) {
   boost::system::error_code error;
   const json::value value = json::parse(json::string_view(body.data(), body.size()), error);
-  if (error || !value.is_object()) return Fail(ErrorCode::kInvalid, "the body is no JSON object");
+  if (error || !value.is_object())
+    return Fail(ErrorCode::kInvalid, "the request body is not a JSON object");
   const json::value* address = value.get_object().if_contains("metahttp");
   if (address != nullptr && !address->is_string()) {
     return Fail(ErrorCode::kInvalid, "\"metahttp\" must be a string");

@@ -44,9 +44,9 @@ class Removal {
     }
     if (auto out = TakeOut(); !out) return tl::unexpected(std::move(out.error()));
     if (!is_alive) {
-      removed_.warnings.push_back("the files of " + request_.address +
-                                  " were not deleted; if it starts again, it finds out that it "
-                                  "was removed, and deletes them itself");
+      removed_.warnings.push_back(
+          "the files of " + request_.address +
+          " were not deleted; the node deletes them itself if it starts again");
       return std::move(removed_);
     }
     if (const Status wiped = Wipe(); !wiped) {
@@ -87,14 +87,14 @@ class Removal {
     const auto answer = Ask("/ping", false, environment_.clock.Now() + kPingTimeout);
     if (!answer) return tl::unexpected(answer.error());
     if (answer->status / 100 != 2) {
-      return Fail(ErrorCode::kUnavailable,
-                  request_.address + " answers /ping with " + http::StatusText(answer->status));
+      return Fail(ErrorCode::kUnavailable, request_.address + " responded to /ping with " +
+                                               http::StatusText(answer->status));
     }
     const auto group = answer->headers.Get(kGroupHeader);
     const std::string ours = environment_.metadata.metadata().group();
     if (group && !ours.empty() && *group != ours) {
       return Fail(ErrorCode::kUnavailable,
-                  "a server of another cluster answers at " + request_.address);
+                  "a server of another cluster is listening at " + request_.address);
     }
     return {};
   }
@@ -145,8 +145,8 @@ class Removal {
     return Refuse(503,
                   request_.address +
                       " was not removed: no leader could be reached, and nothing has changed; "
-                      "start the other servers first, or, if they are gone for good, stop the "
-                      "one with the newest state and run `influxd-meta recover` there",
+                      "start the other servers first, or, if they are permanently lost, stop the "
+                      "server with the newest state and run `influxd-meta recover` on it",
                   error.message, http::ErrorKind::kNotDone);
   }
 
@@ -163,12 +163,11 @@ class Removal {
       case ClientErrorCode::kUnavailable:
       case ClientErrorCode::kTimeout:
       case ClientErrorCode::kUnknownOutcome:
-        return Refuse(
-            503,
-            "whether " + request_.address +
-                " was removed could not be confirmed; if the removal is recorded, it goes "
-                "on by itself once there is a leader: see who is left, then try again",
-            error.message, http::ErrorKind::kUnknownOutcome);
+        return Refuse(503,
+                      "the removal of " + request_.address +
+                          " could not be confirmed; if it was recorded, it continues once the "
+                          "cluster has a leader; check with `influxd-ctl show` before you retry",
+                      error.message, http::ErrorKind::kUnknownOutcome);
       default:
         return Refuse(503, error.message, "");
     }

@@ -102,7 +102,7 @@ Expected<void> Core::Open(Timeout timeout) {
     if (!closing_.PauseUntil(std::min(clock().Now() + kOpenLook, deadline))) return ClosedError();
     if (clock().Now() >= deadline) {
       return ClientError{ClientErrorCode::kTimeout,
-                         "another call is opening the meta client still"};
+                         "another call is still opening the meta client"};
     }
   }
   if (state_ == State::kOpen) {
@@ -140,11 +140,12 @@ Status Core::LoadSaved() {
     std::erase_if(*servers, [](const std::string& s) { return !http::ParseHostPort(s); });
     servers_.SetSaved(std::move(*servers));
   } else {
-    log::Warn("the saved list of meta servers can't be used", {{"error", servers.error().message}});
+    log::Warn("Ignoring the unreadable saved list of meta servers",
+              {{"error", servers.error().message}});
   }
   const auto version = saved_->LoadVersion();
   if (!version) {
-    log::Warn("the saved metadata can't be used", {{"error", version.error().message}});
+    log::Warn("Ignoring the unreadable saved metadata", {{"error", version.error().message}});
   } else if (*version) {
     cell_.Restore((*version)->cluster, clock().Now(), (*version)->left_groups);
     const std::lock_guard lock(mutex_);
@@ -217,7 +218,8 @@ Expected<void> Core::FirstSnapshot(Deadline deadline) {
   const bool is_nobody_there =
       error.code == ClientErrorCode::kUnavailable || error.code == ClientErrorCode::kTimeout;
   if (!has_saved || !is_nobody_there) return error;
-  log::Warn("no meta server answers; starting with what was saved", {{"error", error.message}});
+  log::Warn("No meta server responds; starting from the saved metadata",
+            {{"error", error.message}});
   return {};
 }
 
@@ -231,7 +233,7 @@ Expected<ClusterPtr> Core::TakeSnapshot(const Answer& answer, Deadline deadline)
       cell_.Install(std::move(snapshot->cluster), clock().Now(), is_successor);
   if (installed == Installed::kOtherGroup) {
     return ClientError{ClientErrorCode::kUnavailable,
-                       answer.server + " belongs to no cluster, or to another one"};
+                       answer.server + " is not a member of this cluster"};
   }
   return cell_.Load();
 }
@@ -282,9 +284,9 @@ bool Core::MaySave() {
   const Status locked = saved_->Lock();
   if (!locked && !std::exchange(has_told_lock_, true)) {
     const bool is_taken = locked.error().code == ErrorCode::kUnavailable;
-    log::Warn(is_taken
-                  ? "another client saves in the same directory; this one will once that has ended"
-                  : "nothing can be saved in the client's directory",
+    log::Warn(is_taken ? "Another client uses the same directory; this client starts saving when "
+                         "that one exits"
+                       : "Cannot write to the client's directory",
               {{"error", locked.error().message}});
   }
   return locked.has_value();
@@ -304,7 +306,7 @@ bool Core::Save(const ClusterPtr& cluster) {
   }
   // It is tried again until it succeeds, and said once.
   if (!saved && !has_save_failed_) {
-    log::Warn("the metadata can't be saved", {{"error", saved.error().message}});
+    log::Warn("Failed to save the metadata", {{"error", saved.error().message}});
   }
   has_save_failed_ = !saved;
   return saved.has_value();
@@ -373,7 +375,7 @@ Expected<Metadata> Core::Await(const std::function<bool(const model::Cluster&)>&
   if (auto open = CheckOpen(); !open) return open.error();
   if (ClusterPtr cluster = cell_.Await(holds, deadline)) return Metadata(std::move(cluster));
   if (closing_.is_closed()) return ClosedError();
-  return ClientError{ClientErrorCode::kTimeout, "no such change before the deadline"};
+  return ClientError{ClientErrorCode::kTimeout, "the change did not arrive before the deadline"};
 }
 
 Freshness Core::freshness() const {

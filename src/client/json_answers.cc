@@ -63,7 +63,7 @@ Result<MetaServerStatus> ParseStatus(std::string_view body) {
   status.http_address = StringAt(object, "httpAddr");
   status.raft_address = StringAt(object, "raftAddr");
   if (status.node_type.empty() || !StringsAt(object, "peers", &status.peers)) {
-    return Fail(ErrorCode::kCorrupt, "the answer is no status of a server");
+    return Fail(ErrorCode::kCorrupt, "the response is not a server status");
   }
   return status;
 }
@@ -81,7 +81,7 @@ Result<Lease> ParseLease(std::string_view body) {
     lease.owner = owner->to_number<std::uint64_t>(error);
   }
   if (lease.name.empty() || owner == nullptr || !owner->is_number() || error) {
-    return Fail(ErrorCode::kCorrupt, "the answer is no lease");
+    return Fail(ErrorCode::kCorrupt, "the response is not a lease");
   }
   return lease;
 }

@@ -30,7 +30,7 @@ TEST(Config, WrongTypesAndBrokenFilesNameTheLine) {
   Config config;
   Warnings warnings;
   EXPECT_EQ(ApplyToml("[meta]\ndir = 7\n", &config, &warnings).error().message,
-            "key \"meta.dir\" in line 2: expected text in quotes");
+            "key \"meta.dir\" in line 2: expected a quoted string");
   EXPECT_EQ(ApplyToml("[meta]\nlease-duration = \"7\"\n", &config, &warnings).error().message,
             "key \"meta.lease-duration\" in line 2: time: missing unit in duration \"7\"");
   const Status broken = ApplyToml("\n\n[meta\n", &config, &warnings);
@@ -139,7 +139,7 @@ TEST(Config, ValuesThatCannotWorkNameTheLineAndWhatToWrite) {
     EXPECT_EQ(
         problems("\nhostname = \"" + host + "\"\n"),
         (Warnings{"key \"hostname\" in line 2: \"" + host +
-                  "\" is no host; write a name or an address without scheme and port, such as "
+                  "\" is not a host; write a name or an address without scheme and port, such as "
                   "\"meta1\" or \"fd00::1\""}));
   }
   EXPECT_EQ(
@@ -184,11 +184,12 @@ TEST(Config, MisspeltLoggingIsAWarningAndTheDefaultStays) {
   Warnings warnings;
   ASSERT_TRUE(ApplyToml("[logging]\nformat = \"jsn\"\nlevel = \"eror\"\n", &config, &warnings));
   EXPECT_EQ(config.logging.level, "info");
-  EXPECT_EQ(warnings,
-            (Warnings{"key \"logging.format\" in line 2: \"jsn\" is none of \"auto\", \"logfmt\", "
-                      "\"json\"; \"auto\" is used instead",
-                      "key \"logging.level\" in line 3: \"eror\" is none of \"debug\", \"info\", "
-                      "\"warn\", \"error\"; \"info\" is used instead"}));
+  EXPECT_EQ(
+      warnings,
+      (Warnings{"key \"logging.format\" in line 2: \"jsn\" is not one of \"auto\", \"logfmt\", "
+                "\"json\"; \"auto\" is used instead",
+                "key \"logging.level\" in line 3: \"eror\" is not one of \"debug\", \"info\", "
+                "\"warn\", \"error\"; \"info\" is used instead"}));
 }
 
 TEST(Config, EachListenerNeedsAPortOfItsOwn) {
@@ -202,10 +203,9 @@ TEST(Config, EachListenerNeedsAPortOfItsOwn) {
     return !Validate(config);
   };
   EXPECT_TRUE(collides("127.0.0.1:8091", "127.0.0.1:8091", ""));
-  EXPECT_EQ(
-      Validate(config).error().message,
-      "[meta] http-bind-address and [meta] bind-address both have port 8091; give each a port "
-      "of its own");
+  EXPECT_EQ(Validate(config).error().message,
+            "[meta] http-bind-address and [meta] bind-address both have port 8091; give each a "
+            "different port");
   EXPECT_TRUE(collides(":8091", "127.0.0.1:8089", "localhost:8091"));
   EXPECT_TRUE(collides("127.0.0.1:8091", "127.0.0.1:8089", "localhost:8091"));
   EXPECT_TRUE(collides("127.0.0.1:8091", "0.0.0.0:8084", "127.0.0.1:8084"));

@@ -62,8 +62,8 @@ Status CheckExposure(const Config& config) {
   if (exposures.empty() || config.meta.allow_insecure) return {};
   return Fail(ErrorCode::kPrecondition,
               exposures.front() +
-                  "; protect it, bind to a loopback address such as 127.0.0.1:8091, or accept "
-                  "that with allow-insecure = true in [meta]");
+                  "; enable that protection, bind to a loopback address such as 127.0.0.1:8091, or "
+                  "accept the risk with allow-insecure = true in [meta]");
 }
 
 }  // namespace almanac::server

@@ -35,7 +35,7 @@ struct NodeSetter {
   }
   Status operator()(std::string* target) const {
     const auto value = node.value_exact<std::string>();
-    if (!value) return WrongType("text in quotes");
+    if (!value) return WrongType("a quoted string");
     *target = *value;
     return {};
   }
@@ -56,11 +56,11 @@ struct NodeSetter {
   }
   Status operator()(std::vector<std::string>* target) const {
     const toml::array* array = node.as_array();
-    if (array == nullptr) return WrongType("a list of texts in quotes");
+    if (array == nullptr) return WrongType("a list of quoted strings");
     std::vector<std::string> items;
     for (const toml::node& item : *array) {
       const auto value = item.value_exact<std::string>();
-      if (!value) return WrongType("a list of texts in quotes");
+      if (!value) return WrongType("a list of quoted strings");
       items.push_back(*value);
     }
     *target = std::move(items);
@@ -213,7 +213,7 @@ Result<Findings> Read(std::string_view text, Config* config) {
                               what.find("interpret") != std::string::npos;
     return Fail(ErrorCode::kInvalid,
                 "line " + std::to_string(e.source().begin.line) + ": " +
-                    (quotes_value ? "a value that can't be read; put text in quotes" : what));
+                    (quotes_value ? "invalid value; put strings in quotes" : what));
   }
 }
 

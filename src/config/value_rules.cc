@@ -50,7 +50,7 @@ std::optional<ValueProblem> CheckWord(std::string_view value, std::string_view f
   std::string all;
   for (const std::string_view word : words) all += (all.empty() ? "" : ", ") + InQuotes(word);
   return ValueProblem{
-      InQuotes(value) + " is none of " + all + "; " + InQuotes(fallback) + " is used instead",
+      InQuotes(value) + " is not one of " + all + "; " + InQuotes(fallback) + " is used instead",
       true};
 }
 
@@ -96,8 +96,8 @@ std::optional<ValueProblem> FindValueProblem(std::string_view section, std::stri
       return std::nullopt;
     }
     return ValueProblem{InQuotes(config.hostname) +
-                        " is no host; write a name or an address without scheme and port, such as "
-                        "\"meta1\" or \"fd00::1\""};
+                        " is not a host; write a name or an address without scheme and port, such "
+                        "as \"meta1\" or \"fd00::1\""};
   }
   if (section == "meta" && name == "join") {
     const auto wrong = std::ranges::find_if_not(config.meta.join, IsHostPort);
@@ -131,7 +131,7 @@ std::string FindSharedPort(const Config& config) {
     for (std::size_t j = i + 1; j < listeners.size(); ++j) {
       if (!Collide(listeners[i], listeners[j])) continue;
       return std::string(listeners[i].key) + " and " + std::string(listeners[j].key) +
-             " both have port " + listeners[i].port + "; give each a port of its own";
+             " both have port " + listeners[i].port + "; give each a different port";
     }
   }
   return "";

@@ -51,9 +51,8 @@ inline constexpr std::string_view kWipeMarkSuffix = ".wipe";
 /// What an operator does with a member whose state can't be used; ends messages that refuse it.
 inline constexpr std::string_view kRejoinAdvice =
     "remove this node from the cluster with `influxd-ctl remove-meta -force -tcpAddr <raft "
-    "address> <address>` on another server, empty its meta directory, start it, and add it again, "
-    "on that other server too, with `influxd-ctl add-meta <address>`; a cluster of one needs a "
-    "copy "
-    "of the directory";
+    "address> <address>` on another server, empty its meta directory, start it, and run "
+    "`influxd-ctl add-meta <address>` on that other server; a single-node cluster must be restored "
+    "from a backup";
 
 }  // namespace almanac::consensus

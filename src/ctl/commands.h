@@ -58,7 +58,7 @@ inline constexpr std::string_view kRaftAddressRequired = "-tcpAddr is required w
                                                               const std::string& address);
 /// Of a change that was sent and not answered; a command that shows it follows.
 inline constexpr std::string_view kMayHaveBeenDone =
-    "it may have been done all the same; look before you run it again: ";
+    "the change may have been applied; check before you retry: ";
 /// An error of what the original doesn't have: names the node, and what to do.
 [[nodiscard]] tl::unexpected<CommandError> NewError(CommandError error);
 /// Prints it as the command's, and returns the exit status.

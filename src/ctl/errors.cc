@@ -61,27 +61,28 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
     case 0:
       if (std::string step = TlsStep(invocation, refusal); !step.empty()) return step;
       if (refusal.node != invocation.flags().bind) {
-        return "see that " + refusal.node + " is up and can be reached from here";
+        return "check that " + refusal.node + " is running and reachable from this machine";
       }
-      return "name a meta server that is up: " +
+      return "use a meta node that is running: " +
              invocation.Run("<host:8091>", invocation.command_line());
     case 401:
-      return "say who asks: " + invocation.RunHereAs(kByPassword, invocation.command_line());
+      return "authenticate: " + invocation.RunHereAs(kByPassword, invocation.command_line());
     case 403:
-      return "it takes an admin user: " +
+      return "this needs an admin user: " +
              invocation.RunHereAs(kByPassword, invocation.command_line());
     case 503:
       // The admin service has no such page.
-      return "see why: " + invocation.Run(is_admin ? "<host:8091>" : refusal.node, "health");
+      return "to see why, run: " +
+             invocation.Run(is_admin ? "<host:8091>" : refusal.node, "health");
     default:
       if (refusal.kind == http::ErrorKind::kNoAdminUser) {
-        return "until there is one, the cluster's own token is let in: " +
+        return "until an admin user exists, use the cluster's internal token: " +
                invocation.RunHereAs(
                    " -auth-type jwt -secret-file <a file with internal-shared-secret>",
                    invocation.command_line()) +
-               "; then make the admin user (docs/security.md#turn-on-authentication)";
+               "; then create the admin user (docs/security.md#turn-on-authentication)";
       }
-      return "see what is there: " + invocation.Run(refusal.node, "show");
+      return "to list the nodes, run: " + invocation.Run(refusal.node, "show");
   }
 }
 

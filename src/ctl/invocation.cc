@@ -44,27 +44,25 @@ const FlagTable<GlobalFlags>& GlobalFlagTable() {
   static const FlagTable<GlobalFlags> table = {
       {"bind", "host:port", "HTTP address of a meta node (default localhost:8091)",
        &GlobalFlags::bind},
-      {"bind-tls", "", "use https", &GlobalFlags::bind_tls},
+      {"bind-tls", "", "use HTTPS", &GlobalFlags::bind_tls},
       {"k", "", "skip certificate verification (with -bind-tls)", &GlobalFlags::insecure},
-      {"auth-type", "none|basic|jwt", "how to show who asks (default none)",
+      {"auth-type", "none|basic|jwt",
+       "authentication method (default: basic with -user or -pwd, jwt with -secret, else none)",
        &GlobalFlags::auth_type},
-      {"user", "name", "user of basic, or of the token", &GlobalFlags::user},
-      {"pwd", "password", "password of basic (or INFLUXD_CTL_PWD in the environment)",
-       &GlobalFlags::password},
+      {"user", "name", "user name, for basic or jwt", &GlobalFlags::user},
+      {"pwd", "password", "password for basic (or set INFLUXD_CTL_PWD)", &GlobalFlags::password},
       {"secret", "text",
-       "what tokens are signed with: shared-secret, or internal-shared-secret without -user (or "
-       "INFLUXD_CTL_SECRET in the environment)",
+       "key that signs jwt tokens: shared-secret with -user, else internal-shared-secret (or set "
+       "INFLUXD_CTL_SECRET)",
        &GlobalFlags::secret},
-      {"pwd-file", "path", "a file with the password, instead of -pwd",
-       &GlobalFlags::password_file},
-      {"secret-file", "path", "a file with the secret, instead of -secret",
-       &GlobalFlags::secret_file},
-      {"admin", "host:port", "ask this admin service (default of influxd_ctl: localhost:8084)",
+      {"pwd-file", "path", "read the password from a file", &GlobalFlags::password_file},
+      {"secret-file", "path", "read the secret from a file", &GlobalFlags::secret_file},
+      {"admin", "host:port", "use this admin service (default for influxd_ctl: localhost:8084)",
        &GlobalFlags::admin},
       {"timeout", "duration",
-       "how long to wait for an answer (default 1m15s; 24h where shards are moved)",
+       "request timeout (default 1m15s; 24h for copy-shard and remove-shard)",
        &GlobalFlags::timeout},
-      {"config", "path", "accepted and not used", &GlobalFlags::config},
+      {"config", "path", "ignored; accepted for compatibility", &GlobalFlags::config},
   };
   return table;
 }
@@ -115,11 +113,11 @@ Status Invocation::CheckListed(const std::string& by, const std::string& address
       listed ? ParseCluster(listed->body) : Result<ShownCluster>(tl::unexpected(listed.error()));
   if (!cluster || listed->status != 200) {
     return Fail(ErrorCode::kUnavailable,
-                by + " doesn't say which meta nodes its cluster has (" +
+                by + " did not list the meta nodes of its cluster (" +
                     (cluster ? ErrorTextOf(listed->body) : cluster.error().message) + ")");
   }
   if (HasMetaNode(*cluster, address)) return {};
-  return Fail(ErrorCode::kDenied, address + " is no meta node of the cluster of " + by);
+  return Fail(ErrorCode::kDenied, address + " is not a meta node in the cluster of " + by);
 }
 
 Status Invocation::MayAuthorize(const std::string& trusted, const std::string& address) {
@@ -134,8 +132,8 @@ Result<std::string> Invocation::FollowRedirect(const http::ClientResponse& respo
   if (!target) return tl::unexpected(target.error());
   if (!CheckListed(from, target->address, deadline)) {
     return Fail(ErrorCode::kDenied, from + " redirects to " + target->address +
-                                        ", which is no meta node of its cluster, so no "
-                                        "credentials were sent there; if you trust it: -bind " +
+                                        ", which is not a meta node of its cluster, so no "
+                                        "credentials were sent there; if you trust it, use -bind " +
                                         target->address);
   }
   *path = std::move(target->target);

@@ -21,7 +21,7 @@ Result<json::value> ParseJson(std::string_view body) {
 Result<json::object> ParseObject(std::string_view body) {
   auto value = ParseJson(body);
   if (!value) return tl::unexpected(value.error());
-  if (!value->is_object()) return Fail(ErrorCode::kInvalid, "the answer is no JSON object");
+  if (!value->is_object()) return Fail(ErrorCode::kInvalid, "the response is not a JSON object");
   return std::move(value->as_object());
 }
 
@@ -141,7 +141,7 @@ Result<std::vector<ShownShard>> ParseShards(std::string_view body) {
   if (!value) return tl::unexpected(value.error());
   std::vector<ShownShard> shards;
   if (value->is_null()) return shards;
-  if (!value->is_array()) return Fail(ErrorCode::kInvalid, "the answer is no list of shards");
+  if (!value->is_array()) return Fail(ErrorCode::kInvalid, "the response is not a list of shards");
   for (const json::value& item : value->as_array()) {
     if (item.is_object()) shards.push_back(Shard(item.as_object()));
   }
@@ -173,7 +173,7 @@ Result<ShownHealth> ParseHealth(std::string_view body) {
   health.verdict = Text(*object, "verdict");
   if (health.verdict.empty()) {
     const std::string error = Text(*object, "error");
-    return Fail(ErrorCode::kInvalid, error.empty() ? "the answer has no verdict" : error);
+    return Fail(ErrorCode::kInvalid, error.empty() ? "the response is not a health report" : error);
   }
   health.is_ready = Flag(*object, "ready");
   ForEachObject(*object, "reasons", [&](const json::object& item) {

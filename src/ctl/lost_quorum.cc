@@ -22,7 +22,7 @@ CommandResult CheckIsLed(Invocation& invocation) {
   }
   return OperationError(HasNoLeader(bind) + "; up: " + (up.empty() ? "none" : up) +
                         "; down: " + (down.empty() ? "none" : down) +
-                        "; start those that are down, then try again");
+                        "; start the nodes that are down, then retry");
 }
 
 }  // namespace almanac::ctl

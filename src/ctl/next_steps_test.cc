@@ -42,31 +42,32 @@ TEST_F(CtlNextStep, KeepsTheFlagsThatWereGiven) {
   const std::vector<std::string> line = {"-bind", node_.address(), "-auth-type", "basic", "-user",
                                          "ann",   "-pwd",          "hidden",     "show"};
   Refuse("/show-cluster", 500, "no");
-  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", line)),
-            "see what is there: influxd-ctl" + at_ + " -auth-type basic -user ann -pwd .. show\n");
+  EXPECT_EQ(
+      NextOf(CallAsPerson("influxd-ctl", line)),
+      "to list the nodes, run: influxd-ctl" + at_ + " -auth-type basic -user ann -pwd .. show\n");
   Refuse("/show-cluster", 401, "no");
   EXPECT_EQ(
       NextOf(CallAsPerson("influxd-ctl", line)),
-      "say who asks: influxd-ctl" + at_ + " -auth-type basic -user <name> -pwd-file <path> show\n");
+      "authenticate: influxd-ctl" + at_ + " -auth-type basic -user <name> -pwd-file <path> show\n");
   Refuse("/show-cluster", 503, "busy");
-  EXPECT_EQ(NextOf(Call("influxd-ctl", line)), "see why: influxd-ctl" + at_ + " health\n")
+  EXPECT_EQ(NextOf(Call("influxd-ctl", line)), "to see why, run: influxd-ctl" + at_ + " health\n")
       << "scripts may compare it";
 }
 
 TEST_F(CtlNextStep, NamesTheAdminServiceByItsOwnFlag) {
   Refuse("/show", 500, "no");
   EXPECT_EQ(NextOf(CallAsPerson("influxd_ctl", {"-admin", node_.address(), "show"})),
-            "see what is there: influxd_ctl -admin " + node_.address() + " show\n");
+            "to list the nodes, run: influxd_ctl -admin " + node_.address() + " show\n");
   Refuse("/remove-meta", 404, "no");
   EXPECT_EQ(NextOf(CallAsPerson("influxd_ctl", {"-admin", node_.address(), "remove-meta", "a:1"})),
-            "see what is there: influxd_ctl -admin " + node_.address() + " show\n");
+            "to list the nodes, run: influxd_ctl -admin " + node_.address() + " show\n");
 }
 
 TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
   Refuse("/show-cluster", 400, "must create admin user first");
   const std::string next = NextOf(CallAsPerson("influxd-ctl", {"-bind", node_.address(), "show"}));
   EXPECT_NE(next.find(at_ + " -auth-type jwt -secret-file <a file with internal-shared-secret> "
-                            "show; then make the admin user"),
+                            "show; then create the admin user"),
             std::string::npos)
       << next;
 }
@@ -86,7 +87,7 @@ TEST_F(CtlNextStep, SaysWhichPortANodeIsAddedBy) {
                 " is not the TCP port of a data node: it is the HTTP port of a meta node; use the "
                 "port of the data node's bind-address (default 8088)\n");
   EXPECT_EQ(NextOf(add("add-meta", target.address())),
-            "see what is there: influxd-ctl" + at_ + " show\n");
+            "to list the nodes, run: influxd-ctl" + at_ + " show\n");
   target.Set("/status", 200, R"({"nodeType":"data"})");
   EXPECT_EQ(add("add-meta", target.address()).err,
             "add-meta: operation exited with error: " + target.address() +

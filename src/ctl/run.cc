@@ -44,7 +44,7 @@ void PrintUsage(const Environment& environment) {
                       std::string(command.arguments),
                   command.summary, out);
   }
-  PrintHelpLine("help [command]", "print this, or with one more argument a command's flags", out);
+  PrintHelpLine("help [command]", "print this help, or the help for one command", out);
   out << "\nThe flags are:\n\n";
   PrintFlags(GlobalFlagTable(), out);
 }
@@ -122,19 +122,19 @@ CommandResult RunChange(const Command& command, const CommandFlags& flags,
 CommandResult RunChecked(const Command& command, const CommandFlags& flags,
                          const Arguments& arguments, Invocation& invocation) {
   if (flags.output != "text" && flags.output != "json") {
-    return NewError(CommandError{true, "invalid -o: " + flags.output, "it is text or json"});
+    return NewError(CommandError{true, "invalid -o: " + flags.output, "use text or json"});
   }
   const auto is_given = [&invocation](std::string_view flag) {
     return std::ranges::find(invocation.flags().named, flag) != invocation.flags().named.end();
   };
   if (!command.takes_admin && is_given("admin") && !is_given("bind")) {
     return NewError(CommandError{
-        true, "the admin service does not do this",
-        "name a meta server instead of -admin: " + invocation.Run("<host:8091>", command.name)});
+        true, "the admin service does not support this command",
+        "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
   if (flags.wait < Duration::zero()) {
-    return NewError(CommandError{true, "invalid -wait: it is negative", ""});
+    return NewError(CommandError{true, "invalid -wait: must not be negative", ""});
   }
   if (auto checked = command.change->check(invocation, flags, arguments); !checked) return checked;
   if (command.name == "remove-meta" && flags.force && flags.tcp_address.empty() &&
@@ -195,7 +195,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   }
   invocation.PrintAnswer();
   if (result && !environment.out.flush()) {
-    result = NewError(CommandError{false, "the answer can't be written to standard output", ""});
+    result = NewError(CommandError{false, "cannot write to standard output", ""});
   }
   return result ? 0 : PrintError(invocation, command.name, result.error());
 }
@@ -303,7 +303,7 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
   }
   if (!HasValidAddresses(flags, environment.err)) return flags.admin.empty() ? 1 : 2;
   if (flags.timeout < Duration::zero()) {
-    environment.err << "invalid -timeout: it is negative\n";
+    environment.err << "invalid -timeout: must not be negative\n";
     return 2;
   }
   if (const Status read = ReadSecrets(environment.files, &flags); !read) {

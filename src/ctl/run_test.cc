@@ -138,8 +138,7 @@ TEST(CtlArguments, OfWhatTheOriginalLacksEndWith2) {
     return ran.err;
   };
   for (const std::string command : {"show", "show-shards", "health", "leases"}) {
-    EXPECT_EQ(complaint({command, "-o", "xml"}),
-              command + ": invalid -o: xml\nit is text or json\n");
+    EXPECT_EQ(complaint({command, "-o", "xml"}), command + ": invalid -o: xml\nuse text or json\n");
   }
   EXPECT_EQ(complaint({"health", "x"}), "health: unexpected extra arguments: [x]\n");
   EXPECT_EQ(complaint({"raft", "x"}), "raft: unexpected extra arguments: [x]\n");
@@ -148,7 +147,7 @@ TEST(CtlArguments, OfWhatTheOriginalLacksEndWith2) {
   EXPECT_EQ(complaint({"backup", "-strategy", "full", "a"}),
             "backup: only the metadata can be saved here, and not the points\nsay -strategy "
             "only-meta, and save the points on the data nodes: influxd backup\n");
-  EXPECT_EQ(complaint({"-timeout", "-1s", "show"}), "invalid -timeout: it is negative\n");
+  EXPECT_EQ(complaint({"-timeout", "-1s", "show"}), "invalid -timeout: must not be negative\n");
   const Ran nobody = Call("influxd-ctl", {"-bind", kNobody, "health"});
   EXPECT_EQ(nobody.status, 1);
   EXPECT_TRUE(nobody.err.starts_with("health: Get \"http://127.0.0.1:1/health\": ")) << nobody.err;
@@ -229,7 +228,7 @@ TEST(CtlAnswer, ThatCannotBeWrittenIsAFailure) {
   const SystemClock clock;
   const Environment environment{clock, in, full, err, "influxd-ctl", "localhost", ""};
   EXPECT_EQ(ctl::Run({"completion"}, environment), 1);
-  EXPECT_EQ(err.str(), "completion: the answer can't be written to standard output\n");
+  EXPECT_EQ(err.str(), "completion: cannot write to standard output\n");
 }
 
 TEST(CtlPrompt, WithoutInputNothingIsRemovedAndSomebodyHearsOfIt) {
@@ -245,7 +244,7 @@ TEST(CtlText, HoldsNamesOnTheirLine) {
   EXPECT_NE(asked.err.find("invalid address \"a\\u001b[2J\\u000a:1\""), std::string::npos)
       << asked.err;
   const Ran refused = Call("influxd-ctl", {"health", "-o", "\x1b[2J\n"});
-  EXPECT_EQ(refused.err, "health: invalid -o: \\u001b[2J\\u000a\nit is text or json\n");
+  EXPECT_EQ(refused.err, "health: invalid -o: \\u001b[2J\\u000a\nuse text or json\n");
 }
 
 TEST(CtlToken, IsSignedWithTheSecretAndExpires) {
@@ -304,10 +303,9 @@ TEST(CtlToken, TakesItsSecretFromAFile) {
 TEST(CtlAdmin, NobodyIsAskedInItsPlace) {
   const Ran ran = Call("influxd-ctl", {"-admin", kNobody, "truncate-shards"});
   EXPECT_EQ(ran.status, 2);
-  EXPECT_EQ(
-      ran.err,
-      "truncate-shards: the admin service does not do this\n"
-      "name a meta server instead of -admin: influxd-ctl -bind <host:8091> truncate-shards\n");
+  EXPECT_EQ(ran.err,
+            "truncate-shards: the admin service does not support this command\n"
+            "use -bind instead of -admin: influxd-ctl -bind <host:8091> truncate-shards\n");
 }
 
 TEST(CtlAdmin, HasTheOtherToolsManners) {

@@ -88,7 +88,7 @@ std::string WhyNotTheSame(const ShownState& state, const std::string& http_addre
   if (named == members.end() || named->raft_address == raft_address) return "";
   const auto other = std::ranges::find(members, raft_address, &ShownMember::raft_address);
   return "the Raft address of " + http_address + " is " + named->raft_address + "; " +
-         raft_address + " is that of " +
+         raft_address + " belongs to " +
          (other == members.end() ? "no member" : other->http_address);
 }
 
@@ -182,8 +182,8 @@ CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& me
   if (ids.empty()) return {};
   return tl::unexpected(
       CommandError{false, address + " holds the only copy of shards " + ListOf(ids),
-                   "see who owns what: " + invocation.Run(meta, "show-shards") +
-                       "; copy it elsewhere first (copy-shard), or give it up with -force"});
+                   "list the owners: " + invocation.Run(meta, "show-shards") +
+                       "; copy the shards with copy-shard first, or discard them with -force"});
 }
 
 std::string Count(std::size_t number, std::string_view what) {

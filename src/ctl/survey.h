@@ -55,7 +55,7 @@ struct Survey {
 [[nodiscard]] std::string HasNoLeader(const std::string& asked);
 /// Of the last meta node: why it should not be removed.
 inline constexpr std::string_view kIsLastOne =
-    "it is the last one: all metadata are deleted with it";
+    "this is the last meta node, so removing it deletes all metadata";
 /// Why the two are not of one member, where the member at `http_address` has another Raft address;
 /// else empty.
 [[nodiscard]] std::string WhyNotTheSame(const ShownState& state, const std::string& http_address,

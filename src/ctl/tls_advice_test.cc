@@ -92,8 +92,8 @@ TEST_F(CtlTls, LeaveNamesADataNodeThatSaysNothing) {
   ASSERT_TRUE(silent) << silent.error().message;
   const Ran left =
       Call("influxd-ctl", {"-bind-tls", "-k", "-timeout", "300ms", "leave", "-y"}, {}, host);
-  ExpectAdvice(left, "http://127.0.77.90:8088/status\": no answer in time",
-               "see that 127.0.77.90:8088 is up and can be reached from here");
+  ExpectAdvice(left, "http://127.0.77.90:8088/status\": timed out waiting for the response",
+               "check that 127.0.77.90:8088 is running and reachable from this machine");
 }
 
 }  // namespace

@@ -68,10 +68,11 @@ CommandResult AwaitEverywhere(Invocation& invocation, const std::vector<std::str
   const Deadline deadline = clock.Now() + patience;
   const auto state = AskHowFar(invocation, witnesses, deadline);
   if (!state) {
-    return NewError(CommandError{
-        false,
-        "it is done, but within " + FormatGoDuration(patience) + " nobody said how far the log is",
-        "see why: " + invocation.Run(witnesses.front(), "health")});
+    return NewError(
+        CommandError{false,
+                     "the change was applied, but within " + FormatGoDuration(patience) +
+                         " no server reported its log index",
+                     "to see why, run: " + invocation.Run(witnesses.front(), "health")});
   }
   Missing missing;
   for (const ShownMember& member : state->members) missing.emplace(member.http_address, 0);
@@ -85,7 +86,7 @@ CommandResult AwaitEverywhere(Invocation& invocation, const std::vector<std::str
   for (const auto& [address, applied] : missing) {
     names.push_back(address);
     if (!applied) {
-      invocation.Warn(address + " does not answer; it will have the change when it is back");
+      invocation.Warn(address + " is unreachable; it applies the change when it returns");
       continue;
     }
     late += (late.empty() ? "" : ", ") + address + " (at entry " + std::to_string(*applied) +
@@ -97,9 +98,11 @@ CommandResult AwaitEverywhere(Invocation& invocation, const std::vector<std::str
                      << ", Index " << state->index << "\n";
     return {};
   }
-  return NewError(CommandError{
-      false, "it is done, but after " + FormatGoDuration(patience) + " not applied by " + late,
-      "see how far they are: " + invocation.Run(witnesses.front(), "raft")});
+  return NewError(
+      CommandError{false,
+                   "the change was applied, but after " + FormatGoDuration(patience) +
+                       " it has not reached " + late,
+                   "to see their progress, run: " + invocation.Run(witnesses.front(), "raft")});
 }
 
 }  // namespace almanac::ctl

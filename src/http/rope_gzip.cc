@@ -78,7 +78,7 @@ const Packed& PackedOf(const Rope& rope) {
                                 : &rope.Leave(std::make_unique<Packed>(rope.ToString()));
   }
   const auto* packed = dynamic_cast<const Packed*>(note);
-  CHECK(packed != nullptr, "a rope with a note of somebody else");
+  CHECK(packed != nullptr, "a rope has an annotation of an unknown type");
   return *packed;
 }
 

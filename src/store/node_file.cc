@@ -49,7 +49,7 @@ class Keys {
       return static_cast<std::uint64_t>(value->get_int64());
     }
     if (value != nullptr && value->is_uint64()) return value->get_uint64();
-    Wrong(key, "a number that is not negative");
+    Wrong(key, "a non-negative number");
     return 0;
   }
   std::string Text(std::string_view key) {
@@ -60,8 +60,8 @@ class Keys {
   }
   void Wrong(std::string_view key, std::string_view expected) {
     if (what_.empty()) {
-      what_ =
-          "its key \"" + std::string(key) + "\" should be there, and be " + std::string(expected);
+      what_ = "its key \"" + std::string(key) + "\" must be present and must be " +
+              std::string(expected);
     }
   }
   [[nodiscard]] const std::string& what() const { return what_; }
@@ -206,9 +206,9 @@ Status NodeFile::CheckNeverThere() const {
 }
 
 tl::unexpected<Error> NodeFile::Corrupt(const std::string& what) const {
-  return Fail(ErrorCode::kCorrupt,
-              JoinPath(directory_, kName) + " is not as it was written: " + what +
-                  "; restore it from a backup, or " + std::string(consensus::kRejoinAdvice));
+  return Fail(ErrorCode::kCorrupt, JoinPath(directory_, kName) + " is corrupt: " + what +
+                                       "; restore it from a backup, or " +
+                                       std::string(consensus::kRejoinAdvice));
 }
 
 }  // namespace almanac::store

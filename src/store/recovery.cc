@@ -84,7 +84,7 @@ std::shared_ptr<const model::Cluster> RecoveredCluster(const model::Cluster& clu
   model::MemberList members = *internal.members;
   std::erase_if(members.members,
                 [self](const model::Member& member) { return member.raft_id != self; });
-  CHECK(members.members.size() == 1, "the node that is recovered is not on record");
+  CHECK(members.members.size() == 1, "the node being recovered is not a recorded member");
   internal.members = model::Ref<model::MemberList>(std::move(members));
   internal.removals = model::Ref<model::RemovalJobs>();
   return std::make_shared<const model::Cluster>(std::move(state), std::move(internal),
@@ -102,8 +102,8 @@ Result<std::optional<Recovery>> RecoveryFile::Load() const {
   if (!recovery) {
     return Fail(ErrorCode::kCorrupt,
                 path +
-                    " is not as it was written, or a newer version wrote it; restore the meta "
-                    "directory from the copy that was made before the recovery");
+                    " is corrupt, or a newer version wrote it; restore the meta directory from the "
+                    "copy that was made before the recovery");
   }
   return std::optional(*recovery);
 }

@@ -237,14 +237,15 @@ void Store::ReadBarrier(consensus::StatusDone done) {
     return;
   }
   // As long as a command: a disk that hangs takes the raft loop with it, and its answers.
-  const auto waiter = pending_.Add(
-      clock_.Now() + limits::kProposalTimeout,
-      [done = std::move(done)](const Result<Executed>& passed) {
-        if (passed) return done({});
-        const bool is_late = passed.error().code == ErrorCode::kUnknownOutcome;
-        done(is_late ? Fail(ErrorCode::kUnavailable, "no proof of leadership within 10 s")
-                     : tl::unexpected(passed.error()));
-      });
+  const auto waiter =
+      pending_.Add(clock_.Now() + limits::kProposalTimeout,
+                   [done = std::move(done)](const Result<Executed>& passed) {
+                     if (passed) return done({});
+                     const bool is_late = passed.error().code == ErrorCode::kUnknownOutcome;
+                     done(is_late ? Fail(ErrorCode::kUnavailable,
+                                         "a majority did not confirm the leader within 10 s")
+                                  : tl::unexpected(passed.error()));
+                   });
   consensus->ReadBarrier([waiter](const Status& passed) {
     waiter->Complete(passed ? Result<Executed>(Executed{}) : tl::unexpected(passed.error()));
   });

@@ -125,7 +125,7 @@ Result<std::int32_t> DecodeCommandType(std::string_view bytes, Source source) {
   const bool is_own = *type >= model::kFirstOwnType;
   if (is_own && source == Source::kLog && ReaderOf(*type) == nullptr) {
     return Fail(ErrorCode::kPrecondition,
-                "command of type " + std::to_string(*type) + ", which only a newer version knows");
+                "command of type " + std::to_string(*type) + ", which needs a newer version");
   }
   if (ReaderOf(*type) == nullptr || (is_own && source == Source::kClient)) {
     return Refused("unknown type " + std::to_string(*type));

@@ -145,12 +145,12 @@ std::string EncodeBareRequest(RecordType type) { return std::string(1, static_ca
 Result<std::size_t> DecodeAnswerHead(std::string_view head, RecordType request,
                                      std::size_t length_max) {
   if (head.size() != kRecordHeadBytes) {
-    return Fail(ErrorCode::kCorrupt, "an answer without its nine bytes of type and length");
+    return Fail(ErrorCode::kCorrupt, "the response lacks its 9-byte header");
   }
   const auto type = static_cast<std::uint8_t>(head[0]);
   if (type != AnswerType(request)) {
-    return Fail(ErrorCode::kCorrupt, "an answer of type " + std::to_string(type) +
-                                         " to a request of type " +
+    return Fail(ErrorCode::kCorrupt, "not a data node's response: message type " +
+                                         std::to_string(type) + " for a request of type " +
                                          std::to_string(static_cast<int>(request)));
   }
   std::uint64_t length = 0;
@@ -158,8 +158,8 @@ Result<std::size_t> DecodeAnswerHead(std::string_view head, RecordType request,
   // A negative length is a huge one here.
   if (length > length_max) {
     return Fail(ErrorCode::kCorrupt,
-                "an answer of " + std::to_string(static_cast<std::int64_t>(length)) +
-                    " bytes; at most " + std::to_string(length_max) + " are taken");
+                "the response has " + std::to_string(static_cast<std::int64_t>(length)) +
+                    " bytes; at most " + std::to_string(length_max) + " are accepted");
   }
   return static_cast<std::size_t>(length);
 }

@@ -177,7 +177,7 @@ TEST(SnapshotCodec, AFullTableOfSessionsComesBack) {
   sessions.push_back({model::ClientId{2}, 0, 0, {{1, MetaIndex(1), {}}}});
   state.sessions = model::ClientSessions::FromOldest(sessions);
   EXPECT_EQ(ErrorOf(Encode(model::Cluster(model::PublicState{}, state))),
-            "snapshot: more client sessions than there can be");
+            "snapshot: too many client sessions");
 }
 
 TEST(SnapshotCodec, AnErrorOfTheSinkStopsTheWriting) {

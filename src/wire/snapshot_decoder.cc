@@ -168,7 +168,7 @@ class StateBuilder {
 
   [[nodiscard]] Status CloseSessions() {
     if (sessions_.size() > limits::kClientsMax || outcomes_ > limits::kOutcomesMax) {
-      return Damaged("more client sessions than there can be");
+      return Damaged("too many client sessions");
     }
     std::vector<model::ClientId> clients;
     clients.reserve(sessions_.size());
@@ -187,7 +187,7 @@ class StateBuilder {
     if (Status status = Decode(bytes, &lease); !status) return status;
     auto& leases = leases_.leases;
     if (!leases.empty() && leases.back().name >= lease.name) return Damaged("lease out of order");
-    if (leases.size() >= limits::kLeasesMax) return Damaged("more leases than there can be");
+    if (leases.size() >= limits::kLeasesMax) return Damaged("too many leases");
     leases.push_back(std::move(lease));
     return {};
   }

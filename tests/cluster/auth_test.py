@@ -170,7 +170,7 @@ class Auth(unittest.TestCase):
                            ("/remove-meta", {})):
             status, _, answer = ask(leader, "POST", path, joe, form=form)
             self.assertEqual((status, error(answer)),
-                             (403, 'user "joe" may not add or remove nodes; it takes an admin user'), path)
+                             (403, 'user "joe" may not add or remove nodes; it needs an admin user'), path)
             self.assertEqual(ask(leader, "POST", path, {}, form=form)[0], 401)
         self.assertEqual(ask(leader, "GET", "/remove-meta", joe)[0], 403)
         for path in ("/enlist", "/readdress", "/confirm-removal"):
@@ -512,7 +512,7 @@ class Listed(unittest.TestCase):
                 watch.terminate()
 
     def a_user_changes_himself_only(self, ask, leader, joe, ann, list_evil):
-        denied = (403, 'user "joe" may not do this; it takes an admin user')
+        denied = (403, 'user "joe" may not do this; it needs an admin user')
         make = wire.encode_command(wire.command("CreateUser", Name="joe2", Hash=GO_HASH, Admin=True))
         for body in (list_evil, make, wire.encode_command(wire.command("DropDatabase", Name="x"))):
             status, _, answer = ask(leader, "POST", "/execute", joe, body=body)

@@ -57,27 +57,27 @@ class DryRun(unittest.TestCase):
             self.assertIn(NOBODY + " is unreachable: ", against[0])
             self.assertEqual(self.plan(cluster, ask, "add-data", first.tcp)[0], 0, "attached again")
             self.assertEqual(self.plan(cluster, ask, "remove-data", owner.tcp)[2],
-                             ["the only copy is there of 1 shard: " + shard])
+                             ["the node has the only copy of 1 shard: " + shard])
             self.assertEqual(self.plan(cluster, ask, "remove-data", other.tcp)[1][0],
                              "remove data node %d at %s, an owner of 1 shard" % (other.node_id(), other.tcp))
             self.assertEqual(self.plan(cluster, ask, "remove-data", spare.tcp)[2],
-                             [spare.tcp + " is no data node of this cluster"])
+                             [spare.tcp + " is not a data node of this cluster"])
             self.assertEqual(self.plan(cluster, ask, "update-data", first.tcp, spare.tcp)[0], 0)
             self.assertEqual(self.plan(cluster, ask, "update-data", first.tcp, second.tcp)[2],
-                             [second.tcp + " is a data node of this cluster already"])
+                             [second.tcp + " is already a data node of this cluster"])
             self.assertEqual(self.plan(cluster, ask, "copy-shard", owner.tcp, other.tcp, shard), (
                 0, ["copy shard %s (one.rp) from %s to %s, which then owns it too" % (shard, owner.tcp, other.tcp)], []))
             self.assertEqual(self.plan(cluster, ask, "copy-shard", other.tcp, owner.tcp, shard)[2],
-                             [other.tcp + " does not own it", owner.tcp + " owns it already"])
-            self.assertEqual(self.plan(cluster, ask, "remove-shard", owner.tcp, shard)[2], ["it is the only copy"])
+                             [other.tcp + " does not own the shard", owner.tcp + " already owns the shard"])
+            self.assertEqual(self.plan(cluster, ask, "remove-shard", owner.tcp, shard)[2], ["this is the only copy of the shard"])
             self.assertEqual(self.plan(cluster, ask, "remove-shard", owner.tcp, "999")[2], ["there is no shard 999"])
             self.assertEqual(self.plan(cluster, ask, "truncate-shards")[0], 0)
             self.assertEqual(cluster.wait_equal()["public_digest"], before["public_digest"], "nothing was changed")
 
             status, out, err = ctl(cluster, ask, "remove-data", owner.tcp)
             self.assertEqual((status, out), (1, ""), "as the plan said")
-            self.assertEqual(err.splitlines()[1:], ["see who owns what: influxd-ctl -bind %s show-shards; copy it elsewhere "
-                                                    "first (copy-shard), or give it up with -force" % ask.http])
+            self.assertEqual(err.splitlines()[1:], ["list the owners: influxd-ctl -bind %s show-shards; copy the shards "
+                                                    "with copy-shard first, or discard them with -force" % ask.http])
 
     def test_meta_nodes(self):
         with harness.Cluster() as cluster:
@@ -92,24 +92,24 @@ class DryRun(unittest.TestCase):
             self.assertEqual(self.plan(cluster, others[0], "add-meta", spare.http), (
                 0, ["add meta node %s to the cluster of %s, which has 3 meta nodes" % (spare.http, others[0].http)], []))
             self.assertEqual(self.plan(cluster, spare, "add-meta", spare.http),
-                             (0, ["make a new cluster of " + spare.http], []))
+                             (0, ["create a new cluster on " + spare.http], []))
             self.assertIn("is a member of another cluster", self.plan(cluster, spare, "add-meta", leader.http)[2][0])
             self.assertIn("already", self.plan(cluster, leader, "add-meta", others[0].http)[1][0])
             self.assertEqual(self.plan(cluster, leader, "remove-meta", others[0].http)[0], 0)
             self.assertEqual(self.plan(cluster, others[1], "transfer-leader", others[0].http), (
-                0, ["let %s lead, in place of %s" % (others[0].http, leader.http)], []))
+                0, ["make %s the leader instead of %s" % (others[0].http, leader.http)], []))
             self.assertEqual(self.plan(cluster, others[1], "transfer-leader", "localhost:" + others[0].http.split(":")[1])[1],
-                             ["let %s lead, in place of %s" % (others[0].http, leader.http)], "as the servers take it")
+                             ["make %s the leader instead of %s" % (others[0].http, leader.http)], "as the servers take it")
             self.assertEqual(self.plan(cluster, others[1], "transfer-leader", spare.http)[2],
-                             [spare.http + " is no voter of this cluster"])
+                             [spare.http + " is not a voter of this cluster"])
             self.assertEqual(self.plan(cluster, others[1], "transfer-leader", leader.http)[1],
-                             ["change nothing: %s leads already" % leader.http])
+                             ["change nothing: %s is already the leader" % leader.http])
             others[0].kill()
             self.assertEqual(self.plan(cluster, leader, "remove-meta", others[1].http)[2],
-                             ["of the 2 voters that would remain 1 is up, which is no majority"])
+                             ["of the 2 voters that would remain 1 is up, which is not a majority"])
             by_admin = ctl(cluster, leader, "-admin", leader.admin, "remove-meta", others[1].http, "-dry-run")
             self.assertEqual((by_admin[0], by_admin[1].splitlines()[-1]), (
-                1, "Problem: of the 2 voters that would remain 1 is up, which is no majority"))
+                1, "Problem: of the 2 voters that would remain 1 is up, which is not a majority"))
             self.assertEqual(self.plan(cluster, leader, "remove-meta", "-force", "-tcpAddr", others[0].raft,
                                        others[0].http)[0], 0)
             after = cluster.wait_equal(among=[leader, others[1]])
@@ -148,7 +148,7 @@ class Wait(unittest.TestCase):
             status, out, err = ctl(cluster, ask, "add-data", "-wait", "60s", "-o", "json", second.tcp)
             answer = json.loads(out)
             self.assertEqual((status, answer["id"], answer["not_applied_by"]), (0, second.node_id(), [dead.http]))
-            self.assertIn(dead.http + " does not answer", json.loads(err)["warning"])
+            self.assertIn(dead.http + " is unreachable", json.loads(err)["warning"])
             # The one that was asked goes; the others are asked then.
             dead.start()
             status, out, err = ctl(cluster, dead, "remove-meta", "-y", "-wait", "60s", ask.http)
@@ -165,8 +165,8 @@ class Wait(unittest.TestCase):
             with cluster:
                 done = cluster.ctl("truncate-shards", "-wait", "300ms", bind=leader)
             self.assertEqual((done.returncode, done.stdout), (1, "Truncated shards.\n"))
-            self.assertEqual(done.stderr, "truncate-shards: it is done, but after 300ms not applied by %s (at entry 7 of 10)\n"
-                             "see how far they are: influxd-ctl -bind %s raft\n" % (late, leader))
+            self.assertEqual(done.stderr, "truncate-shards: the change was applied, but after 300ms it has not reached %s (at entry 7 of 10)\n"
+                             "to see their progress, run: influxd-ctl -bind %s raft\n" % (late, leader))
             self.assertEqual(posts, ["/truncate-shards"])
 
 
@@ -186,7 +186,7 @@ class Authenticated(unittest.TestCase):
                                      ("truncate-shards", "operation exited with error: ")):
                 done = subprocess.run([*as_joe, command], env=environment, capture_output=True, text=True, timeout=60)
                 self.assertEqual((done.returncode, done.stdout), (1, ""))
-                self.assertEqual(done.stderr, '%s: %suser "joe" may not do this; it takes an admin user\nit takes an admin user: '
+                self.assertEqual(done.stderr, '%s: %suser "joe" may not do this; it needs an admin user\nthis needs an admin user: '
                                  "influxd-ctl -auth-type basic -user <name> -pwd-file <path> %s\n" % (command, wrapped, command))
             with subprocess.Popen([*as_joe, "watch"], env=environment, stdout=subprocess.PIPE, text=True) as watch:
                 self.assertIn(" watched\n", watch.stdout.readline())

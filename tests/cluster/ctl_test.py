@@ -85,7 +85,7 @@ class NewCommands(unittest.TestCase):
         pc.wait_for("the verdict is fail", lambda: ctl(cluster, left, "health", "-o", "json")[1].startswith('{"verdict":"fail"'))
         pc.wait_for("no leader is known", lambda: ctl(cluster, left, "raft")[0] == 1)
         status, out, err = ctl(cluster, left, "raft")
-        self.assertEqual(err, "raft: %s knows no leader\nsee why: influxd-ctl -bind %s health\n" % (left.http, left.http))
+        self.assertEqual(err, "raft: %s has no leader\nto see why, run: influxd-ctl -bind %s health\n" % (left.http, left.http))
         shown = subprocess.run([os.path.join(harness.BIN, "influxd_ctl"), "-admin", left.admin, "show"],
                                capture_output=True, text=True, timeout=60)
         self.assertEqual((shown.returncode, shown.stdout), (1, ""), "it must not look like an empty cluster")
@@ -127,10 +127,10 @@ class NewCommands(unittest.TestCase):
             self.assertEqual((status, out), (1, ""))
             self.assertTrue(err.startswith("transfer-leader: %s answered: 127.0.0.1:1 is no voter of this cluster; its "
                                            "voters: " % target.http), err)
-            self.assertTrue(err.endswith("\nsee what is there: influxd-ctl -bind %s show\n" % target.http), err)
+            self.assertTrue(err.endswith("\nto list the nodes, run: influxd-ctl -bind %s show\n" % target.http), err)
             third.kill()
             pc.wait_for("the dead one is refused", lambda: ctl(cluster, target, "transfer-leader", third.http) == (
-                1, "", "transfer-leader: %s answered: %s is not heard from; it must be up\nsee what is there: influxd-ctl "
+                1, "", "transfer-leader: %s answered: %s is not heard from; it must be up\nto list the nodes, run: influxd-ctl "
                 "-bind %s show\n" % (target.http, third.http, target.http)))
             self.assertEqual(ctl(cluster, target, "transfer-leader"), (0, "Meta node %s leads\n" % before.http, ""),
                              "the only other one that is up")
@@ -163,7 +163,7 @@ class NewCommands(unittest.TestCase):
             error = json.loads(err)["error"]
             self.assertEqual((error["command"], error["cause"]), ("remove-data", "node not found: 127.0.0.1:1"))
             self.assertIn(error["node"], [first.http, second.http])
-            self.assertEqual(error["next"], "see what is there: influxd-ctl -bind %s show" % error["node"])
+            self.assertEqual(error["next"], "to list the nodes, run: influxd-ctl -bind %s show" % error["node"])
 
     def test_a_server_that_says_nothing_is_given_up(self):
         with harness.Cluster(1) as cluster, socket.create_server((pc.LOOPBACK, 0)) as silent:
@@ -245,7 +245,7 @@ class Watch(unittest.TestCase):
         with harness.Cluster(1) as cluster:
             status, out, err = ctl(cluster, cluster.nodes[0], "watch")
             self.assertEqual((status, out), (1, ""))
-            self.assertTrue(err.endswith("\nname a meta server that is up: influxd-ctl -bind <host:8091> watch\n"), err)
+            self.assertTrue(err.endswith("\nuse a meta node that is running: influxd-ctl -bind <host:8091> watch\n"), err)
 
 
 class Terminal(unittest.TestCase):

@@ -111,7 +111,7 @@ class M19(Case):
             self.assertEqual((status, answer["error"]), (404, text))
             code, _, err = remove_by(node, stranger.http)
             self.assertEqual(code, 1)
-            self.assertEqual(err.splitlines(), ["remove-meta: " + text, "see what is there: influxd_ctl show"])
+            self.assertEqual(err.splitlines(), ["remove-meta: " + text, "to list the nodes, run: influxd_ctl show"])
             dead = "127.0.0.1:%d" % pc.free_port()
             self.assertEqual(ask(node.admin, "GET", query(dead, "true"))[0], 404)
             self.assertEqual(len(voters(node)), 2)

@@ -65,7 +65,7 @@ TEST_F(Logging, AClientsWarningsGoToTheSinkInPlaceOfStderr) {
   const Lines got = lines();
   ASSERT_FALSE(got.empty());
   EXPECT_EQ(got[0].first, LogLevel::kWarn);
-  EXPECT_TRUE(got[0].second.starts_with("metadata can't be polled server=m")) << got[0].second;
+  EXPECT_TRUE(got[0].second.starts_with("Failed to poll the metadata server=m")) << got[0].second;
 }
 
 TEST_F(Logging, ALineIsOneLineWhateverIsInIt) {

@@ -111,8 +111,8 @@ Expected<void> MetaClient::SetData(std::string_view encoded, Timeout timeout) {
       [&](model::Ordinal, const model::User& user) { return user.hash.empty(); });
   if (core_->is_user() && is_without_hashes) {
     return ClientError{ClientErrorCode::kInvalid,
-                       "these metadata lack the hashes of passwords, which servers show only to "
-                       "clients with their internal-shared-secret"};
+                       "the metadata has no password hashes; servers send them only to clients "
+                       "that use internal-shared-secret"};
   }
   return client::RunCommand(
       *core_, model::SetData{std::make_shared<const model::PublicState>(std::move(*state))},

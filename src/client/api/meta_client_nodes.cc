@@ -95,7 +95,7 @@ Expected<void> AwaitGone(client::Core& core, const std::string& http_address, De
       deadline);
   if (after) return {};
   return ClientError{ClientErrorCode::kNotYetVisible,
-                     "the node was removed, but the metadata here still list it"};
+                     "the node was removed, but the local cache still lists it"};
 }
 
 }  // namespace
@@ -141,7 +141,7 @@ Expected<Held<NodeView>> MetaClient::JoinMetaNode(const std::string& http_addres
     auto added = HoldMetaNode(metadata(), http_address);
     if (added && !was_there) return added;
     return ClientError{ClientErrorCode::kUnknownOutcome,
-                       "outcome unknown; asked again: " + error.message};
+                       "outcome unknown; the retry failed: " + error.message};
   }
   // The metadata have the name that the server gives itself, whatever it was called here.
   std::string listed_as = client::ParseNodeAddress(answer->response.body);
@@ -152,7 +152,7 @@ Expected<Held<NodeView>> MetaClient::JoinMetaNode(const std::string& http_addres
   auto after = core_->Await(is_listed, deadline);
   if (!after) {
     return ClientError{ClientErrorCode::kNotYetVisible,
-                       "the node was added, but the metadata here don't list it yet"};
+                       "the node was added, but the local cache does not list it yet"};
   }
   return HoldMetaNode(std::move(after), listed_as);
 }
@@ -232,8 +232,8 @@ Expected<void> MetaClient::RemovePeer(std::optional<std::uint64_t> id, std::stri
   if (auto open = core_->CheckOpen(); !open) return open.error();
   if (core_->has_foreign_servers()) {
     return ClientError{ClientErrorCode::kInvalid,
-                       "these servers are of another make, whose leader hangs for ever once it is "
-                       "sent this command; remove a meta node by DeleteMetaNode()"};
+                       "these servers are not Almanac, and this command would hang their leader; "
+                       "use DeleteMetaNode() to remove a meta node"};
   }
   return RunCommand(*core_, model::RemovePeer{id, std::move(address)}, timeout);
 }

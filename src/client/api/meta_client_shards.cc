@@ -35,7 +35,8 @@ Expected<Held<ShardGroupView>> MetaClient::CreateShardGroup(std::string database
   if (auto open = core_->CheckOpen(); !open) return open.error();
   // A group ends at the latest there, and covers nothing of it: each call would make one more.
   if (time == std::numeric_limits<UnixNanos>::max()) {
-    return ClientError{ClientErrorCode::kInvalid, "no point can have that time"};
+    return ClientError{ClientErrorCode::kInvalid,
+                       "the timestamp is outside the range of valid point times"};
   }
   Metadata now = metadata();
   const auto group_in = [&](const Metadata& version) {

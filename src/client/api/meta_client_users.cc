@@ -74,9 +74,9 @@ Expected<Held<UserView>> MetaClient::Authenticate(std::string_view username,
   const UserView user = now.FindUser(username);
   if (!user) return client::Refusal(model::text::kUserNotFound);
   if (user.hash().empty() && core_->is_user()) {
-    return ClientError{ClientErrorCode::kUnauthorized,
-                       "the servers show the hashes of passwords only to clients with their "
-                       "internal-shared-secret"};
+    return ClientError{
+        ClientErrorCode::kUnauthorized,
+        "servers send password hashes only to clients that use internal-shared-secret"};
   }
   if (!cache.Knows(username, user.hash(), password)) {
     if (!credentials::CheckPassword(password, user.hash())) {

@@ -61,7 +61,7 @@ void Poller::Failed(std::string error) {
   const Instant now = clock_.Now();
   if (now >= next_complaint_ && !closing_.is_closed()) {
     next_complaint_ = now + kComplaintInterval;
-    log::Warn("metadata can't be polled", {{"server", server_}, {"error", error}});
+    log::Warn("Failed to poll the metadata", {{"server", server_}, {"error", error}});
   }
   const std::lock_guard lock(mutex_);
   last_error_ = std::move(error);
@@ -139,7 +139,7 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response) {
                                                 answer->cluster->index(), Deadline::max());
   switch (cell_.Install(std::move(answer->cluster), clock_.Now(), is_successor)) {
     case Installed::kReset:
-      log::Warn("the metadata's history was replaced by another",
+      log::Warn("The cluster was recovered or restored; replacing the local cache",
                 {{"server", server_}, {"index", cell_.Load()->index().value()}});
       [[fallthrough]];
     case Installed::kNewer:
@@ -149,10 +149,10 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response) {
       is_marked_stale_.store(answer->is_marked_stale);
       return Step::kGood;
     case Installed::kOlder:
-      Failed("the server lags behind");
+      Failed("the server is behind the local cache");
       return Step::kBad;
     case Installed::kOtherGroup:
-      Failed("the server belongs to no cluster, or to another one");
+      Failed("the server is not a member of this cluster");
       return Step::kBad;
   }
   return Step::kBad;

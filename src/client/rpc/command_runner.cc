@@ -91,7 +91,7 @@ Expected<CommandRunner::Applied> CommandRunner::Execute(const model::Command& co
       // Nor of an earlier attempt, which may have changed what this caller may do.
       if (answer->may_have_run_before) {
         return ClientError{ClientErrorCode::kUnknownOutcome,
-                           "outcome unknown; asked again: " + ErrorTextOf(answer->response)};
+                           "outcome unknown; the retry failed: " + ErrorTextOf(answer->response)};
       }
       return ClientError{ClientErrorCode::kInvalid, ErrorTextOf(answer->response)};
     }
@@ -111,7 +111,8 @@ Expected<CommandRunner::Applied> CommandRunner::Execute(const model::Command& co
                    group.value_or(model::GroupId{})};
   }
   return ClientError{ClientErrorCode::kUnavailable,
-                     "meta service unavailable: sessions expire as soon as they are opened"};
+                     "meta service unavailable: new sessions expire immediately, because the "
+                     "servers have too many clients"};
 }
 
 bool CommandRunner::FetchFrom(const Applied& applied, Deadline deadline) {
@@ -153,7 +154,7 @@ Expected<ClusterPtr> CommandRunner::AwaitVisible(const Applied& applied, std::ui
   }
   return ClientError{ClientErrorCode::kNotYetVisible,
                      "the command was applied, index " + std::to_string(applied.index.value()) +
-                         ", but the metadata here had not come as far in time"};
+                         ", but the local cache did not reach that index before the deadline"};
 }
 
 Expected<ClusterPtr> CommandRunner::Run(const model::Command& command, Deadline deadline) {

@@ -73,7 +73,8 @@ TEST(Credentials, FollowNoRedirectToAListedNodeThatIsNoMember) {
       });
   const auto dropped = client->DropDatabase("a", kSoon);
   ASSERT_FALSE(dropped);
-  EXPECT_NE(dropped.error().message.find("evil:80, which is no member"), std::string::npos)
+  EXPECT_NE(dropped.error().message.find("evil:80, which is not a member of the cluster"),
+            std::string::npos)
       << dropped.error().message;
   EXPECT_EQ(service.requests_to(kEvil), 0);
 }

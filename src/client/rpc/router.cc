@@ -171,17 +171,18 @@ std::optional<std::string> Router::RedirectTarget(const Ask& ask,
   const auto target =
       http::ParseRedirect(response.headers.Get("Location").value_or(""), parts_.scheme);
   if (!target) {
-    progress.last_error = "a redirect leads nowhere: " + target.error().message;
+    progress.last_error = "invalid redirect: " + target.error().message;
     return std::nullopt;
   }
   // Whoever can make a server answer with a redirect must not get our credentials by it.
   if (!parts_.servers.Knows(target->address)) {
-    progress.last_error = "a redirect leads to " + target->address + ", which is no member";
+    progress.last_error =
+        "redirected to " + target->address + ", which is not a member of the cluster";
     return std::nullopt;
   }
   if (target->target.substr(0, target->target.find('?')) !=
       ask.target.substr(0, ask.target.find('?'))) {
-    progress.last_error = "a redirect leads to another path";
+    progress.last_error = "redirected to a different path";
     return std::nullopt;
   }
   return target->address;
@@ -264,7 +265,7 @@ std::optional<Expected<Answer>> Router::TryChain(const Ask& ask, std::string ser
     if (verdict == Verdict::kMaybeDone && !ask.is_repeatable) return GivingUp(ask, progress);
     return std::nullopt;
   }
-  progress.last_error = "redirects in a circle";
+  progress.last_error = "too many redirects";
   return std::nullopt;
 }
 

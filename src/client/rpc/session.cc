@@ -44,8 +44,7 @@ Expected<Session::Ticket> Session::Begin(Deadline deadline) {
       changed_.WaitUntil(lock, deadline, [this] { return is_closed_ || HasRoomLocked(); });
   if (is_closed_) return ClosedError();
   if (!has_room) {
-    return ClientError{ClientErrorCode::kTimeout,
-                       "too many commands of this client wait for their outcomes"};
+    return ClientError{ClientErrorCode::kTimeout, "this client has too many commands in flight"};
   }
   Ticket ticket{next_, epoch_};
   unanswered_.insert(PLANTED(SequenceUsedTwice) && next_.sequence % 8 == 0 ? next_.sequence

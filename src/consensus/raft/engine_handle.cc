@@ -128,14 +128,14 @@ std::vector<OutgoingMessage> MessagesFromC(const EngMsg* messages, std::size_t c
 Error RefusalOf(std::int32_t code, bool is_handing_over) {
   switch (code) {
     case ENG_NOT_LEADER:
-      return {ErrorCode::kNotLeader, "this member does not lead"};
+      return {ErrorCode::kNotLeader, "this member is not the leader"};
     case ENG_DROPPED:
       if (is_handing_over) {
-        return {ErrorCode::kUnavailable, "leadership is being handed over; try again"};
+        return {ErrorCode::kUnavailable, "a leadership transfer is in progress; retry"};
       }
-      return {ErrorCode::kExhausted, "too much is proposed, but not committed; try again later"};
+      return {ErrorCode::kExhausted, "too many entries are uncommitted; retry later"};
     case ENG_NOT_READY:
-      return {ErrorCode::kUnavailable, "the log's last changes are not applied yet; try again"};
+      return {ErrorCode::kUnavailable, "the previous membership change is not applied yet; retry"};
     case ENG_BAD_CONF:
       return {ErrorCode::kPrecondition, "the configuration does not allow the change"};
     case ENG_UNKNOWN_PEER:
@@ -152,7 +152,7 @@ std::string_view WhyNotCreated(std::int32_t code) {
     case ENG_LOG_LOST:
       return "entries that were committed are missing from the log";
     default:
-      return "log, snapshot and configuration do not fit together";
+      return "the log, the snapshot and the configuration are inconsistent";
   }
 }
 

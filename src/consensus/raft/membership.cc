@@ -15,17 +15,17 @@ namespace almanac::consensus::raft {
 void Membership::Start(ChangeKind kind, RaftId id, const Configuration& current,
                        EngineHandle& engine, StatusDone done) {
   if (!engine.IsLeader()) {
-    done(Fail(ErrorCode::kNotLeader, "this member does not lead"));
+    done(Fail(ErrorCode::kNotLeader, "this member is not the leader"));
     return;
   }
   if (pending_) {
-    done(Fail(ErrorCode::kPrecondition, "another membership change is under way"));
+    done(Fail(ErrorCode::kPrecondition, "another membership change is in progress"));
     return;
   }
   if (engine.GetStatus().has_pending_change) {
     // A configuration entry of an older leader may wait in the log: what is "already so" could be
     // undone by it.
-    done(Fail(ErrorCode::kUnavailable, "the log's last changes are not applied yet; try again"));
+    done(Fail(ErrorCode::kUnavailable, "the previous membership change is not applied yet; retry"));
     return;
   }
   const Result<ChangePreflight> preflight = CheckChange(kind, id, self_, current);
@@ -52,7 +52,8 @@ void Membership::Start(ChangeKind kind, RaftId id, const Configuration& current,
 void Membership::OnConfigurationApplied(LogIndex index, Term term, bool accepted) {
   if (!pending_ || pending_->step != Step::kProposed || pending_->at.index != index) return;
   if (pending_->at.term != term) {
-    Complete(Fail(ErrorCode::kNotLeader, "another leader's entry took the change's place"));
+    Complete(
+        Fail(ErrorCode::kNotLeader, "a new leader overwrote the change, so it was not applied"));
   } else if (!accepted) {
     Complete(Fail(ErrorCode::kPrecondition, "the configuration does not allow the change"));
   } else if (pending_->kind == ChangeKind::kRemove && guards_.wait_for_removal_proof) {

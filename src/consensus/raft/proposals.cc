@@ -17,7 +17,7 @@ void Proposals::Collect(std::string payload, ProposeDone done) {
   if (payload.empty()) {
     // An empty entry is a leader's mark; the state machine never sees it, so its proposer would
     // wait in vain.
-    done(Fail(ErrorCode::kInvalid, "an empty proposal can't be ordered"));
+    done(Fail(ErrorCode::kInvalid, "a proposal must not be empty"));
     return;
   }
   if (!limits_.HasRoom(collected_.size() + proposed_.size(), bytes_, payload.size())) {
@@ -62,7 +62,8 @@ void Proposals::OnApplied(LogIndex index, Term term) {
       p.done(p.at);
     } else {
       // Another leader's entry took the index and is committed: ours can never be.
-      p.done(Fail(ErrorCode::kNotLeader, "another leader's entry took the command's place"));
+      p.done(
+          Fail(ErrorCode::kNotLeader, "a new leader overwrote the command, so it was not applied"));
     }
   }
 }

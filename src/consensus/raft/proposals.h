@@ -33,7 +33,7 @@ struct ProposalLimits {
 
 /// For whom there is no room.
 [[nodiscard]] inline Error TooManyProposals() {
-  return {ErrorCode::kExhausted, "too many proposals wait for the log; try again later"};
+  return {ErrorCode::kExhausted, "too many proposals are queued; retry later"};
 }
 
 /// Every `done` runs exactly once. Remembers a proposal by (index, term): an index alone may be

@@ -134,8 +134,8 @@ FrameVerdict RaftCore::Impl::Step(RaftId from, std::string_view message,
   const StepOutcome outcome = engine_->Step(message);
   if (outcome == StepOutcome::kLogLost) {
     Die({ErrorCode::kCorrupt,
-         "the leader knows entries of this member that are gone: acknowledged data were lost here; "
-         "remove this member, wipe its directory and join it anew"});
+         "this member has lost log entries that it acknowledged to the leader; remove this member, "
+         "empty its directory and add it again"});
     return FrameVerdict::kIgnored;
   }
   Drive();
@@ -194,7 +194,7 @@ void RaftCore::Impl::ReadBarrier(StatusDone done) {
     return;
   }
   if (!engine_->IsLeader()) {
-    done(Fail(ErrorCode::kNotLeader, "this member does not lead"));
+    done(Fail(ErrorCode::kNotLeader, "this member is not the leader"));
     return;
   }
   reads_.Add(std::move(done));
@@ -262,7 +262,7 @@ bool RaftCore::Impl::is_isolated() const {
 
 Error RaftCore::Impl::WhyIsolated() const {
   if (writes_.is_full()) return {ErrorCode::kExhausted, "the disk of this member is full"};
-  return {ErrorCode::kUnavailable, "the disk of this member hangs"};
+  return {ErrorCode::kUnavailable, "the disk of this member is not responding"};
 }
 
 MemberStatus RaftCore::Impl::status() const {

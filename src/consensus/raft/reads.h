@@ -24,7 +24,7 @@ class EngineHandle;
 
 /// For whom there is no room.
 [[nodiscard]] inline Error TooManyReads() {
-  return {ErrorCode::kExhausted, "too many reads wait for a proof of leadership"};
+  return {ErrorCode::kExhausted, "too many consistent reads are queued; retry later"};
 }
 
 /// One proof is asked for at a time; barriers that come meanwhile share the next one, so that a

@@ -205,7 +205,7 @@ bool RaftCore::Impl::FollowLeadership() {
   leadership_ = now;
   if (has_lost && guards().fail_pending_on_role_change && !PLANTED(PendingForgottenOnStepDown)) {
     FailPending({ErrorCode::kUnknownOutcome, "leadership was lost while the command waited"},
-                {ErrorCode::kNotLeader, "leadership was lost; ask the new leader"});
+                {ErrorCode::kNotLeader, "leadership was lost; retry on the new leader"});
   }
   transfer_.OnLeadership(now);
   environment_.state_machine.OnLeadership(now);

@@ -32,15 +32,15 @@ RaftId MostAdvanced(RaftId self, const std::vector<PeerProgress>& peers) {
 
 void LeadershipTransfer::Start(RaftId target, EngineHandle& engine, StatusDone done) {
   if (!engine.IsLeader()) {
-    done(almanac::Fail(ErrorCode::kNotLeader, "this member does not lead"));
+    done(almanac::Fail(ErrorCode::kNotLeader, "this member is not the leader"));
     return;
   }
   if (pending_) {
-    done(almanac::Fail(ErrorCode::kPrecondition, "leadership is being handed over already"));
+    done(almanac::Fail(ErrorCode::kPrecondition, "a leadership transfer is already in progress"));
     return;
   }
   if (target == self_) {
-    done(almanac::Fail(ErrorCode::kInvalid, "this member leads already"));
+    done(almanac::Fail(ErrorCode::kInvalid, "this member is already the leader"));
     return;
   }
   if (target == RaftId()) target = MostAdvanced(self_, engine.Peers());
@@ -63,8 +63,8 @@ void LeadershipTransfer::OnLeadership(const Leadership& now) {
 
 void LeadershipTransfer::OnTick() {
   if (!pending_ || ++pending_->ticks <= kElectionTicks) return;
-  Complete(
-      almanac::Fail(ErrorCode::kTimeout, "nobody took leadership over in an election timeout"));
+  Complete(almanac::Fail(ErrorCode::kTimeout,
+                         "no other member became the leader within an election timeout"));
 }
 
 void LeadershipTransfer::Fail(const Error& why) { Complete(tl::unexpected(why)); }

@@ -116,7 +116,8 @@ void WriteQueue::OnDone(std::size_t count, const Status& status) {
     events_.on_failed(status.error());
     return;
   }
-  if (std::exchange(is_full_told_, false)) log::Info("The disk has room again: writing goes on");
+  if (std::exchange(is_full_told_, false))
+    log::Info("The disk has free space again; writes have resumed");
   for (std::size_t i = 0; i < count; ++i) {
     EngineReady ready = std::move(queue_.front());
     queue_.pop_front();
@@ -131,7 +132,7 @@ void WriteQueue::OnDone(std::size_t count, const Status& status) {
 void WriteQueue::TellFull(const Error& error) {
   // Once: it is tried again every few milliseconds, and the log may lie on the same disk.
   if (std::exchange(is_full_told_, true)) return;
-  log::Failure("The disk is full: this member is read-only until there is room",
+  log::Failure("The disk is full: this member is read-only until space is freed",
                {{"error", error.message}});
 }
 

@@ -55,7 +55,7 @@ std::vector<std::string> ProblemsOf(std::string_view text, const Clock& clock) {
 
 CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
                           const Arguments& arguments) {
-  if (auto taken = TakeArguments(arguments, {"the path of a configuration file is needed"});
+  if (auto taken = TakeArguments(arguments, {"the path of a configuration file is required"});
       !taken) {
     return NewError(taken.error());
   }
@@ -74,7 +74,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   const std::size_t count = problems.size();
   return NewError(CommandError{
       false, path + " has " + (count == 1 ? "a problem" : std::to_string(count) + " problems"),
-      "every key with its default: influxd-meta config"});
+      "to list every key with its default, run: influxd-meta config"});
 }
 
 }  // namespace almanac::ctl

@@ -88,8 +88,9 @@ TEST_F(CtlCheckConfig, UnknownKeysAndRangesAreFoundTogether) {
   EXPECT_EQ(ran.status, 1);
   EXPECT_EQ(ran.out, Line("unknown key \"meta.dirr\" in line 3 is ignored") +
                          Line("lease-duration 0s is too low (minimum 1ms)"));
-  EXPECT_EQ(ran.err, "check-config: " + path_ +
-                         " has 2 problems\nevery key with its default: influxd-meta config\n");
+  EXPECT_EQ(ran.err,
+            "check-config: " + path_ +
+                " has 2 problems\nto list every key with its default, run: influxd-meta config\n");
 }
 
 TEST_F(CtlCheckConfig, OfWhatIsNoTomlOnlyThatIsSaid) {
@@ -100,7 +101,7 @@ TEST_F(CtlCheckConfig, OfWhatIsNoTomlOnlyThatIsSaid) {
 
 TEST_F(CtlCheckConfig, AllWrongTypesAreNamedAtOnce) {
   EXPECT_EQ(Check("hostname = 1\n[meta]\ndir = \"/x\"\n" + local_ + "auth-enabled = 1\n").out,
-            Line("key \"hostname\" in line 1: expected text in quotes") +
+            Line("key \"hostname\" in line 1: expected a quoted string") +
                 Line("key \"meta.auth-enabled\" in line 6: expected true or false"));
 }
 

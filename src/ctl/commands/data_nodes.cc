@@ -68,14 +68,15 @@ CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
                       {{"addr", address}, {"force", flags.force ? "true" : "false"}}, 204);
   if (!removed && removed.error().status == kConflict) {
     return Failed(invocation, removed.error(),
-                  "see who owns what: " + invocation.Run(invocation.flags().bind, "show-shards") +
-                      "; copy it elsewhere first (copy-shard), or give it up with -force");
+                  "list the owners: " + invocation.Run(invocation.flags().bind, "show-shards") +
+                      "; copy the shards with copy-shard first, or discard them with -force");
   }
   if (!removed) return FailedToRemoveData(invocation, removed.error(), address);
   invocation.Report("Removed data node at " + address, JsonObject().Text("tcpAddr", address));
   // As recorded, it is not told: it goes on taking writes that nobody will find.
   if (flags.force && invocation.environment().has_reader && Probe(invocation, address, "data"))
-    invocation.Warn(address + " still runs, and keeps its data: stop it, and clear its disk");
+    invocation.Warn(address +
+                    " is still running and keeps its data; stop it and clear its directories");
   return {};
 }
 

@@ -63,22 +63,21 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
   std::ostream& out = invocation.out();
   out << ".TH INFLUXD\\-CTL 1\n.SH NAME\ninfluxd\\-ctl \\- operates the metadata servers and data "
          "nodes of a cluster\n.SH SYNOPSIS\n.B influxd\\-ctl\n[\\fIflags\\fR] \\fIcommand\\fR "
-         "[\\fIcommand flags\\fR] [\\fIarguments\\fR]\n.SH DESCRIPTION\n"
-         "Asks one metadata server over HTTP. A flag is written \\-x or \\-\\-x, with its value "
-         "behind it or after \"=\"; a command's flags stand before its arguments. Called as "
-         "influxd_ctl it asks the admin service of a server. With \\-o json an answer is one line "
-         "on standard output, and an error one line {\"error\": {\"command\", \"cause\", \"node\", "
-         "\"status\", \"next\"}} on standard error; "
-         "flags that can't be parsed are told as text.\n.SH FLAGS\n";
+         "[\\fIcommand flags\\fR] [\\fIarguments\\fR]\n.SH DESCRIPTION\nSends requests to one meta "
+         "node over HTTP. Write a flag as \\-x or \\-\\-x, followed by its value or by \"=\" and "
+         "its value. Put a command's flags before its arguments. When called as influxd_ctl, it "
+         "uses a server's admin service. With \\-o json, a result is one line on standard output, "
+         "and an error is one line {\"error\": {\"command\", \"cause\", \"node\", \"status\", "
+         "\"next\"}} on standard error; errors in flags are printed as text.\n.SH FLAGS\n";
   PrintManualFlags(GlobalFlagTable(), out);
   out << ".SH COMMANDS\n";
   for (const Command& command : Commands()) PrintManualCommand(command, out);
-  out << ".SH EXIT STATUS\n0 for success, 1 for failure, 2 for usage. As in the original, usage is "
-         "1 for its commands' arguments and 0 for their flags; join, and leave where its "
-         "data node is not found, end with 0.\n"
-         ".SH ENVIRONMENT\n.TP\n.B INFLUXD_CTL_PWD\ninstead of \\-pwd\n.TP\n.B "
-         "INFLUXD_CTL_SECRET\ninstead of \\-secret\n.TP\n.B SSL_CERT_FILE\nauthorities to trust "
-         "besides the system's\n.SH SEE ALSO\n.BR influxd\\-meta (8)\n";
+  out << ".SH EXIT STATUS\n0 for success, 1 for failure, 2 for usage. The commands of "
+         "chengshiwen/influxdb-cluster keep its statuses: 1 for a wrong argument and 0 for an "
+         "unknown flag; join and leave exit with 0 when they find no node.\n.SH "
+         "ENVIRONMENT\n.TP\n.B INFLUXD_CTL_PWD\ninstead of \\-pwd\n.TP\n.B "
+         "INFLUXD_CTL_SECRET\ninstead of \\-secret\n.TP\n.B SSL_CERT_FILE\ncertificate authorities "
+         "to trust in addition to the system's\n.SH SEE ALSO\n.BR influxd\\-meta (8)\n";
   return {};
 }
 

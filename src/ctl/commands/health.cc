@@ -41,7 +41,7 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
   if (health->reasons.empty()) {
     return NewError(
         {false, invocation.flags().bind + " is not ready",
-         "it says why to who is let in: " +
+         "authenticate to see the reason: " +
              invocation.RunHereAs(
                  " -auth-type jwt -secret-file <a file with internal-shared-secret>", "health")});
   }

@@ -114,7 +114,7 @@ CommandResult Conclude(Invocation& invocation, const Added& meta, const Added& d
                            .ToString());
   if (meta || data) return {};
   return NewError(CommandError{false, "neither node joined: " + meta.error() + "; " + data.error(),
-                               "add a node by its address: add-meta, add-data"});
+                               "add each node by its address with add-meta or add-data"});
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
   std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires"}};
   for (const ShownLease& lease : *leases) {
     rows.push_back({lease.name, std::to_string(lease.owner), std::to_string(lease.token),
-                    lease.is_held ? "held" : "run out", lease.expiration});
+                    lease.is_held ? "held" : "expired", lease.expiration});
   }
   invocation.out() << "Leases\n==========\n";
   PrintSpaceTable(rows, invocation.out());

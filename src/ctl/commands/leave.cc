@@ -49,12 +49,12 @@ Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
         CommandError{false,
                      address + " names " + meta + " as its meta server; no credentials were sent " +
                          "there, since " + may.error().message,
-                     "name a meta server of its cluster that you trust: -bind <host:8091>"});
+                     "specify a trusted meta node of its cluster with -bind <host:8091>"});
   }
   if (auto checked = CheckCopiesElsewhere(invocation, meta, address); !checked) {
     const bool has_only_copy = checked.error().node.empty();  // Else a server did not answer.
     if (has_only_copy) {
-      checked.error().next = "copy it elsewhere first (copy-shard), or give it up: " +
+      checked.error().next = "copy the shards with copy-shard first, or discard them: " +
                              invocation.Run(meta, "remove-data -force " + address);
     }
     return PrintFailure(invocation, checked.error());
@@ -86,8 +86,7 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
   }
   if (status->peers.size() == 1 && invocation.environment().has_reader) {
     invocation.Warn(
-        "it is the only meta node: all metadata are lost with it, unless you save them "
-        "first (" +
+        "this is the only meta node, so removing it deletes all metadata; back up first (" +
         invocation.Run(address, "backup -strategy only-meta <dir>") + ")");
   }
   if (!Agrees(invocation, flags, "meta", address)) return "";
@@ -134,14 +133,16 @@ CommandResult Leave(Invocation& invocation, const CommandFlags& flags,
   const std::string removed_data = data.value_or("");
   const Left meta = LeaveAsMetaNode(invocation, flags, LocalMetaAddress(invocation));
   if (!meta) {
-    if (!removed_data.empty()) Summarize(invocation, removed_data, "", "Left cluster in part");
+    if (!removed_data.empty())
+      Summarize(invocation, removed_data, "", "Only some nodes left the cluster");
     return NewError(meta.error());
   }
   if (removed_data.empty() && meta->empty()) {
     invocation.out() << "No nodes removed from cluster.\n";
     if (invocation.output() == Output::kText) return {};
-    return NewError(CommandError{false, "no node of this machine was removed",
-                                 "name it: remove-meta, remove-data"});
+    return NewError(
+        CommandError{false, "no node of this machine was removed",
+                     "remove each node by its address with remove-meta or remove-data"});
   }
   Summarize(invocation, removed_data, *meta, "Successfully left cluster");
   return {};

@@ -41,7 +41,7 @@ inline tl::expected<std::optional<ShownStatus>, Refusal> FindNode(Invocation& in
     const bool is_there =
         body.error().status != 0 || body.error().found.service != http::Service::kNone;
     if (is_there && type == "meta" && invocation.environment().has_reader) {
-      invocation.Warn(address + " answers, and refuses: " + body.error().message);
+      invocation.Warn(address + " is running but refused the request: " + body.error().message);
     }
     return std::nullopt;
   }

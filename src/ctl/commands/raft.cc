@@ -86,12 +86,12 @@ CommandResult ShowRaft(Invocation& invocation, const CommandFlags& /*flags*/,
   for (const MemberView& view : views) {
     if (view.state || view.state.error().status == 0) continue;
     invocation.Warn(view.member.http_address +
-                    " is up, and refuses: " + view.state.error().message +
-                    "; compare its internal-shared-secret and its clock");
+                    " is running but refused the request: " + view.state.error().message +
+                    "; check its internal-shared-secret and its clock");
   }
   if (!asked->leader.empty()) return {};
-  return NewError(
-      CommandError{false, bind + " knows no leader", "see why: " + invocation.Run(bind, "health")});
+  return NewError(CommandError{false, bind + " has no leader",
+                               "to see why, run: " + invocation.Run(bind, "health")});
 }
 
 }  // namespace almanac::ctl

@@ -86,7 +86,7 @@ TEST(CtlCopyShard, SaysThatAnUnansweredChangeMayHaveBeenMade) {
                                        "copy-shard", "a:8088", "b:8088", "1"});
   EXPECT_EQ(ran.status, 1);
   EXPECT_TRUE(
-      ran.err.ends_with("it may have been done all the same; look before you run it again: "
+      ran.err.ends_with("the change may have been applied; check before you retry: "
                         "influxd-ctl -bind <host:8091> show-shards\n"))
       << ran.err;
 }
@@ -141,7 +141,7 @@ TEST(CtlRemoveMeta, ByForceTakesBothAddressesOfOneServer) {
   meta.Set("/debug/state", 200, StateOf({"127.0.0.2", "127.0.0.3"}));
   meta.Set("/show-cluster", 200, R"({"data":null,"meta":[{"id":2,"addr":"127.0.0.2:1"}]})");
   const std::string reason =
-      "the Raft address of 127.0.0.2:1 is 127.0.0.2:2; 127.0.0.3:2 is that of 127.0.0.3:1";
+      "the Raft address of 127.0.0.2:1 is 127.0.0.2:2; 127.0.0.3:2 belongs to 127.0.0.3:1";
   const Ran refused = remove("127.0.0.3:2", "-y");
   EXPECT_EQ(refused.status, 1);
   EXPECT_NE(refused.err.find(reason), std::string::npos) << refused.err;
@@ -154,7 +154,8 @@ TEST(CtlRemoveMeta, ByForceTakesBothAddressesOfOneServer) {
 
 TEST(CtlRemoveMeta, WarnsPeopleThatTheLastOneTakesAllMetadataAlong) {
   AnsweringNode meta;
-  const std::string warning = "warning: it is the last one: all metadata are deleted with it\n";
+  const std::string warning =
+      "warning: this is the last meta node, so removing it deletes all metadata\n";
   meta.Set("/status", 200, R"({"nodeType":"meta","leader":"a:8089"})");
   meta.Set("/leave", 204);
   meta.Set("/debug/state", 200, StateOf({"127.0.0.2"}));
@@ -172,7 +173,7 @@ TEST(CtlRemoveMetaByAdmin, SaysThatAnUnansweredRemovalMayHaveBeenMade) {
   const Ran ran = Call("influxd_ctl", {"-admin", "127.0.0.1:" + std::to_string(server.port()),
                                        "remove-meta", "a:8091"});
   EXPECT_EQ(ran.status, 1);
-  EXPECT_NE(ran.err.find("\nit may have been done all the same; look before you run it again"),
+  EXPECT_NE(ran.err.find("\nthe change may have been applied; check before you retry"),
             std::string::npos)
       << ran.err;
 }
@@ -287,10 +288,11 @@ TEST_F(CtlLeave, ShowsCredentialsToMetaNodesOfItsClusterOnly) {
 TEST_F(CtlLeave, SaysToPeopleThatSomebodyIsThereAndRefuses) {
   meta_.Set("/status", 401, R"({"error":"authorization failed"})");
   const Ran person = Call("influxd-ctl", {"leave", "-y"}, {}, kHost, Reader::kPerson);
-  EXPECT_NE(person.err.find(meta_.address() + " answers, and refuses: authorization failed"),
+  EXPECT_NE(person.err.find(meta_.address() +
+                            " is running but refused the request: authorization failed"),
             std::string::npos)
       << person.err;
-  EXPECT_EQ(Leave().err.find("answers, and refuses"), std::string::npos) << "as recorded";
+  EXPECT_EQ(Leave().err.find("but refused the request"), std::string::npos) << "as recorded";
 }
 
 TEST_F(CtlLeave, WarnsPeopleWhoRemoveTheOnlyMetaNode) {

@@ -23,24 +23,24 @@ std::string NextStep(const Refusal& refusal, const Invocation& invocation,
   if (refusal.is_wrong_port) return "";
   switch (refusal.status) {
     case 0:
-      return "start influxd-meta on that machine, or name another admin service: " + program +
+      return "start influxd-meta on that machine, or use another admin service: " + program +
              " -admin <host:8084>" + invocation.Given(kUserFlags) + " remove-meta " + address;
     case 401:
     case 403:
-      return "it takes an admin user: " +
+      return "this needs an admin user: " +
              invocation.RunHereAs(" -auth-type basic -user <name> -pwd <password>",
                                   "remove-meta " + address);
     case 404:
-      return "see what is there: " + invocation.RunHere("show");
+      return "to list the nodes, run: " + invocation.RunHere("show");
     case 500:
       // Documented for this text, and answered for others.
       if (refusal.kind != http::ErrorKind::kRemoved) return "";
       return address +
-             " is out of the cluster, and wipes itself once it hears so; to have it done "
-             "now, on that machine: curl -X POST " +
+             " is out of the cluster, and deletes its state when it learns that; to delete it now, "
+             "run on that machine: curl -X POST " +
              (invocation.flags().bind_tls ? "https://" : "http://") + address + "/remove-meta";
     case 502:
-      return "start it and run this command again, or, if it is gone for good: " +
+      return "start the node and retry, or, if it is permanently lost: " +
              invocation.RunHere("remove-meta -force " + address);
     default:
       return "";
@@ -81,7 +81,7 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
   }
   if (!body) {
     return Failed(invocation, body.error(),
-                  "if it is gone for good: " +
+                  "if the node is permanently lost: " +
                       invocation.Run("<another:8091>",
                                      "remove-meta -force -tcpAddr <its Raft address> " + address));
   }
@@ -118,8 +118,9 @@ CommandResult CheckByList(Invocation& invocation, const CommandFlags& flags,
     // Servers go by the HTTP address alone.
     std::string reason = WhyNotTheSame(*state, address, flags.tcp_address);
     if (!reason.empty()) {
-      return tl::unexpected(
-          CommandError{false, std::move(reason), "nothing was changed; name both of one server"});
+      return tl::unexpected(CommandError{
+          false, std::move(reason),
+          "nothing was changed; give the HTTP and the Raft address of the same server"});
     }
   }
   // Without -force it speaks of itself, whatever name it is called by here.

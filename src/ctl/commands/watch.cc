@@ -69,10 +69,10 @@ class Watcher {
         cell_.Install(std::move(answer->cluster), invocation_.environment().clock.Now(),
                       /*is_from_member=*/true);
     if (installed == client::Installed::kOlder) {
-      return tl::unexpected(Refusal{200, "it lags behind", server_});
+      return tl::unexpected(Refusal{200, "the server is behind the last index seen", server_});
     }
     if (installed == client::Installed::kOtherGroup) {
-      return tl::unexpected(Refusal{200, "it belongs to no cluster, or to another", server_});
+      return tl::unexpected(Refusal{200, "the server is not a member of this cluster", server_});
     }
     servers_.LearnMembers(client::GroupOf(*response), client::MembersOf(*response));
     is_first_ = false;
@@ -100,7 +100,7 @@ class Watcher {
     const auto round = static_cast<int>(all.size());
     if (failures_ == 0 || failures_ % round != 0) return;
     if (failures_ == 2 * round) {
-      invocation_.Warn("no server answers; the last: " + refusal.node + ": " + refusal.message);
+      invocation_.Warn("no server responds; last error: " + refusal.node + ": " + refusal.message);
     }
     const Clock& clock = invocation_.environment().clock;
     static_cast<void>(PollUntil(clock, clock.Now() + kPause, kPause, [] { return false; }));
@@ -145,7 +145,7 @@ CommandResult Watch(Invocation& invocation, const CommandFlags& /*flags*/,
   Watcher watcher(invocation);
   if (auto started = watcher.Start(); !started) return started;
   while (invocation.environment().out.good()) watcher.Step();
-  return NewError(OperationError("what changes can't be printed any more").value());
+  return NewError(OperationError("cannot write to standard output").value());
 }
 
 }  // namespace almanac::ctl

@@ -36,7 +36,7 @@ tl::expected<Facts, CommandError> Gather(Invocation& invocation, bool asks_owner
 /// False, with a reason, unless it is a data node of the cluster.
 bool CheckListed(const std::string& address, Facts* facts) {
   if (facts->survey.FindData(address) != nullptr) return true;
-  facts->plan.against.push_back(address + " is no data node of this cluster");
+  facts->plan.against.push_back(address + " is not a data node of this cluster");
   return false;
 }
 
@@ -79,7 +79,7 @@ PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
   Plan& plan = facts->plan;
   if (const ShownNode* there = facts->survey.FindData(address)) {
     plan.would.push_back("attach data node " + std::to_string(there->id) + " at " + address +
-                         " again, under its id");
+                         " again, with the same id");
   } else {
     plan.would.push_back("add data node " + address + " to the cluster, which has " +
                          Count(facts->survey.cluster.data.size(), "data node"));
@@ -89,7 +89,7 @@ PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
   } else if (facts->survey.FindData(address) == nullptr) {
     plan.against.push_back(status.error());
   } else {
-    plan.would.push_back("end well, with a warning: " + status.error());
+    plan.would.push_back("succeed with a warning: " + status.error());
   }
   return plan;
 }
@@ -108,15 +108,15 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
   const std::vector<std::uint64_t> only_here = OnlyCopiesOn(facts->shards, address);
   plan.would.push_back("remove data node " + std::to_string(facts->survey.FindData(address)->id) +
                        " at " + address + ", an owner of " + Count(owned, "shard"));
-  plan.would.push_back(flags.force ? "leave its files as they are: it is not told"
-                                   : "have it delete all its data");
+  plan.would.push_back(flags.force ? "not contact the node, which keeps its files"
+                                   : "make the node delete all its data");
   if (!only_here.empty()) {
     const std::string lost = Count(only_here.size(), "shard") + ": " + ListOf(only_here);
     if (flags.force) {
       plan.would.push_back("give up the only copy of " + lost);
       plan.loses.push_back("all points in " + lost);
     } else {
-      plan.against.push_back("the only copy is there of " + lost);
+      plan.against.push_back("the node has the only copy of " + lost);
     }
   }
   if (!flags.force) CheckUp(invocation, address, &plan);
@@ -129,11 +129,11 @@ PlanResult PlanUpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
   if (!facts) return tl::unexpected(facts.error());
   Plan& plan = facts->plan;
   if (!CheckListed(arguments[0], &*facts)) return plan;
-  plan.would.push_back("let " + arguments[1] + " take over the place of data node " +
+  plan.would.push_back("make " + arguments[1] + " replace data node " +
                        std::to_string(facts->survey.FindData(arguments[0])->id) + " at " +
-                       arguments[0] + "; its shards' files must be there already");
+                       arguments[0] + "; the shard files must already be on the new node");
   if (facts->survey.FindData(arguments[1]) != nullptr) {
-    plan.against.push_back(arguments[1] + " is a data node of this cluster already");
+    plan.against.push_back(arguments[1] + " is already a data node of this cluster");
   }
   if (const auto status = Probe(invocation, arguments[1], "data")) {
     CheckCluster(arguments[1], *status, facts->survey, &plan);
@@ -154,9 +154,11 @@ PlanResult PlanCopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
   if (shard != nullptr) {
     plan.would.push_back("copy " + ShardText(*shard) + " from " + from + " to " + to +
                          ", which then owns it too");
-    if (FindOwner(*shard, from) == nullptr) plan.against.push_back(from + " does not own it");
+    if (FindOwner(*shard, from) == nullptr)
+      plan.against.push_back(from + " does not own the shard");
     const ShownOwner* there = FindOwner(*shard, to);
-    if (there != nullptr && !there->state.empty()) plan.against.push_back(to + " owns it already");
+    if (there != nullptr && !there->state.empty())
+      plan.against.push_back(to + " already owns the shard");
   }
   for (const std::string& address : {from, to}) {
     if (CheckListed(address, &*facts)) CheckUp(invocation, address, &plan);
@@ -175,14 +177,14 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
   if (shard != nullptr) {
     plan.would.push_back("delete the copy of " + ShardText(*shard) + " on " + from);
     if (FindOwner(*shard, from) == nullptr) {
-      plan.against.push_back(from + " does not own it");
+      plan.against.push_back(from + " does not own the shard");
     } else if (const auto only = OnlyCopiesOn(facts->shards, from);
                std::ranges::find(only, shard->id) != only.end()) {
       if (flags.force) {
         plan.would.push_back("give up the only copy of " + ShardText(*shard));
         plan.loses.push_back("all points in " + ShardText(*shard));
       } else {
-        plan.against.emplace_back("it is the only copy");
+        plan.against.emplace_back("this is the only copy of the shard");
       }
     }
   }
@@ -195,7 +197,7 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
   if (!facts) return tl::unexpected(facts.error());
   WallTime when = invocation.environment().clock.WallNow();
   if (__builtin_add_overflow(when.unix_nanos, flags.delay.count(), &when.unix_nanos)) {
-    return OperationError("-delay lies too far away");
+    return OperationError("-delay is too large");
   }
   std::set<std::uint64_t> groups;
   for (const ShownShard& shard : facts->shards) {
@@ -206,7 +208,7 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
     if (ends_later && !is_cut) groups.insert(shard.shard_group_id);
   }
   facts->plan.would.push_back("end " + Count(groups.size(), "shard group") + " at " +
-                              FormatGoTime(when) + ", or before where they lie in the future");
+                              FormatGoTime(when) + "; a group that starts later ends at its start");
   return facts->plan;
 }
 

@@ -26,7 +26,7 @@ Plan PlanToAdd(Invocation& invocation, const Survey& survey, const std::string& 
     return plan;
   }
   if (survey.state && !survey.state->is_member) {
-    plan.would.push_back("make a new cluster of " + survey.asked);
+    plan.would.push_back("create a new cluster on " + survey.asked);
   }
   if (address != survey.asked) {
     // Without a leader it shows none of them.
@@ -74,7 +74,7 @@ void CheckRemaining(Invocation& invocation, const Survey& survey, const std::str
   } else if (up <= voters / 2) {
     plan->against.push_back("of the " + Count(voters, "voter") + " that would remain " +
                             std::to_string(up) + (up == 1 ? " is" : " are") +
-                            " up, which is no majority");
+                            " up, which is not a majority");
   }
 }
 
@@ -83,17 +83,17 @@ Plan PlanToRemove(Invocation& invocation, const Survey& survey, const std::strin
   Plan plan;
   const ShownNode* there = survey.FindMeta(address);
   if (there == nullptr) {
-    plan.against.push_back(address + " is no meta node of this cluster");
+    plan.against.push_back(address + " is not a meta node of this cluster");
     return plan;
   }
   plan.would.push_back("remove meta node " + std::to_string(there->id) + " at " + address + "; " +
                        Count(survey.cluster.meta.size() - 1, "meta node") + " would remain");
-  plan.would.push_back("have " + address + " delete its Raft state once it hears of it");
+  plan.would.push_back("make " + address + " delete its Raft state when it learns of the removal");
   CheckLeader(survey, &plan);
   CheckRemaining(invocation, survey, address, &plan);
   const auto status = Probe(invocation, address, "meta");
   if (!status && !is_forced) {
-    plan.against.push_back(status.error() + "; -force removes it all the same");
+    plan.against.push_back(status.error() + "; use -force to remove it anyway");
   }
   return plan;
 }
@@ -125,17 +125,19 @@ PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& /*flag
                               const Arguments& arguments) {
   const auto survey = Look(invocation, invocation.flags().bind);
   if (!survey) return tl::unexpected(survey.error());
-  if (!survey->state) return OperationError(survey->asked + " does not say who its members are");
+  if (!survey->state)
+    return OperationError(survey->asked +
+                          " does not report its Raft members; this command needs Almanac");
   Plan plan;
   CheckLeader(*survey, &plan);
   const ShownMember* leader = survey->Leader();
-  const std::string from = leader == nullptr ? "nobody" : leader->http_address;
+  const std::string from = leader == nullptr ? "no server" : leader->http_address;
   const std::vector<std::string> voters = Voters(*survey);
   std::string to = arguments.empty() ? "" : arguments[0];
   // As the servers take it.
   if (std::string meant = FindAddress(voters, to); !meant.empty()) to = std::move(meant);
   if (to == from) {
-    plan.would.push_back("change nothing: " + to + " leads already");
+    plan.would.push_back("change nothing: " + to + " is already the leader");
     return plan;
   }
   std::size_t up = 0;
@@ -149,9 +151,9 @@ PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& /*flag
       plan.against.push_back(status.error());
     }
   }
-  plan.would.push_back("let " + (to.empty() ? "the voter that is furthest" : to) +
-                       " lead, in place of " + from);
-  if (!to.empty() && !is_voter) plan.against.push_back(to + " is no voter of this cluster");
+  plan.would.push_back("make " + (to.empty() ? "the most up-to-date voter" : to) +
+                       " the leader instead of " + from);
+  if (!to.empty() && !is_voter) plan.against.push_back(to + " is not a voter of this cluster");
   if (to.empty() && up == 0) plan.against.emplace_back("no other voter is up");
   return plan;
 }
@@ -198,7 +200,7 @@ PlanResult PlanLeave(Invocation& invocation, const CommandFlags& /*flags*/,
     plan.against.insert(plan.against.end(), removal.against.begin(), removal.against.end());
   }
   if (plan.would.empty() && plan.against.empty()) {
-    plan.against.push_back("no node that is in a cluster was found on " + data + " and " + meta);
+    plan.against.push_back("found no cluster member on " + data + " and " + meta);
   }
   return plan;
 }

@@ -234,8 +234,8 @@ std::string GrantText(const model::Grant* grant) {
 
 std::string CompareUsers(const model::User& old, const model::User& now) {
   Details details;
-  if (old.admin != now.admin) details.Add(now.admin ? "is admin now" : "is no admin any more");
-  if (old.hash != now.hash) details.Add("another password");
+  if (old.admin != now.admin) details.Add(now.admin ? "is now an admin" : "is no longer an admin");
+  if (old.hash != now.hash) details.Add("password changed");
   std::map<std::string, std::pair<const model::Grant*, const model::Grant*>> grants;
   old.grants.ForEach([&](const model::Grant& grant) { grants[grant.database].first = &grant; });
   now.grants.ForEach([&](const model::Grant& grant) { grants[grant.database].second = &grant; });

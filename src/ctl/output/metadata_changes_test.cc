@@ -97,7 +97,7 @@ TEST(MetadataChanges, ShowNeitherHashesNorCredentials) {
   ann.grants.Set({"db", 1, {}});
   after.users = model::Users::FromVector({ann});
   EXPECT_EQ(Lines(before, after),
-            Expected{"user ann changed: is admin now, another password, on db nothing -> READ"});
+            Expected{"user ann changed: is now an admin, password changed, on db nothing -> READ"});
   model::RetentionPolicy policy = Policy(1);
   policy.subscriptions = model::NamedList<model::Subscription>::FromVector(
       {{"s",

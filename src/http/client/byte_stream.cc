@@ -65,14 +65,14 @@ Status ByteStream::State::Await(short events, Deadline deadline) {
     if (stop.stop_requested()) return Stopped();
     const Duration left = deadline - clock.Now();
     if (left <= Duration::zero()) {
-      return Fail(ErrorCode::kTimeout, address + " did not go on in time");
+      return Fail(ErrorCode::kTimeout, address + " timed out");
     }
     const auto slice = std::min(std::chrono::ceil<milliseconds>(left), kStopLook);
     pollfd watched{socket, events, 0};
     const int ready = ::poll(&watched, 1, static_cast<int>(slice.count()));
     if (ready > 0) return {};
     if (ready < 0 && errno != EINTR) {
-      return Fail(ErrorCode::kUnavailable, address + ": the connection can't be watched");
+      return Fail(ErrorCode::kUnavailable, address + ": poll failed on the connection");
     }
   }
 }
@@ -88,7 +88,7 @@ Result<std::unique_ptr<ByteStream>> ByteStream::Connect(const Clock& clock,
   if (const Status usable = CheckTls(options.tls); !usable) {
     return Fail(ErrorCode::kUnavailable, usable.error().message);
   }
-  if (!InitializeLibrary()) return Fail(ErrorCode::kExhausted, "libcurl can't be initialized");
+  if (!InitializeLibrary()) return Fail(ErrorCode::kExhausted, "cannot initialize libcurl");
   auto state = std::make_unique<State>(clock, address, std::move(stop));
   state->easy.reset(curl_easy_init());
   CURL* easy = state->easy.get();
@@ -120,7 +120,7 @@ Result<std::unique_ptr<ByteStream>> ByteStream::Connect(const Clock& clock,
   }
   curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &state->socket);
   if (state->socket == CURL_SOCKET_BAD) {
-    return Fail(ErrorCode::kUnavailable, "connect to " + address + ": the connection has ended");
+    return Fail(ErrorCode::kUnavailable, "connect to " + address + ": the connection was closed");
   }
   return std::unique_ptr<ByteStream>(new ByteStream(std::move(state)));
 }

@@ -99,7 +99,7 @@ void Client::State::Start(std::unique_ptr<Transfer> transfer) {
   CURL* easy = transfer->easy();
   if (curl_multi_add_handle(multi.get(), easy) != CURLM_OK) {
     transfer->Complete(
-        Fail(ErrorCode::kInternal, DescribeFailure(request, "the HTTP library refused it")));
+        Fail(ErrorCode::kInternal, DescribeFailure(request, "libcurl rejected the request")));
     return;
   }
   active.emplace(easy, std::move(transfer));
@@ -134,11 +134,11 @@ void Client::State::FinishAll(std::vector<std::unique_ptr<Transfer>> unsent) {
 Result<std::unique_ptr<Client>> Client::Create(const Clock& clock, ClientOptions options) {
   if (const Status usable = CheckTls(options.tls); !usable) return tl::unexpected(usable.error());
   MultiHandle multi(InitializeLibrary() ? curl_multi_init() : nullptr);
-  if (multi == nullptr) return Fail(ErrorCode::kInternal, "the HTTP library did not start");
+  if (multi == nullptr) return Fail(ErrorCode::kInternal, "cannot initialize libcurl");
   // It starts without the sockets by which it is woken, too, and would then sleep through requests.
   if (curl_multi_wakeup(multi.get()) != CURLM_OK) {
     return Fail(ErrorCode::kExhausted,
-                "the HTTP library got no socket: raise the limit of open files (ulimit -n)");
+                "cannot open a socket; raise the limit of open files (ulimit -n)");
   }
   curl_multi_setopt(multi.get(), CURLMOPT_MAXCONNECTS,
                     static_cast<long>(options.connections_kept_max));

@@ -230,7 +230,7 @@ TEST_F(ClientTest, TakesBigBodiesUpToTheLimit) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kExhausted);
   EXPECT_EQ(refused.error().message,
-            "Get \"" + server.Url("/big") + "\": the answer has more than 1048576 bytes");
+            "Get \"" + server.Url("/big") + "\": the response is larger than 1048576 bytes");
 }
 
 TEST_F(ClientTest, SendsBigBodies) {
@@ -291,7 +291,8 @@ TEST_F(ClientTest, GivesUpAtTheDeadline) {
   const auto get = Fetch(*client_, To(silent.Url("/"), milliseconds(1000)));
   ASSERT_FALSE(get);
   EXPECT_EQ(get.error().code, ErrorCode::kTimeout);
-  EXPECT_EQ(get.error().message, "Get \"" + silent.Url("/") + "\": no answer in time");
+  EXPECT_EQ(get.error().message,
+            "Get \"" + silent.Url("/") + "\": timed out waiting for the response");
   ClientRequest post = To(silent.Url("/"), milliseconds(1000));
   post.method = "POST";
   EXPECT_EQ(Fetch(*client_, std::move(post)).error().code, ErrorCode::kUnknownOutcome);

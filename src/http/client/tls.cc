@@ -30,14 +30,14 @@ Status CheckTls(const ClientTls& tls) {
   if (tls.ca_file.empty()) return {};
   std::ifstream in(tls.ca_file, std::ios::binary);
   if (!in) {
-    return Fail(ErrorCode::kInvalid, "authorities' file \"" + tls.ca_file +
-                                         "\" can't be read: check that it exists, and its mode");
+    return Fail(ErrorCode::kInvalid, "CA certificate file \"" + tls.ca_file +
+                                         "\" cannot be read; check its path and permissions");
   }
   const std::string text{std::istreambuf_iterator<char>(in), {}};
   if (text.find("-----BEGIN CERTIFICATE-----") == std::string::npos &&
       text.find("-----BEGIN TRUSTED CERTIFICATE-----") == std::string::npos) {
     return Fail(ErrorCode::kInvalid,
-                "authorities' file \"" + tls.ca_file + "\" holds no certificate in PEM form");
+                "CA certificate file \"" + tls.ca_file + "\" contains no PEM certificate");
   }
   return {};
 }
@@ -61,13 +61,13 @@ std::optional<std::string> TlsCause(CURL* easy, CURLcode code, std::string_view 
       return VerificationCause(verify_code, detail);
     }
     case CURLE_SSL_CACERT_BADFILE:
-      return "the authorities' file can't be used: " + std::string(detail);
+      return "cannot use the CA certificate file: " + std::string(detail);
     case CURLE_SSL_CONNECT_ERROR:
       if (detail.find("wrong version number") != std::string_view::npos ||
           detail.find("packet length too long") != std::string_view::npos) {
         return "the server does not speak TLS on this port: use http, or enable https there";
       }
-      return "TLS could not be agreed upon: " + std::string(detail);
+      return "TLS handshake failed: " + std::string(detail);
     default:
       return std::nullopt;
   }

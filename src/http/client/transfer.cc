@@ -242,7 +242,7 @@ int Transfer::OnReady(void* transfer, char* peer_ip, char* /*local_ip*/, int pee
 
 std::string Transfer::Cause(CURLcode code) const {
   if (is_too_large_) {
-    return "the answer has more than " + std::to_string(request_.max_response_bytes) + " bytes";
+    return "the response is larger than " + std::to_string(request_.max_response_bytes) + " bytes";
   }
   switch (code) {
     case CURLE_COULDNT_RESOLVE_PROXY:  // libcurl's text may quote the proxy's password.
@@ -257,10 +257,10 @@ std::string Transfer::Cause(CURLcode code) const {
       return LowerFirst(std::generic_category().message(static_cast<int>(os_error)));
     }
     case CURLE_OPERATION_TIMEDOUT:
-      return times_sent_ > 0 ? "no answer in time" : "could not connect in time";
+      return times_sent_ > 0 ? "timed out waiting for the response" : "timed out connecting";
     case CURLE_ABORTED_BY_CALLBACK:
     case CURLE_GOT_NOTHING:
-      return "the connection ended without an answer";
+      return "the connection was closed without a response";
     default:
       break;
   }

@@ -121,7 +121,7 @@ void Acceptor::Adopt(TcpSocket socket, const std::shared_ptr<ServerLoop>& loop) 
     // Whoever comes and goes at the limit must not fill the log.
     if (const Instant now = core.clock.Now(); now >= next_full_line_) {
       next_full_line_ = now + kComplaintInterval;
-      log::Warn("too many connections, new ones are turned away",
+      log::Warn("Too many connections; rejecting new ones",
                 {{"limit", std::uint64_t{core.options.connections_max}}});
     }
     // With TLS nothing can be said before a handshake, which is what there is no room for.

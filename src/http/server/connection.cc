@@ -335,7 +335,7 @@ void Connection::Write(Response response) {
   const auto progress = writer_.Start(stream_, *loop_, std::move(response), framing_);
   if (progress == AnswerWriter::Progress::kBlocked) {
     if (!answer_charge_.CoverAny(writer_.own_bytes())) {
-      log::Warn("too many large answers wait for their readers: connection cut",
+      log::Warn("Too many large responses are waiting for slow clients; closed a connection",
                 {{"client", endpoints_.remote_address}});
       stream_.Abort();
       return Close();
@@ -450,7 +450,7 @@ void Connection::Close() {
   if (state_ == State::kClosed) return;
   const auto self = shared_from_this();
   if (state_ != State::kHandshaking && stream_.has_tls() && !stream_.tls().failure().empty()) {
-    log::Debug("TLS connection cut",
+    log::Debug("TLS connection closed after an error",
                {{"client", endpoints_.remote_address}, {"error", stream_.tls().failure()}});
   }
   state_ = State::kClosed;

@@ -20,7 +20,7 @@ Status AnnouncementTable::Hear(Announcement announcement) {
   if (PutLocked(std::move(announcement), now, now)) return {};
   return Fail(ErrorCode::kExhausted,
               "more than " + std::to_string(limits::kAnnouncementsMax) +
-                  " nodes announce themselves; those that stop are forgotten after a while");
+                  " nodes are sending announcements; entries expire after announcement-expiration");
 }
 
 void AnnouncementTable::Merge(std::vector<Announcement> heard) {

@@ -126,7 +126,8 @@ void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> princ
   // A caller may say whom it means: the address that it remembers may have changed hands.
   const auto meant = call->request().headers.Get("Almanac-Group");
   if (meant && !meant->empty() && !call->IsOfGroup(*meant)) {
-    call->Fail(503, "not for this server, which belongs to another cluster, or to none");
+    call->Fail(503,
+               "not for this server: it is not a member of the cluster that the request names");
     return;
   }
   route.handle(call);

@@ -24,20 +24,19 @@ inline void OnWorkerOf(WorkerPool& pool, const CallPtr& call, std::function<void
 /// For what changes the group.
 inline void OnWorker(const CallPtr& call, std::function<void()> work) {
   OnWorkerOf(call->context().workers.changes, call, std::move(work),
-             "too many membership changes wait already; try again");
+             "too many membership changes are queued; retry later");
 }
 
 /// For what waits for data nodes.
 inline void OnDataWorker(const CallPtr& call, std::function<void()> work) {
   OnWorkerOf(call->context().workers.data, call, std::move(work),
-             "too many requests to data nodes wait already; try again");
+             "too many requests to data nodes are queued; retry later");
 }
 
 /// For copies and deletions of shards, which may take hours: nothing else waits for them.
 inline void OnCopyWorker(const CallPtr& call, std::function<void()> work) {
-  OnWorkerOf(
-      call->context().workers.copies, call, std::move(work),
-      "too many copies and deletions of shards wait already; try again when some have ended");
+  OnWorkerOf(call->context().workers.copies, call, std::move(work),
+             "too many shard copies and removals are queued; retry when some have finished");
 }
 
 }  // namespace almanac::server::routes

@@ -84,7 +84,7 @@ void PingAll(const CallPtr& call, const std::string& leader) {
       const ApiContext& inner = round->context();
       round->Heard(inner.membership.peers.Ping(address, inner.clock.Now() + kPingAllTimeout));
     });
-    if (!is_asked) round->Fail(503, "too many requests that wait for other nodes; try again");
+    if (!is_asked) round->Fail(503, "too many requests are waiting for other nodes; retry later");
   }
 }
 

@@ -26,9 +26,10 @@ void FailRemoval(const CallPtr& call, const Error& error) {
   const bool lacks_leader =
       error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kUnknownOutcome;
   if (lacks_leader && !call->context().member.IsUnjoined()) {
-    call->SetHeader(kWarningHeader,
-                    "without a majority nothing can be removed; if the other servers are gone for "
-                    "good, run `influxd-meta recover` on the one with the newest state");
+    call->SetHeader(
+        kWarningHeader,
+        "a removal needs a majority of the meta nodes; if the other servers are permanently lost, "
+        "run `influxd-meta recover` on the server with the newest state");
   }
   if (error.code == ErrorCode::kPrecondition) {
     call->Fail(409, error.message);
@@ -43,7 +44,7 @@ void Remove(const CallPtr& call) {
   const http::Form& form = call->form();
   const auto raft_id = ParseUnsigned(form.Get("raftId").value_or("0"));
   if (!raft_id) {
-    call->Fail(400, "raftId is no number");
+    call->Fail(400, "raftId is not a number");
     return;
   }
   RemovalRequest request{std::string(form.Get("httpAddr").value_or("")),

@@ -64,7 +64,7 @@ void ShowShards(const CallPtr& call) {
   // Anybody may ask, and each question keeps every data node busy.
   call->context().data.held.Ask([call, answer](const auto& held) {
     if (held == nullptr)
-      return call->Fail(503, "too many requests to data nodes wait already; try again");
+      return call->Fail(503, "too many requests to data nodes are queued; retry later");
     if (!*held) return call->Fail(held->error());
     answer(&**held);
   });

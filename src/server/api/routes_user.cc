@@ -91,7 +91,7 @@ void ExecuteWithHash(const CallPtr& call, const UserOperation& operation) {
 
 /// 200 for something that is accepted and changes nothing.
 void AcceptWithoutEffect(const CallPtr& call, std::string_view route, std::string_view action) {
-  log::Warn("Permissions and roles have no effect yet",
+  log::Warn("Permissions and roles are accepted but not enforced",
             {{"route", route}, {"action", action}, {"by", call->principal().user}});
   call->Empty(200);
 }

@@ -20,7 +20,8 @@ constexpr std::string_view kNobodysHash =
 
 /// For the log only: callers are told what is recorded of any token that doesn't hold.
 constexpr std::string_view kUntimely =
-    "a token has expired by this machine's clock: compare the clocks of all servers";
+    "an internal token has expired according to this machine's clock; synchronize the clocks of "
+    "all servers";
 
 tl::unexpected<Error> Refuse(std::string text) {
   return Fail(ErrorCode::kUnauthenticated, std::move(text));

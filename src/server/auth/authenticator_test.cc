@@ -214,7 +214,7 @@ TEST_F(AuthenticatorTest, TheLogTellsAWrongClockFromAWrongSecret) {
     return ::testing::internal::GetCapturedStderr();
   };
   const std::string late = log_of(Bearer("internal", ""));
-  EXPECT_NE(late.find("compare the clocks"), std::string::npos) << late;
+  EXPECT_NE(late.find("synchronize the clocks"), std::string::npos) << late;
   const std::string wrong = log_of(Bearer("guess", ""));
   EXPECT_NE(wrong.find("signature is invalid"), std::string::npos) << wrong;
 }

@@ -15,7 +15,7 @@ namespace almanac::server {
 namespace {
 
 tl::unexpected<Error> TooMany() {
-  return Fail(ErrorCode::kExhausted, "too many password checks wait already; try again");
+  return Fail(ErrorCode::kExhausted, "too many password checks are queued; retry later");
 }
 
 tl::unexpected<Error> Closed() { return Fail(ErrorCode::kClosed, "server closed"); }

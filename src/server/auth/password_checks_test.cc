@@ -100,7 +100,7 @@ TEST_F(PasswordChecksTest, AFloodIsRefusedWithAText) {
     if (!IsReady(guess)) continue;
     ++refused;
     EXPECT_EQ(guess.get(), Result<bool>(Fail(ErrorCode::kExhausted,
-                                             "too many password checks wait already; try again")));
+                                             "too many password checks are queued; retry later")));
   }
   EXPECT_EQ(refused, 16);
   release.set_value();

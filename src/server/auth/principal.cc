@@ -23,19 +23,19 @@ Status CheckRight(const Principal& principal, Right right) {
       return Deny(principal, "is not authenticated");
     case Right::kAdmin:
       if (principal.is_internal() || principal.kind == PrincipalKind::kAdmin) return {};
-      return Deny(principal, "may not do this; it takes an admin user");
+      return Deny(principal, "may not do this; it needs an admin user");
     case Right::kAddRemoveNodeHere:
       if (is_open && !principal.is_on_this_machine) {
         return Fail(ErrorCode::kDenied,
-                    "without authentication only a caller on this host may ask for this");
+                    "without authentication, only a caller on this host may send this request");
       }
       [[fallthrough]];
     case Right::kAddRemoveNode:
       if (principal.is_internal() || principal.kind == PrincipalKind::kAdmin) return {};
-      return Deny(principal, "may not add or remove nodes; it takes an admin user");
+      return Deny(principal, "may not add or remove nodes; it needs an admin user");
     case Right::kInternal:
       if (principal.is_internal()) return {};
-      return Deny(principal, "is no node of this cluster");
+      return Deny(principal, "is not a node of this cluster");
   }
   return Fail(ErrorCode::kInternal, "no such right");
 }

@@ -35,7 +35,7 @@ TEST(Principal, ADenialNamesTheUser) {
   const Principal joe{PrincipalKind::kUser, "joe", false};
   EXPECT_EQ(CheckRight(joe, Right::kAddRemoveNode).error(),
             (Error{ErrorCode::kDenied,
-                   "user \"joe\" may not add or remove nodes; it takes an admin user"}));
+                   "user \"joe\" may not add or remove nodes; it needs an admin user"}));
 }
 
 }  // namespace

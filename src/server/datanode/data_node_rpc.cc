@@ -83,7 +83,7 @@ Result<dn::NodeInfo> TcpDataNodeRpc::JoinCluster(const std::string& address,
     return tl::unexpected(verdict.error());
   }
   if (!answer->node) {
-    return Fail(ErrorCode::kCorrupt, address + " joined without saying which node it is");
+    return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
   }
   return *answer->node;
 }

@@ -43,7 +43,7 @@ Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) 
   DataNodeStatus status{http::JsonText(fields, "nodeStatus") == "joined",
                         http::JsonText(fields, "httpAddr"), http::JsonText(fields, "tcpAddr")};
   if (status.http_address.empty() || status.tcp_address.empty()) {
-    return Fail(ErrorCode::kRejected, address + " does not say at which addresses it is reached");
+    return Fail(ErrorCode::kRejected, address + " did not report its TCP and HTTP addresses");
   }
   return status;
 }

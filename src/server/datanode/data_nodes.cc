@@ -56,8 +56,8 @@ std::string ClientFileAdvice(const std::string& address, const std::vector<std::
 Status RefuseLastCopies(const std::string& address, const std::vector<ShardId>& shards) {
   return Fail(ErrorCode::kPrecondition,
               address + " holds the only copy of shards " + ListOf(shards) +
-                  ", which would be lost (owners that are down or empty don't count): copy them "
-                  "with copy-shard first, or give their data up with -force");
+                  ", which would be lost (owners that are down or empty do not count); copy them "
+                  "with copy-shard first, or discard them with -force");
 }
 
 }  // namespace
@@ -169,8 +169,9 @@ void DataNodes::AttachIfAddedMeanwhile(const std::string& address) {
   if (!FindByTcpAddress(address)) return;
   const auto joined = env_.rpc.JoinCluster(address, {MetaServers(), /*update=*/true});
   if (joined) return;
-  log::Warn("A data node was added while its removal ended, and does not know it: add it again",
-            {{"addr", address}, {"error", joined.error().message}});
+  log::Warn(
+      "A data node was added again during its removal and is not attached; run add-data again",
+      {{"addr", address}, {"error", joined.error().message}});
 }
 
 Status DataNodes::CheckUnwritten(const std::string& address, const std::vector<ShardId>& shards) {
@@ -182,10 +183,10 @@ Status DataNodes::CheckUnwritten(const std::string& address, const std::vector<S
   if (written == shards.end()) return {};
   return Fail(ErrorCode::kRejected,
               address +
-                  " is out of the metadata, and keeps its data: it got the first points of "
-                  "shard " +
+                  " is no longer in the metadata and keeps its data: it received the first points "
+                  "of shard " +
                   std::to_string(written->value()) +
-                  " meanwhile, which are on its disk only, and must be written again");
+                  " during the removal; they exist only on its disk and must be written again");
 }
 
 void DataNodes::PurgeHandoffTo(NodeId gone) {
@@ -194,7 +195,7 @@ void DataNodes::PurgeHandoffTo(NodeId gone) {
     const bool submitted = env_.pool.Submit([rpc = &env_.rpc, address = node.tcp_address, gone] {
       const Status purged = rpc->RemoveHintedHandoff(address, gone);
       if (purged) return;
-      log::Warn("A data node keeps what is queued for one that was removed",
+      log::Warn("Failed to purge hinted handoff for a removed data node",
                 {{"addr", address}, {"removed", gone.value()}, {"error", purged.error().message}});
     });
     if (!submitted) log::Warn("Too busy to purge hinted handoff", {{"addr", node.tcp_address}});
@@ -221,7 +222,7 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
   (void)PollUntil(env_.clock, env_.clock.Now() + kTurnPatience, kLook,
                   [&] { return turn.try_lock() || env_.member.is_stopping(); });
   if (!turn.owns_lock()) {
-    return Fail(ErrorCode::kUnavailable, "another data node is being moved; try again");
+    return Fail(ErrorCode::kUnavailable, "another update-data is in progress; retry later");
   }
   const auto status = CheckUpdate(old_address, new_address);
   if (!status) return tl::unexpected(status.error());
@@ -237,8 +238,8 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
   if (!joined) {
     // The answer's text is the protocol's.
     log::Warn(
-        "An address has taken over in the metadata, but its node has not joined: influxd-ctl "
-        "add-data finishes it",
+        "The data node's address was updated, but the new node did not join; run influxd-ctl "
+        "add-data to finish",
         {{"addr", status->tcp_address}, {"error", joined.error().message}});
     return tl::unexpected(joined.error());
   }

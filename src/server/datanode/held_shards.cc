@@ -22,7 +22,7 @@ Result<std::map<ShardId, HeldShard>> ParseHeldShards(std::string_view text) {
     const auto id = ParseUnsigned(key);
     if (!id || !shard.is_object()) {
       return Fail(ErrorCode::kCorrupt,
-                  "list of shards: \"" + std::string(key) + "\" is no shard id with an object");
+                  "list of shards: \"" + std::string(key) + "\" is not a shard id with an object");
     }
     const json::object& fields = shard.as_object();
     out.emplace(ShardId(*id),

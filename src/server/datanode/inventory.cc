@@ -93,7 +93,7 @@ Result<Inventory> TakeInventory(const store::Store& store, DataNodeRpc& rpc, Wor
   while (askers < wanted && pool.Submit([gathering, rpc = &rpc] { gathering->AskOn(*rpc); }))
     ++askers;
   if (askers == 0 && wanted > 0) {
-    return Fail(ErrorCode::kExhausted, "too many requests to data nodes wait already; try again");
+    return Fail(ErrorCode::kExhausted, "too many requests to data nodes are queued; retry later");
   }
   std::unique_lock lock(gathering->mutex);
   (void)gathering->changed.WaitUntil(

@@ -73,9 +73,9 @@ Status ShardMoves::Copy(const std::string& from, const std::string& to, ShardId 
     const auto found = model::FindShard(*view->cluster, shard);
     if (source == nullptr || !found || !found.owners->Contains(source->id)) {
       return Fail(ErrorCode::kRejected,
-                  from + " ceased to own shard " + std::to_string(shard.value()) + " while " + to +
-                      " copied it, so that the copy may lack something; " + to +
-                      " was not made an owner. Copy it again from one that show-shards lists");
+                  from + " stopped owning shard " + std::to_string(shard.value()) + " while " + to +
+                      " copied it, so the copy may be incomplete; " + to +
+                      " was not made an owner; copy it again from an owner that show-shards lists");
     }
   }
   env_.departing.Returned(owner, shard);
@@ -97,10 +97,9 @@ Status ShardMoves::CheckCopied(const std::string& from, const std::string& to, S
                                bool is_settled) {
   const auto refuse = [&](const std::string& why) {
     return Fail(ErrorCode::kRejected,
-                to + " says that shard " + std::to_string(shard.value()) + " was copied from " +
+                to + " reported that shard " + std::to_string(shard.value()) + " was copied from " +
                     from + ", but " + why +
-                    "; it was not made an owner. Look at the logs of both data nodes and copy "
-                    "again");
+                    "; it was not made an owner; check the logs of both data nodes and copy again");
   };
   const auto there = ListShards(to);
   if (!there) return tl::unexpected(there.error());
@@ -114,12 +113,12 @@ Status ShardMoves::CheckCopied(const std::string& from, const std::string& to, S
   const auto here = ListShards(from);
   if (copied > 0 && (!here || !here->contains(shard))) return {};  // Nothing to compare it with.
   if (!here)
-    return refuse("has nothing of it, and " + from + " can't be asked: " + here.error().message);
+    return refuse("its copy is empty, and " + from + " is unreachable: " + here.error().message);
   const auto original = here->find(shard);
   if (original == here->end()) return refuse(from + " has no such shard");
   const std::uint64_t whole = original->second.size_bytes;
   if (copied == 0 && (whole > 0 || !original->second.error.empty()))
-    return refuse("has nothing of it");
+    return refuse("its copy is empty");
   if (is_settled && copied < whole / 2) {
     return refuse("has only " + std::to_string(copied) + " of " + std::to_string(whole) + " bytes");
   }
@@ -141,8 +140,8 @@ Status ShardMoves::Remove(const std::string& from, ShardId shard, Force force) {
     if (!env_.departing.FindLastCopies(node->id, shard, *inventory).held.empty()) {
       return Fail(ErrorCode::kPrecondition,
                   from + " holds the last copy of shard " + std::to_string(shard.value()) +
-                      " (owners that are down or empty don't count): copy it with copy-shard "
-                      "first, or give its data up with -force");
+                      " (owners that are down or empty do not count); copy it with copy-shard "
+                      "first, or discard it with -force");
     }
     // Who doesn't answer would be an owner without what is written meanwhile, if it got it back.
     const bool will_hear = inventory->answered.contains(node->id);
@@ -177,10 +176,9 @@ Status ShardMoves::DisownAndRemove(const model::Node& node, ShardId shard) {
   if (removed) return {};
   const Error& error = removed.error();
   if (error.code == ErrorCode::kRejected && error.message == kNoSuchShard) return {};  // Gone.
-  return Fail(error.code, error.message + "; " + node.tcp_address + " doesn't own shard " +
+  return Fail(error.code, error.message + "; " + node.tcp_address + " no longer owns shard " +
                               std::to_string(shard.value()) +
-                              " any more, and may still have its files: repeat remove-shard until "
-                              "it has none");
+                              " but may still have its files; repeat remove-shard to delete them");
 }
 
 Result<Inventory> ShardMoves::ListAll() {

@@ -132,7 +132,7 @@ TEST_F(ShardMovesTest, ACopyOfNothingMakesNoOwner) {
   const Status copied = moves.Copy(kA, kB, kShard);
   ASSERT_FALSE(copied);
   EXPECT_EQ(copied.error().code, ErrorCode::kRejected);
-  EXPECT_NE(copied.error().message.find("has nothing of it"), std::string::npos);
+  EXPECT_NE(copied.error().message.find("its copy is empty"), std::string::npos);
   EXPECT_FALSE(Owns(kB));
 
   nodes.is_source_broken = false;
@@ -184,7 +184,7 @@ TEST_F(ShardMovesTest, ASourceThatOwnsItNoMoreVouchesForNoCopy) {
   };
   const Status copied = moves.Copy(kA, kB, kShard);
   ASSERT_FALSE(copied);
-  EXPECT_NE(copied.error().message.find("ceased to own shard 1"), std::string::npos)
+  EXPECT_NE(copied.error().message.find("stopped owning shard 1"), std::string::npos)
       << copied.error().message;
   EXPECT_FALSE(Owns(kB));
 }

@@ -82,9 +82,9 @@ class Families {
 };
 
 void AddProcess(const MetricsSources& from, Families& to) {
-  to.Begin("build_info", "1, with the version.", MetricType::Gauge);
+  to.Begin("build_info", "Always 1; the label holds the version.", MetricType::Gauge);
   to.Value(1, {{"version", from.version}});
-  to.Gauge("start_time_seconds", "When the process began, Unix time.",
+  to.Gauge("start_time_seconds", "Start time of the process, in Unix seconds.",
            static_cast<double>(from.started.unix_nanos) / 1e9);
   to.Counter("log_lines_dropped_total", "Log lines dropped because stderr was full or failed.",
              log::DroppedLines());
@@ -92,7 +92,7 @@ void AddProcess(const MetricsSources& from, Families& to) {
 
 void AddRole(const consensus::Leadership& leadership, Families& to) {
   static constexpr std::string_view kRoles[] = {"follower", "pre-candidate", "candidate", "leader"};
-  to.Begin("raft_role", "1 at the role that this server has.", MetricType::Gauge);
+  to.Begin("raft_role", "1 for this server's current Raft role.", MetricType::Gauge);
   for (std::size_t i = 0; i < std::size(kRoles); ++i) {
     to.Value(static_cast<std::size_t>(leadership.role) == i ? 1 : 0,
              {{"role", std::string(kRoles[i])}});
@@ -116,7 +116,8 @@ void AddPeers(const consensus::MemberStatus& status, const model::Cluster& clust
     if (peer.id != status.self)
       to.Value(Number(Lag(status.last_index, peer.matched)), labels(peer.id));
   }
-  to.Begin("raft_peer_active", "1 if a peer was heard within an election timeout; on the leader.",
+  to.Begin("raft_peer_active",
+           "1 if a peer responded within an election timeout; on the leader only.",
            MetricType::Gauge);
   for (const auto& peer : status.peers) {
     if (peer.id != status.self) to.Value(peer.is_active ? 1 : 0, labels(peer.id));
@@ -144,9 +145,10 @@ void AddRaft(const MetricsSources& from, const store::View& view, Families& to) 
 }
 
 void AddDisk(const consensus::Measurements& from, Families& to) {
-  to.Histogram("log_sync_seconds", "Writes to the log that had to be durable.", from.log_sync);
-  to.Counter("log_sync_failures_total", "Those that failed.", from.log_sync_failures.value());
-  to.Begin("snapshots_total", "Snapshots by what was done with them.", MetricType::Counter);
+  to.Histogram("log_sync_seconds", "Duration of durable writes to the Raft log.", from.log_sync);
+  to.Counter("log_sync_failures_total", "Durable writes to the Raft log that failed.",
+             from.log_sync_failures.value());
+  to.Begin("snapshots_total", "Snapshots, by operation.", MetricType::Counter);
   to.Value(Number(from.snapshots_taken.value()), {{"event", "taken"}});
   to.Value(Number(from.snapshots_failed.value()), {{"event", "failed"}});
   to.Value(Number(from.snapshots_sent.value()), {{"event", "sent"}});
@@ -156,16 +158,14 @@ void AddDisk(const consensus::Measurements& from, Families& to) {
 }
 
 void AddProposals(const store::Measurements& from, Families& to) {
-  to.Begin("proposals_total", "Commands that this server was asked to order, by outcome.",
-           MetricType::Counter);
+  to.Begin("proposals_total", "Commands proposed to this server, by outcome.", MetricType::Counter);
   to.Value(Number(from.proposals_applied.value()), {{"outcome", "applied"}});
   to.Value(Number(from.proposals_rejected.value()), {{"outcome", "rejected"}});
   to.Value(Number(from.proposals_not_leader.value()), {{"outcome", "not_leader"}});
   to.Value(Number(from.proposals_unavailable.value()), {{"outcome", "unavailable"}});
   to.Value(Number(from.proposals_unknown.value()), {{"outcome", "unknown"}});
-  to.Histogram("proposal_seconds", "From a command to its outcome.", from.proposal);
-  to.Histogram("apply_seconds", "Batches of committed entries, until readers see them.",
-               from.apply);
+  to.Histogram("proposal_seconds", "Time from proposing a command to its outcome.", from.proposal);
+  to.Histogram("apply_seconds", "Time to apply a batch of committed entries.", from.apply);
   to.Counter("entries_applied_total", "Log entries applied.", from.entries_applied.value());
 }
 
@@ -176,27 +176,26 @@ void AddState(const MetricsSources& from, const store::View& view, Families& to)
   const auto held = std::ranges::count_if(
       leases, [&](const model::Lease& lease) { return model::IsHeld(lease, now); });
   to.Gauge("index", "Index of the metadata.", Number(cluster.index().value()));
-  to.Gauge("meta_nodes", "Meta nodes of the metadata.", Number(MetaNodesOf(cluster).size()));
-  to.Gauge("data_nodes", "Data nodes of the metadata.",
+  to.Gauge("meta_nodes", "Number of meta nodes.", Number(MetaNodesOf(cluster).size()));
+  to.Gauge("data_nodes", "Number of data nodes.",
            Number(cluster.public_state().data_nodes->nodes.size()));
-  to.Gauge("databases", "Databases of the metadata.",
-           Number(cluster.public_state().databases.size()));
+  to.Gauge("databases", "Number of databases.", Number(cluster.public_state().databases.size()));
   const auto under_way = std::ranges::count_if(RemovalsOf(cluster), IsUnderWay);
-  to.Gauge("removals", "Removals of meta nodes under way.", static_cast<double>(under_way));
-  to.Gauge("leases_held", "Leases that have not run out.", static_cast<double>(held));
-  to.Gauge("leases_known", "Leases, held or run out.", Number(leases.size()));
-  to.Gauge("client_sessions", "Clients whose commands are remembered.",
+  to.Gauge("removals", "Meta node removals in progress.", static_cast<double>(under_way));
+  to.Gauge("leases_held", "Leases that have not expired.", static_cast<double>(held));
+  to.Gauge("leases_known", "Leases, held or expired.", Number(leases.size()));
+  to.Gauge("client_sessions", "Client sessions kept for exactly-once commands.",
            Number(cluster.private_state().sessions.size()));
-  to.Gauge("client_outcomes", "Outcomes remembered for them.",
+  to.Gauge("client_outcomes", "Command outcomes kept in client sessions.",
            Number(cluster.private_state().sessions.outcome_count()));
-  to.Gauge("waiters", "Held polls.", Number(from.hub.waiters()));
-  to.Gauge("announcements", "Nodes heard of within announcement-expiration.",
+  to.Gauge("waiters", "Long polls that wait for a change.", Number(from.hub.waiters()));
+  to.Gauge("announcements", "Nodes that sent an announcement within announcement-expiration.",
            Number(from.announcements.All().size()));
 }
 
 void AddRequests(const MetricsSources& from, Families& to) {
   to.Gauge("http_connections", "Open connections to the API.", Number(from.open_connections()));
-  to.Begin("http_requests_total", "Answers by route and status.", MetricType::Counter);
+  to.Begin("http_requests_total", "HTTP responses, by route and status.", MetricType::Counter);
   for (const RouteCounters& route : from.requests.routes()) {
     for (std::size_t i = 0; i < RouteCounters::kStatuses.size(); ++i) {
       if (route.answers(i) == 0) continue;
@@ -208,7 +207,7 @@ void AddRequests(const MetricsSources& from, Families& to) {
     }
   }
   to.Begin("http_request_seconds",
-           "From a whole request to its answer; a held poll's waiting included.",
+           "Time from a complete request to its response, including the wait of a long poll.",
            MetricType::Histogram);
   for (const RouteCounters& route : from.requests.routes()) {
     if (route.time().sum() == Duration::zero()) continue;

@@ -57,7 +57,7 @@ Result<LogImage::Remains> LogImage::BehindSnapshot(LogIndex index, Term term) &&
                    " were committed, but the log ends at " + Text(last_index()));
   }
   if (index.Next() < begin_) {
-    return corrupt("the log begins behind entry " + std::to_string(begin_.value() - 1) +
+    return corrupt("the log begins after entry " + std::to_string(begin_.value() - 1) +
                    ", but the newest snapshot is of entry " + Text(index) +
                    ": the snapshot between them is missing");
   }

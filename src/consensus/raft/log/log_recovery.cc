@@ -83,7 +83,7 @@ class Recovery {
       if (auto read = ReadHeader(segment); !read) return read;
       if (segment.header.is_reset || segment.header.last_index <= snapshot_index_) break;
       if (start == 0) {
-        return Refuse(segment.path, "the log continues behind entry " +
+        return Refuse(segment.path, "the log continues after entry " +
                                         std::to_string(segment.header.last_index.value()) +
                                         ", but the newest snapshot is of entry " +
                                         std::to_string(snapshot_index_.value()) +
@@ -133,7 +133,7 @@ class Recovery {
     if (!scan) return tl::unexpected(scan.error());
     if (is_newest && scan->is_sealed) {
       return Refuse(JoinPath(directory_, LogSegmentName(segment.number + 1)),
-                    "this log segment is missing: the one before it was closed in its favour");
+                    "this log segment is missing: the previous segment names it as its successor");
     }
     out_.end = scan->end;
     out_.garbage_end = scan->garbage_end;
@@ -158,11 +158,11 @@ class Recovery {
                                            const LogImage& image) {
     const SegmentHeader& header = segment.header;
     if (header.previous_checksum != SegmentSeed(before)) {
-      return Refuse(segment.path, "the log segment before it is of another log");
+      return Refuse(segment.path, "the previous log segment belongs to another log");
     }
     if (header.last_index != image.last_index() || header.last_term != image.last_term() ||
         header.hard_state != image.hard_state()) {
-      return Refuse(segment.path, "it does not continue what the log segments before it hold");
+      return Refuse(segment.path, "it does not continue the previous log segments");
     }
     return {};
   }

@@ -123,7 +123,7 @@ Result<SegmentHeader> DecodeSegmentHeader(const std::string& path, std::string_v
   ByteReader in(bytes.substr(kSegmentMagic.size()));
   // Before the checksum: a newer format may have it elsewhere.
   if (const std::uint32_t format = in.U32(); format != kSegmentFormat) {
-    if (format < kSegmentFormat) return corrupt("has an impossible format");
+    if (format < kSegmentFormat) return corrupt("has an invalid format number");
     return Fail(ErrorCode::kPrecondition,
                 path + ": this log segment has format " + std::to_string(format) +
                     "; this program reads format " + std::to_string(kSegmentFormat) +
@@ -148,7 +148,7 @@ Result<SegmentHeader> DecodeSegmentHeader(const std::string& path, std::string_v
   header.previous_end = in.U64();
   header.previous_checksum = in.U32();
   if (header.bytes < kFirstFrame + kSealBytes || header.bytes > kSegmentBytesMax) {
-    return corrupt("has an impossible size");
+    return corrupt("has an invalid size");
   }
   return header;
 }

@@ -49,7 +49,7 @@ class Scanner {
       return EndUnlessDurable(at);
     }
     if (header->synced_end > at) {
-      return Corrupt(at, "a frame says of bytes behind it that they were durable before it");
+      return Corrupt(at, "a frame's durable offset lies after the frame");
     }
     if (header->body_bytes > head.size() - kFrameHeaderBytes) {
       return Corrupt(at, "a frame is longer than the segment");

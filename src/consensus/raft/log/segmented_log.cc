@@ -75,9 +75,9 @@ Status SegmentedLog::Adopt(LogRecovery& recovery, LogIndex snapshot_index, Term 
                                                    {"snapshot_index", snapshot_index.value()}});
     const Status begun = ResetNow(snapshot_index, snapshot_term, recovery.recovered.hard_state);
     if (begun || begun.error().code != ErrorCode::kExhausted) return begun;
-    return Annotate(begun.error(), "nothing is lost, but the log begins anew and needs " +
+    return Annotate(begun.error(), "no data is lost, but the new log needs " +
                                        std::to_string(options_.segment_bytes) + " bytes in " +
-                                       directory_ + ": make room, and start again");
+                                       directory_ + "; free disk space and restart");
   }
   for (const StoredEntry& entry : recovery.recovered.entries) {
     const EntryView view{entry.index, entry.term, entry.type, entry.data, entry.context};
@@ -92,7 +92,7 @@ Status SegmentedLog::ReopenActive(const LogRecovery& recovery) {
   if (!file) return tl::unexpected(file.error());
   if (recovery.garbage_end > recovery.end) {
     log::Warn(
-        "torn write cut off",
+        "Truncated an incomplete write at the end of the log",
         {{"file", path}, {"offset", recovery.end}, {"bytes", recovery.garbage_end - recovery.end}});
   }
   // What was read will be answered for as durable from now on, and may be in the system's memory
@@ -161,7 +161,7 @@ Status SegmentedLog::WriteFrame(const LogWrite& write) {
   const std::uint64_t frame_bytes = FrameBytes(write);
   if (frame_bytes > kFrameBytesMax) {
     return Guard(Fail(ErrorCode::kInvalid, "an entry of " + std::to_string(frame_bytes) +
-                                               " bytes is more than the log takes"));
+                                               " bytes exceeds the log's entry size limit"));
   }
   if (!active_->Fits(frame_bytes)) {
     if (auto started = StartSegment(HeaderOfNow(), frame_bytes); !started) return started;
@@ -320,7 +320,7 @@ Status SegmentedLog::ResetNow(LogIndex index, Term term, const HardState& hard_s
 Status SegmentedLog::Guard(Status status) {
   if (!status && status.error().code != ErrorCode::kExhausted) {
     broken_ = status.error();
-    log::Failure("the log can't be written any more", {{"reason", broken_->message}});
+    log::Failure("the log is no longer writable", {{"reason", broken_->message}});
   }
   return status;
 }

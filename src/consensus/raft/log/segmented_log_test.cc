@@ -126,7 +126,7 @@ TEST_F(SegmentedLogTest, AStartThatNeedsRoomForALogAnewSaysSo) {
   const auto refused = OpenLog(files_, {.index = 9, .term = 2});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kExhausted);
-  EXPECT_NE(refused.error().message.find("make room"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("free disk space"), std::string::npos);
   files_.SetFull(false);
   EXPECT_TRUE(MustOpen({.index = 9, .term = 2}).recovered.entries.empty());
 }
@@ -179,7 +179,7 @@ TEST_F(SegmentedLogTest, RefusesAnOlderSnapshotThanTheLogReachesBackTo) {
   const auto refused = OpenLog(files_, {.index = 30, .term = 5});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kCorrupt);
-  EXPECT_THAT(refused.error().message, HasSubstr("the log begins behind entry 40"));
+  EXPECT_THAT(refused.error().message, HasSubstr("the log begins after entry 40"));
   EXPECT_THAT(refused.error().message, HasSubstr("add-meta"));
 }
 

@@ -18,7 +18,7 @@ Status EnsureDirectory(FileSystem& files, const std::string& path) {
   if (!status) return tl::unexpected(status.error());
   if (status->kind == FileKind::kDirectory) return {};
   if (status->kind != FileKind::kNone) {
-    return Fail(ErrorCode::kPrecondition, path + " is in the way: it is no directory");
+    return Fail(ErrorCode::kPrecondition, path + " exists and is not a directory");
   }
   return files.MakeDirectory(path);
 }
@@ -123,7 +123,7 @@ Status BootstrapMemberFiles(FileSystem& files, const std::string& directory, Raf
   if (!log) return tl::unexpected(log.error());
   LogWrite first;
   first.hard_state = HardState{Term(1), RaftId(), LogIndex(1)};
-  Status outcome = Fail(ErrorCode::kInternal, "the log did not answer");
+  Status outcome = Fail(ErrorCode::kInternal, "the log writer did not respond");
   log->log->Write(first, [&outcome](Status status) { outcome = std::move(status); });
   return outcome;
 }

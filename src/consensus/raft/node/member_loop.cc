@@ -210,14 +210,14 @@ FrameVerdict MemberLoop::OnSnapshotReceived(RaftId from, std::string_view messag
 
 void MemberLoop::OnSnapshotNotKept(RaftId from, const Error& why) {
   if (why.code != ErrorCode::kExhausted) {
-    log::Warn("snapshot from peer not kept", {{"from", from.value()}, {"error", why.message}});
+    log::Warn("Failed to store a snapshot from a peer",
+              {{"from", from.value()}, {"error", why.message}});
     return;
   }
   // Once: the leader sends it again every second, and the log may lie on the same disk.
   if (!snapshot_room_.OnLacking(core_->status().persisted, loop_->clock().Now())) return;
-  log::Failure(
-      "The disk is full: this member can't take in the state that it lacks until there is room",
-      {{"from", from.value()}, {"error", why.message}});
+  log::Failure("The disk is full: this member cannot receive a snapshot until space is freed",
+               {{"from", from.value()}, {"error", why.message}});
 }
 
 void MemberLoop::OnPeerUnreachable(RaftId peer) { core_->OnPeerUnreachable(peer); }
@@ -239,7 +239,7 @@ void MemberLoop::OnRefused(RaftId peer, const Refusal& refusal) {
   const auto [last, is_first] = refusals_.try_emplace(peer, refusal.code);
   if (is_first || last->second != refusal.code) {
     last->second = refusal.code;
-    log::Debug("raft peer refuses us",
+    log::Debug("Raft peer refused the connection",
                {{"peer", peer.value()}, {"reason", Name(refusal.code)}, {"text", refusal.text}});
   }
   if (environment_.on_refused) environment_.on_refused(peer, refusal);

@@ -67,9 +67,9 @@ void RaftNode::HandOver(Deadline deadline) {
   std::future<Status> outcome = promise->get_future();
   TransferLeadership(RaftId(), [promise](Status status) { promise->set_value(std::move(status)); });
   if (outcome.wait_until(deadline) != std::future_status::ready) {
-    log::Warn("leadership not handed over", {{"error", "no outcome before the deadline"}});
+    log::Warn("leadership transfer failed", {{"error", "no outcome before the deadline"}});
   } else if (const Status status = outcome.get(); !status) {
-    log::Warn("leadership not handed over", {{"error", status.error().message}});
+    log::Warn("leadership transfer failed", {{"error", status.error().message}});
   }
 }
 
@@ -78,7 +78,7 @@ void RaftNode::SubmitUnlessStalled(Waiting waiting, Error (*too_many)()) {
   if (!published_->stall_watch().IsStalled(environment_.clock.Now())) {
     return Submit(std::move(waiting), too_many);
   }
-  waiting.done(Fail(ErrorCode::kUnavailable, "the disk of this member hangs"));
+  waiting.done(Fail(ErrorCode::kUnavailable, "the disk of this member is not responding"));
 }
 
 template <typename Waiting>

@@ -59,7 +59,7 @@ Result<std::string_view> SnapshotFileReader::Next() {
   const std::uint64_t begin = offset_ + kChunkHeaderBytes;
   if (header.bytes == 0 || header.bytes > limits::kSnapshotChunkBytes ||
       header.bytes > end_ - begin) {
-    return Corrupt(offset_, "a chunk has an impossible length");
+    return Corrupt(offset_, "a chunk has an invalid length");
   }
   auto chunk = Read(begin, header.bytes);
   if (!chunk) return tl::unexpected(chunk.error());

@@ -83,7 +83,7 @@ Result<SnapshotHeader> DecodeSnapshotHeader(std::string_view bytes) {
   header.meta.index = LogIndex(in.U64());
   header.meta.term = Term(in.U64());
   if (!DecodeConfiguration(in, &header.meta.configuration) || !in.AtEnd()) {
-    return Corrupt("does not make sense");
+    return Corrupt("is inconsistent");
   }
   return header;
 }

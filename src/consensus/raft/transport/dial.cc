@@ -42,10 +42,10 @@ void Dial::Allow(Duration span, void (Dial::*late)()) {
 }
 
 void Dial::OnLateLookUp() {
-  Finish({Fail(ErrorCode::kUnavailable, "the name was not found in time"), std::nullopt});
+  Finish({Fail(ErrorCode::kUnavailable, "the name lookup timed out"), std::nullopt});
 }
 
-void Dial::OnLateAddress() { TryNext(Error{ErrorCode::kUnavailable, "no answer in time"}); }
+void Dial::OnLateAddress() { TryNext(Error{ErrorCode::kUnavailable, "timed out"}); }
 
 void Dial::LookUp(const std::string& address) {
   const std::weak_ptr<Dial> weak = weak_from_this();

@@ -249,7 +249,7 @@ HandshakeStep CalleeHandshake::OnPrefix(std::string_view bytes) {
   if (!bytes.starts_with(kMagic)) {
     // Nothing is said to a stranger that doesn't even know the protocol.
     state_ = State::kOver;
-    refusal_ = Refusal{RefusalCode::kMalformed, "not a member's handshake", false};
+    refusal_ = Refusal{RefusalCode::kMalformed, "not an Almanac Raft handshake", false};
     return HandshakeStep::kRefused;
   }
   if (ByteReader(bytes.substr(kMagic.size())).U32() != kHandshakeVersion) {

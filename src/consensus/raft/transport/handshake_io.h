@@ -52,7 +52,7 @@ class HandshakeIo {
     while (!bytes.empty()) {
       const IoOutcome io = stream.Write(std::array{bytes});
       if (io.kind != IoOutcome::Kind::kMoved) {
-        return Fail(ErrorCode::kUnavailable, "the connection takes no bytes");
+        return Fail(ErrorCode::kUnavailable, "cannot write to the connection");
       }
       bytes.remove_prefix(io.bytes);
     }

@@ -139,7 +139,7 @@ bool Link::DeliverFrames() {
     const bool is_usable = events_.on_frame(**frame);
     if (stream_ == nullptr) return false;
     if (!is_usable) {
-      Break(Error{ErrorCode::kCorrupt, "the peer sent a frame that does not belong here"});
+      Break(Error{ErrorCode::kCorrupt, "the peer sent an unexpected frame"});
       return false;
     }
   }

@@ -84,7 +84,7 @@ void SnapshotSender::OnDialled(DialOutcome outcome) {
 bool SnapshotSender::OnFrame(const Frame& frame) {
   if (frame.type != FrameType::kSnapshotResult || frame.payload.size() != 1) return false;
   const bool ok = frame.payload.front() == 1 && all_is_queued_;
-  Finish(ok ? Status() : Fail(ErrorCode::kUnavailable, "the peer could not keep the snapshot"));
+  Finish(ok ? Status() : Fail(ErrorCode::kUnavailable, "the peer failed to store the snapshot"));
   return true;
 }
 
@@ -121,7 +121,7 @@ void SnapshotSender::ReadNext() {
 void SnapshotSender::OnRead(const Status& read) {
   is_reading_ = false;
   if (!done_) return;
-  if (!read) return Finish(Fail(ErrorCode::kInternal, "our own: " + read.error().message));
+  if (!read) return Finish(Fail(ErrorCode::kInternal, "local snapshot: " + read.error().message));
   if (!is_begun_) {
     is_begun_ = true;
     link_->Append(FrameType::kSnapshotBegin,
@@ -143,7 +143,7 @@ void SnapshotSender::Watchdog() {
   const Instant due = last_progress_ + job_.progress_timeout;
   EventLoop& loop = *environment_.loop;
   if (loop.clock().Now() >= due) {
-    return Finish(Fail(ErrorCode::kTimeout, "the snapshot stream stands still"));
+    return Finish(Fail(ErrorCode::kTimeout, "the snapshot transfer stalled"));
   }
   timer_ = loop.RunAt(due, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) {

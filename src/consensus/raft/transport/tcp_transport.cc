@@ -102,7 +102,7 @@ std::optional<Refusal> TcpTransport::Judge(const Hello& hello) {
                    "this is member " + std::to_string(options_.self.value())};
   }
   if (hello.from == options_.self || hello.from == RaftId()) {
-    return Refusal{RefusalCode::kMalformed, "the caller's raft_id can't be right"};
+    return Refusal{RefusalCode::kMalformed, "the caller's raft_id is invalid"};
   }
   if (IsStale(hello)) {
     return Refusal{RefusalCode::kStale, "a newer connection of this member is open"};
