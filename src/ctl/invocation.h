@@ -195,8 +195,10 @@ class Invocation {
   [[nodiscard]] std::string Repeat(std::string_view command) const;
   /// With other flags to say who asks: " -user ann".
   [[nodiscard]] std::string RunHereAs(std::string_view user, std::string_view command) const {
-    return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + std::string(user) + " " +
-           std::string(command);
+    // Without -admin, influxd-ctl would take the command to a meta node.
+    const bool needs_place = uses_admin() && environment_.program != "influxd_ctl";
+    return environment_.program + (needs_place ? Spell(kPlaceFlags) : Given(kPlaceFlags)) +
+           Given(kTlsFlags) + std::string(user) + " " + std::string(command);
   }
 
   /// Asks on stdout, or where -o json goes there on stderr, and reads one line; true for y or Y.

@@ -121,14 +121,21 @@ TEST(CtlWrongPort, AMetaNodeWithoutTheRouteIsNotAlmanac) {
   }
 }
 
-// On the HTTP port of a meta node, GET /remove-meta deletes that node's own state.
-TEST(CtlWrongPort, AMetaNodeIsNotSentTheAdminServicesRemoval) {
-  testing::AnsweringNode meta;
-  meta.Set("/status", 200, R"({"nodeType":"meta"})");
-  meta.Set("/remove-meta", 200, "{}");
-  const Ran ran = Call("influxd-ctl", {"remove-meta", "a:1", "-admin", meta.address()});
+// The HTTP port of a meta node has a /remove-meta of its own, which must not pass for a removal.
+TEST(CtlWrongPort, AMetaNodeIsNotTakenForTheAdminService) {
+  const http::RawServer meta([](http::RawConnection& connection) {
+    if (connection.Receive()) RespondRaw(connection, "200 OK\r\nInfluxdb-Metaindex: 1", "{}");
+  });
+  const Ran ran = Call("influxd-ctl", {"remove-meta", "a:1", "-admin", AddressOfRaw(meta)});
   EXPECT_EQ(ran.status, 1);
   EXPECT_THAT(ran.err, HasSubstr("is not an admin service: it is the HTTP port of a meta node"));
+}
+
+TEST(CtlFlagOrder, ASuggestedCommandKeepsAdmin) {
+  testing::AnsweringNode admin;
+  admin.Set("/remove-meta", 502, R"({"error":"no"})");
+  EXPECT_THAT(Call("influxd-ctl", {"remove-meta", "a:1", "-admin", admin.address()}).err,
+              EndsWith("influxd-ctl -admin " + admin.address() + " remove-meta -force a:1\n"));
 }
 
 TEST(CtlFlagOrder, FlagsWorkOnEitherSideOfTheCommand) {

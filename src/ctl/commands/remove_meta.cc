@@ -50,12 +50,6 @@ std::string NextStep(const Refusal& refusal, const Invocation& invocation,
 /// By GET, which is what every admin service of this kind understands.
 CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
                             const std::string& address) {
-  // On the HTTP port of a meta node, this path asks that node to delete its own state.
-  const std::string& admin = invocation.flags().admin;
-  const http::Service found = http::Identify(invocation.environment().clock, admin).service;
-  if (http::IsWrongPort(found, http::Service::kAdmin)) {
-    return OperationError(http::DescribeWrongPort(admin, found, http::Service::kAdmin));
-  }
   const std::string path = "/remove-meta?metahttp=" + http::Escape(address) +
                            "&force=" + (flags.force ? "true" : "false");
   Question question{"GET", invocation.flags().admin, path, {}, 200};
