@@ -30,8 +30,8 @@ http::Listener SenderOfOdd(const Destination& to, const http::ClientResponse& re
     return {to.wanted == Service::kMeta ? Service::kNone : Service::kMeta};
   if (has("X-Influxdb-Build")) return {Service::kDataHttp};
   // The TCP port of a data node responds to every unknown path with an empty 200.
-  const bool is_odd = (response.status == 200 && (response.body.empty() || !is_expected)) ||
-                      response.status == 404 ||
+  const bool is_odd = (response.status == 200 && response.body.empty()) ||
+                      (response.status / 100 == 2 && !is_expected) || response.status == 404 ||
                       response.headers.Get("Content-Type").value_or("").starts_with("text/html");
   return is_odd ? http::Identify(to.clock, to.address) : http::Listener{};
 }
@@ -86,6 +86,9 @@ std::optional<Refusal> RefusalOf(const Destination& to, const Question& question
   refusal.message = "unexpected response to " + path + " from " + to.address + ": " +
                     std::to_string(status) + " " + http::StatusText(status) +
                     QuotedStart(response.body);
+  if (found.service == Service::kOtherHttp) {
+    refusal.message += "; " + http::DescribeWrongPort(to.address, found.service, to.wanted);
+  }
   return refusal;
 }
 

@@ -112,7 +112,7 @@ class NewCommands(unittest.TestCase):
                              (0, "cq", 4, int(headers["Almanac-Fencing-Token"])))
             pc.wait_for("it runs out and stays on the list", lambda: [
                 row.split()[:4] for row in ctl(cluster, follower, "leases")[1].splitlines()[3:]] == [
-                ["cq", "4", str(lease["token"]), "run"]])
+                ["cq", "4", str(lease["token"]), "expired"]])
 
     def test_another_leads(self):
         with harness.Cluster() as cluster:

@@ -30,7 +30,7 @@ class Mistakes(unittest.TestCase):
             (node,) = cluster.form().join_data(1)
             ports = {meta.http: "it is the HTTP port of a meta node", meta.admin: "it is the admin service",
                      meta.raft: "", node.tcp: "it is the TCP port of a data node",
-                     node.http: "it is the HTTP port of a data node" if node.program.is_real else "it is "}
+                     node.http: "it is the HTTP port of a data node"}
             for address, what in ports.items():
                 with self.subTest(what or "the Raft port"):
                     if address != node.tcp:
@@ -57,9 +57,8 @@ class Mistakes(unittest.TestCase):
     def test_a_dead_node_is_unreachable_and_its_removal_is_reported(self):
         with scenario.Cluster(size=1) as cluster:
             alive, dead = cluster.form().join_data(2)
-            alive.query('CREATE DATABASE "db" WITH DURATION INF REPLICATION 2 SHARD DURATION 1d NAME "rp"')
-            pc.wait_for("both nodes take a write", lambda: not alive.write(
-                "db", data_node.points(8, scenario.START), consistency="all"))
+            cluster.create_database("db", copies=2)
+            alive.write("db", data_node.points(8, scenario.START), consistency="all")
             dead.kill()
             shown = cluster.must("show-shards", "-v")
             self.assertIn(f"Err:unreachable: connect to {dead.tcp}: connection refused", shown)

@@ -23,6 +23,7 @@ void Respond(http::Exchange& exchange, int status, const boost::json::object& bo
   http::Response response;
   response.status = status;
   response.headers.Set("Content-Type", "application/json");
+  response.headers.Set("X-Influxdb-Build", "OSS");
   if (status != 204) response.body = http::Body(boost::json::serialize(body) + "\n");
   exchange.Respond(std::move(response));
 }
