@@ -167,6 +167,17 @@ TEST_F(RemovalTest, M21_TheLeaderHandsOverAndPassesTheAnswerOn) {
   EXPECT_TRUE(IsAnythingUnderWay()) << "recorded, for the new leader";
 }
 
+TEST_F(RemovalTest, ARecordedRemovalThatFindsNoLeaderHasAnUnknownOutcome) {
+  raft().SetSuccessor(RaftId(2));
+  peers.on_remove = [](const std::string&, const RemovalRequest&) -> Status {
+    return Fail(ErrorCode::kUnavailable, "no leader");
+  };
+  const auto removed = removals->Remove({"n1:8091", false, ""});
+  ASSERT_FALSE(removed);
+  EXPECT_TRUE(IsAnythingUnderWay());
+  EXPECT_EQ(removed.error().code, ErrorCode::kUnknownOutcome) << removed.error().message;
+}
+
 TEST_F(RemovalTest, M21_ALeaderThatCantHandOverStays) {
   const auto refused = removals->Remove({"n1:8091", false, ""});
   ASSERT_FALSE(refused);
