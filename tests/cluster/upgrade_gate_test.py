@@ -4,6 +4,7 @@
 """The upgrade gate, with the programs of the first release (scripts/build_released) as the older version."""
 import json
 import os
+import subprocess
 import sys
 import unittest
 
@@ -100,7 +101,8 @@ class UpgradeGate(unittest.TestCase):
             early, late = cluster.add_node("early"), cluster.add_node("late")
             cluster.add_meta(run_version(early, RELEASED))
             run_version(third, harness.BIN)
-            pc.wait_for("the joiner blocks", lambda: upgrade_notes(first).endswith(f"off: {early.http} needs the upgrade"))
+            pc.wait_for("the joiner blocks",
+                        lambda: upgrade_notes(first).endswith(f"off: {early.http} needs the upgrade"))
             self.assertEqual(cluster.ctl("remove-meta", "-y", early.http).returncode, 0)
             self.await_open([first, second, third])
 
@@ -118,6 +120,25 @@ class UpgradeGate(unittest.TestCase):
             cluster.write_one("after")
             run_version(third, harness.BIN)
             cluster.check_whole(among=[first, second, third, late], acknowledged=["after"])
+
+    def test_recovery_drops_the_old_members_and_keeps_the_level(self):
+        with old_cluster() as cluster:
+            left = cluster.form().nodes[0]
+            cluster.write_one("before")
+            cluster.wait_equal()
+            for node in cluster.nodes:
+                node.kill()
+            for _ in range(2):  # at level 0, then at the raised level
+                left.stop()
+                subprocess.run([os.path.join(harness.BIN, "influxd-meta"), "recover", "-y", "-config",
+                                left.write_config()], check=True, capture_output=True, timeout=60)
+                run_version(left, harness.BIN)
+                self.await_open([left])
+                cluster.check_whole(among=[left], acknowledged=["before"])
+                joiner = cluster.add_node(f"joiner{len(cluster.nodes)}").start()
+                cluster.add_meta(joiner)
+                joiner.kill()
+            self.assertEqual(left.tail(1 << 20).count("Raised the feature level"), 1)
 
     def test_a_new_cluster_starts_with_the_gate_open(self):
         with harness.Cluster(size=1) as cluster:
