@@ -118,9 +118,11 @@ class Node:
 
     def start(self, wait=True, args=()):
         command = [*self.prefix, os.path.join(self.bin_dir, "influxd-meta"), "run", "-config", self.write_config(), *args]
+        # A new server's wait for a call would add seconds to every test; the tests of that wait set the key.
+        no_wait = {} if "bootstrap-delay-elections" in self.settings else {"INFLUXDB_META_BOOTSTRAP_DELAY_ELECTIONS": "0"}
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            start_new_session=True, env={**os.environ, **self.environment})
+                                            start_new_session=True, env={**os.environ, **no_wait, **self.environment})
         if wait:
             self.wait_up()
         return self

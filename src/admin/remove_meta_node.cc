@@ -73,6 +73,7 @@ class Removal {
     http::ClientRequest request;
     request.url = environment_.scheme + "://" + request_.address + std::string(path);
     request.headers.Set("User-Agent", "InfluxDB Cluster Client");
+    if (path == "/ping") request.headers.Set("Almanac-Ping", "alive");
     if (with_credential && !environment_.internal_secret.empty()) {
       request.headers.Set("Authorization",
                           credentials::InternalAuthorization(environment_.internal_secret,

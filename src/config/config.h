@@ -50,6 +50,7 @@ struct MetaConfig {
   std::string internal_shared_secret;
   // Ours.
   std::vector<std::string> join;
+  std::uint64_t bootstrap_delay_elections = 3;
   std::string https_ca_certificate;
   std::uint64_t snapshot_log_bytes = 16 * 1024 * 1024;
   Duration idle_poll_time = std::chrono::microseconds(500);  ///< Accepted; has no effect.

@@ -47,6 +47,7 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_SECRET("meta", "shared-secret", meta.shared_secret),
       ALMANAC_SECRET("meta", "internal-shared-secret", meta.internal_shared_secret),
       ALMANAC_KEY("meta", "join", meta.join),
+      ALMANAC_KEY("meta", "bootstrap-delay-elections", meta.bootstrap_delay_elections),
       ALMANAC_KEY("meta", "https-ca-certificate", meta.https_ca_certificate),
       ALMANAC_KEY("meta", "snapshot-log-bytes", meta.snapshot_log_bytes),
       ALMANAC_KEY("meta", "idle-poll-time", meta.idle_poll_time),

@@ -30,6 +30,9 @@ Status ValidateTiming(const MetaConfig& meta) {
         std::tuple{"lease-duration", meta.lease_duration, milliseconds(1)}}) {
     if (const Status ok = AtLeast(what, value, minimum); !ok) return ok;
   }
+  if (meta.bootstrap_delay_elections > 1000) {
+    return Fail(ErrorCode::kInvalid, "bootstrap-delay-elections is too high (maximum 1000)");
+  }
   if (meta.leader_lease_timeout > meta.heartbeat_timeout) {
     return Fail(ErrorCode::kInvalid,
                 "Leader lease timeout cannot be larger than heartbeat timeout");

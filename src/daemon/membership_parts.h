@@ -37,6 +37,7 @@ struct MembershipEnvironment {
 class MembershipParts {
  public:
   MembershipParts(const server::MemberOptions& self, const MembershipEnvironment& environment);
+  ~MembershipParts();
   MembershipParts(const MembershipParts&) = delete;
   MembershipParts& operator=(const MembershipParts&) = delete;
 
@@ -53,8 +54,11 @@ class MembershipParts {
   void Stop(Deadline handover);
 
  private:
+  Replicas& replicas_;
+  const Clock& clock_;
   server::Member member_;
   server::MembershipActions actions_;
+  server::Readmission readmission_;
   server::Admission admission_;
   server::Joiner joiner_;
   server::Removals removals_;

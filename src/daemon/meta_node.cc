@@ -27,12 +27,14 @@
 namespace almanac::apps {
 namespace {
 
-server::MemberOptions MemberOf(const MetaNodeOptions& options, std::vector<std::string> join) {
+server::MemberOptions MemberOf(const MetaNodeOptions& options, const server::MetaConfig& meta) {
   server::MemberOptions out;
   out.http_address = options.http_address;
   out.raft_address = options.raft_address;
   out.single_server = options.single_server;
-  out.join = std::move(join);
+  out.join = meta.join;
+  out.bootstrap_delay =
+      meta.election_timeout * static_cast<Duration::rep>(meta.bootstrap_delay_elections);
   return out;
 }
 
@@ -118,7 +120,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
            {store, passwords, env.clock}),
       announcements(options.raft_address, config.meta.announcement_expiration, env.clock,
                     [this] { return AddressesIn(*store.view()->cluster); }),
-      membership(MemberOf(options, config.meta.join),
+      membership(MemberOf(options, config.meta),
                  {store, env.replicas, env.directory, env.node_file, peers, env.pools.own,
                   env.clock, env.random, env.resolve, env.probe}),
       upgrade({store, membership.member(), membership.actions(), peers, env.pools.own, env.clock}),

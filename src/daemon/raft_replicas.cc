@@ -74,7 +74,11 @@ Result<std::unique_ptr<server::Replica>> RaftReplicas::Start(
       state_machine,
       std::move(policy),
       [fatal = environment_.on_fatal](const Error& error) { fatal(error); },
-      [on_refused = on_refused_](RaftId peer, const raft::Refusal& refusal) {
+      [on_refused = on_refused_, on_unjoined = on_unjoined_](RaftId peer,
+                                                             const raft::Refusal& refusal) {
+        if (refusal.is_authenticated && refusal.code == raft::RefusalCode::kNotJoined) {
+          on_unjoined(peer);
+        }
         const bool as_removed =
             refusal.is_authenticated && refusal.code == raft::RefusalCode::kRemovedMember;
         on_refused(peer, as_removed, std::string(raft::Name(refusal.code)) + ": " + refusal.text);

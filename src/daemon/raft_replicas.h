@@ -48,6 +48,12 @@ class RaftReplicas final : public Replicas {
 
   void SetPeerCheck(PeerCheck check) override { check_ = std::move(check); }
   void SetOnRefused(OnRefused on_refused) override { on_refused_ = std::move(on_refused); }
+  void SetOnUnjoinedPeer(std::function<void(RaftId)> on_unjoined) override {
+    on_unjoined_ = std::move(on_unjoined);
+  }
+  void SetOnCalled(std::function<void(bool)> on_called) override {
+    environment_.listener.SetOnCalled(std::move(on_called));
+  }
 
   [[nodiscard]] Result<bool> HasRun() override;
   [[nodiscard]] Status Bootstrap(const server::ReplicaIdentity& identity,
@@ -61,6 +67,7 @@ class RaftReplicas final : public Replicas {
   const RaftReplicaEnvironment environment_;
   PeerCheck check_;
   OnRefused on_refused_;
+  std::function<void(RaftId)> on_unjoined_;
 };
 
 }  // namespace almanac::apps

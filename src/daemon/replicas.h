@@ -25,6 +25,12 @@ class Replicas : public server::ReplicaFactory {
   /// Hears of every refusal by a peer, and whether it is because this node was removed; before the
   /// first Start. Must not block.
   virtual void SetOnRefused(OnRefused on_refused) = 0;
+  /// Hears when the server at a peer's address proves the secret and reports no membership; before
+  /// the first Start. Must not block.
+  virtual void SetOnUnjoinedPeer(std::function<void(RaftId)> on_unjoined) = 0;
+  /// Hears when a member dials this server while no replica runs, and whether it has proved the
+  /// secret. Must not block. The previous function is not called once this returns.
+  virtual void SetOnCalled(std::function<void(bool)> on_called) = 0;
 };
 
 }  // namespace almanac::apps

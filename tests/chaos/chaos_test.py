@@ -42,7 +42,7 @@ class Server(pc.Node):
     def __init__(self, bin_dir, root, at, net, ahead):
         address = net.address(at) if net else pc.LOOPBACK
         ports = (8091, 8089) if net else (pc.free_port(), pc.free_port())
-        settings = dict(harness.QUICK, **{"snapshot-log-bytes": 1 << 30})
+        settings = dict(harness.QUICK, **{"snapshot-log-bytes": 1 << 30, "bootstrap-delay-elections": 5})
         if net:
             settings["allow-insecure"] = True
         super().__init__(bin_dir, root, "node%d" % (at + 1), *("%s:%d" % (address, p) for p in ports), settings=settings)

@@ -5,6 +5,7 @@
 A fault: begin() -> what mends it, or None where it can't be had here. Names are what the table of a run counts.
 """
 import os
+import shutil
 import subprocess
 import time
 
@@ -21,10 +22,11 @@ class Faults:
 
     def __init__(self, cluster, network, random):
         self.cluster, self.network, self.random = cluster, network, random
+        self.refilled = []   # nodes whose log has begun again
 
     def names(self):
         out = ["kill one", "kill leader", "kill all", "stop leader", "pause one", "pause leader", "slow disk",
-               "replace member"]
+               "replace member", "empty volume"]
         if self.network:
             out += ["cut off leader", "cut off one", "cut leader out", "cut leader in", "cut one pair", "cut all"]
         if self.cluster.nodes[0].environment:
@@ -150,10 +152,32 @@ class Faults:
         return lambda: None
 
     # -- members
+    def one_to_refill(self):
+        """Never the last node with the whole log, which the judges read."""
+        node = self.leader() if self.random.random() < 0.5 else self.one()
+        if len({*self.refilled, node}) == len(self.cluster.nodes):
+            return self.refilled[0]
+        self.refilled.append(node)
+        return node
+
+    def do_empty_volume(self):
+        """One is killed and comes back with an empty directory. Half the time the leader dies soon after."""
+        node = self.one_to_refill()
+        node.kill()
+        shutil.rmtree(node.dir)
+
+        def mend():
+            node.start()
+            if self.random.random() < 0.5:
+                time.sleep(self.random.uniform(0, 0.6))
+                self.do_kill_leader()()
+            pc.wait_for("%s is re-admitted" % node.name, lambda: pc.request(node.http, "GET", "/ping")[0] == 200, 40)
+        return mend
+
     def do_replace_member(self):
         """One is removed under load, and added again while it goes on."""
         nodes = self.cluster.nodes
-        node = self.leader() if self.random.random() < 0.5 else self.one()
+        node = self.one_to_refill()
         others = [n for n in nodes if n is not node]
 
         def ask(*words):

@@ -27,6 +27,15 @@ almanac_cluster_test(restart_test 240)
 almanac_cluster_test(membership_test 400 2)
 almanac_cluster_test(removal_test 300 2)
 almanac_cluster_test(joining_test 300 2)
+almanac_cluster_test(join_names_test 240)
+almanac_cluster_test(readmission_test 300)
+almanac_cluster_test(rollout_test 240)
+add_test(NAME cluster_rollout_30_test
+         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/rollout_test.py
+                 --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
+                 -- Rollouts.test_without_a_join_list)
+set_tests_properties(cluster_rollout_30_test PROPERTIES LABELS "cluster;long" TIMEOUT 900
+                     ENVIRONMENT ALMANAC_ROLLOUTS=30)
 almanac_cluster_test(address_test 180)
 almanac_cluster_test(recover_test 240)
 almanac_cluster_test(input_test 120)

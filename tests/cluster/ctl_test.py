@@ -125,12 +125,12 @@ class NewCommands(unittest.TestCase):
             self.assertEqual(ctl(cluster, target, "transfer-leader", target.http)[0], 0, "it leads already")
             status, out, err = ctl(cluster, third, "transfer-leader", "127.0.0.1:1")
             self.assertEqual((status, out), (1, ""))
-            self.assertTrue(err.startswith("transfer-leader: %s answered: 127.0.0.1:1 is no voter of this cluster; its "
+            self.assertTrue(err.startswith("transfer-leader: %s answered: 127.0.0.1:1 is not a voter of this cluster; its "
                                            "voters: " % target.http), err)
             self.assertTrue(err.endswith("\nto list the nodes, run: influxd-ctl -bind %s show\n" % target.http), err)
             third.kill()
             pc.wait_for("the dead one is refused", lambda: ctl(cluster, target, "transfer-leader", third.http) == (
-                1, "", "transfer-leader: %s answered: %s is not heard from; it must be up\nto list the nodes, run: influxd-ctl "
+                1, "", "transfer-leader: %s answered: %s does not respond to the leader; start it first\nto list the nodes, run: influxd-ctl "
                 "-bind %s show\n" % (target.http, third.http, target.http)))
             self.assertEqual(ctl(cluster, target, "transfer-leader"), (0, "Meta node %s leads\n" % before.http, ""),
                              "the only other one that is up")

@@ -264,6 +264,10 @@ def fake_node(raft_address):
     """A server whose /status is a meta node's, and which accepts to be enlisted, but at whose raft address nobody
     talks. Yields its HTTP address."""
     class Handler(Answering):
+        def end_headers(self):
+            self.send_header("Almanac-Feature-Level", "1000")   # never too old to join
+            super().end_headers()
+
         def do_GET(self):
             self.answer(200, json.dumps({"nodeType": "meta", "leader": "", "peers": None, "raftAddr": raft_address,
                                          "httpAddr": self.server.address}).encode())

@@ -178,7 +178,7 @@ class Refused(unittest.TestCase):
             node = cluster.start_all().nodes[0]
             cluster.add_meta(node)
             before = (node.state()["applied"], members(node))
-            for raft, text in [("0.0.0.0:8089", "placeholder"), (":8089", "no host:port"),
+            for raft, text in [("0.0.0.0:8089", "placeholder"), (":8089", "not a valid host:port"),
                                ("nowhere.invalid:8089", "does not resolve"), ("192.0.2.7:8089", "loopback address")]:
                 with harness.fake_node(raft) as fake:
                     status, answer = post(node, "/join", "addr=" + fake)

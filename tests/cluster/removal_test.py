@@ -16,9 +16,9 @@ import process_cluster as pc
 
 #: What the log says at each step of a removal, and who says it. "Any" is whoever leads, the old leader or the new one.
 RECORDED = "Removal recorded"
-HANDS_OVER = "Removal hands leadership over"
-TAKES_OUT = "Removal takes the member out"
-IS_OUT = "Removal: the member is out"
+HANDS_OVER = "Transferring leadership before removal"
+TAKES_OUT = "Removing the member from the Raft configuration"
+IS_OUT = "Removed the member from the Raft configuration"
 FINISHED = "Removal finished"
 CONFIRMED = "The cluster confirms that this node was removed"
 WIPED = "Raft state deleted"
@@ -317,7 +317,7 @@ class LoneSingleServer(unittest.TestCase):
             self.assertNotEqual(headers["Almanac-Group"], before)
             with open(node.log, encoding="utf-8") as log:
                 said = log.read()
-            self.assertEqual((said.count("Founded a new group"), said.count("Left the group")), (2, 1))
+            self.assertEqual((said.count("Bootstrapped a new cluster"), said.count("Left the cluster")), (2, 1))
 
 
 class Target(unittest.TestCase):
@@ -458,7 +458,7 @@ class Target(unittest.TestCase):
             for force in (False, True):
                 status, text, _ = remove(cluster, target, force=force, among=[leader, target])
                 self.assertEqual(status, 409, text)
-                self.assertIn("only 1 is up, which is no majority", text)
+                self.assertIn("only 1 is up, which is not a majority", text)
                 self.assertIn("influxd-meta recover", text)
             harness.wait_members([leader, target], 3)
             self.assertEqual(leader.state()["removals"], [])

@@ -118,20 +118,19 @@ class Restarts(unittest.TestCase):
             victim = cluster.nodes[1]
             victim.kill()
             shutil.rmtree(victim.dir)
-            victim.start()
             rest = [n for n in cluster.nodes if n is not victim]
-            self.assertEqual(victim.state()["state"], "new")
-            self.assert_serves_nothing(victim)
             poll = "/?index=%d" % rest[0].state()["index"]
-            # It has another identity now: to add it again without removing the old one is no success.
-            done = cluster.ctl("add-meta", victim.http, bind=cluster.leader(among=rest).http)
-            self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
-            self.assertIn("remove", done.stderr)
+            for node in rest:
+                node.pause()   # Otherwise it is re-admitted at once.
+            victim.start()
+            self.assertEqual(victim.state()["state"], "new")
             self.assert_serves_nothing(victim)
             # Held there, a data node would miss what happens in the cluster.
             self.assertEqual(pc.request(victim.http, "GET", poll)[0], 500)
-            remove(cluster, victim)
-            cluster.add_meta(victim, bind=rest[0].http)
+            for node in rest:
+                node.resume()
+            pc.wait_for("it votes under a new raft id", lambda: [
+                (m["raft_id"], m["voter"]) for m in victim.state()["members"]] == [(1, True), (3, True), (4, True)], 30)
             harness.wait_members(cluster.nodes, 3)
             cluster.check_whole(acknowledged=names)
             self.assertEqual(len(victim.state()["members"]), 3)

@@ -163,7 +163,7 @@ class StopAtAnyMoment(unittest.TestCase):
             state = node.state()["state"]
             with open(node.log, "rb") as log:
                 said = log.read(before).split(b"Signal received")[1]
-            self.assertNotIn(b"Founded", said)
+            self.assertNotIn(b"Bootstrapped", said)
             self.assertEqual(state, "new")
 
     @staticmethod

@@ -126,7 +126,7 @@ Status Transfer::Prepare(const ClientOptions& options, Duration remaining, OpenS
   std::string url = request_.url;
   if (const std::size_t at = url.find("://:"); at != std::string::npos)
     url.insert(at + 3, "localhost");
-  Set(handle, CURLOPT_URL, url.c_str());
+  SetUrl(std::move(url));
   Set(handle, CURLOPT_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
@@ -162,6 +162,20 @@ Status Transfer::Prepare(const ClientOptions& options, Duration remaining, OpenS
   ApplyTls(handle, {options.tls.insecure || request_.accept_any_certificate, options.tls.ca_file});
   SetMethodAndBody();
   return {};
+}
+
+// With a Host header, the URL gives only the address to connect to, and TLS verifies the header's
+// name.
+void Transfer::SetUrl(std::string url) {
+  constexpr std::string_view kHttps = "https://";
+  if (const auto host = request_.headers.Get("Host"); host && url.starts_with(kHttps)) {
+    const std::string address =
+        url.substr(kHttps.size(), url.find('/', kHttps.size()) - kHttps.size());
+    connect_to_.reset(curl_slist_append(nullptr, ("::" + address).c_str()));
+    Set(easy_.get(), CURLOPT_CONNECT_TO, connect_to_.get());
+    url.replace(kHttps.size(), address.size(), *host);
+  }
+  Set(easy_.get(), CURLOPT_URL, url.c_str());
 }
 
 void Transfer::SetMethodAndBody() {

@@ -68,6 +68,7 @@ class Transfer {
   static int OnReady(void* transfer, char* peer_ip, char* local_ip, int peer_port, int local_port);
 
   [[nodiscard]] bool BuildHeaderList();
+  void SetUrl(std::string url);
   void SetMethodAndBody();
   void AddHeaderLine(std::string_view line);
   [[nodiscard]] std::string Cause(CURLcode code) const;
@@ -81,6 +82,7 @@ class Transfer {
   const Client::Done done_;
   EasyHandle easy_;
   std::unique_ptr<curl_slist, FreeList> header_list_;
+  std::unique_ptr<curl_slist, FreeList> connect_to_;
   ClientResponse response_;
   std::string error_text_;  ///< CURL_ERROR_SIZE bytes that libcurl writes to.
   long times_sent_ = 0;     ///< How often the request was about to go out; redirects count.

@@ -53,7 +53,7 @@ void FailJoin(const CallPtr& call, const Error& error) {
   switch (error.code) {
     case ErrorCode::kNotLeader:
       if (IsJustJoining(call->context().member)) {
-        return call->Fail(409, "this server is just joining a cluster; ask again");
+        return call->Fail(409, "this server is still joining a cluster; try again");
       }
       if (!IsDangling(call->context().member)) return call->Fail(error);
       return call->Fail(400, "dangled meta node at \"" +
@@ -78,8 +78,9 @@ void Join(const CallPtr& call) {
   }
   if (address.starts_with(':')) address.insert(0, "localhost");
   if (IsMeantForOthers(call)) {
-    call->Fail(503,
-               "no leader of that cluster here: this server belongs to another one, or to none");
+    call->Fail(
+        503,
+        "no leader of the requested cluster: this server belongs to another cluster, or to none");
     return;
   }
   // Checked before anything is dialled: the address goes into a URL.

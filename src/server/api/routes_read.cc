@@ -171,9 +171,7 @@ void ReplyState(const CallPtr& call) {
              ",\"removals\":" + RemovalsJson(cluster) + "}");
 }
 
-}  // namespace
-
-void Ping(const CallPtr& call) {
+void AnswerPing(const CallPtr& call) {
   const std::string leader = call->context().member.LeaderAddress().raft;
   const auto parameters = http::QueryParameters(call->request().raw_query);
   const auto all = parameters.Get("all");
@@ -195,6 +193,18 @@ void Ping(const CallPtr& call) {
     return;
   }
   PingAll(call, leader);
+}
+
+}  // namespace
+
+// Orchestrators restart the next server once this one answers, so a server that should hold the
+// cluster's state and does not yet must fail. "Almanac-Ping: alive" asks only whether it runs.
+void Ping(const CallPtr& call) {
+  if (call->request().headers.Get("Almanac-Ping") == "alive") return AnswerPing(call);
+  call->context().member.AfterListening([call] {
+    if (call->context().member.standing() == Standing::kSettled) return AnswerPing(call);
+    call->Fail(503, "this server is not a voting member of its cluster; see /health");
+  });
 }
 
 void Peers(const CallPtr& call) { call->Json(PeersJson(call->context().member)); }

@@ -108,6 +108,8 @@ void ConfirmRemoval(const CallPtr& call) {
     } else if (out.error().code == ErrorCode::kPrecondition ||
                out.error().code == ErrorCode::kRejected) {
       call->Fail(503, out.error().message);
+    } else if (out.error().code == ErrorCode::kNotFound) {
+      call->Fail(410, out.error().message);
     } else {
       call->Fail(out.error());
     }

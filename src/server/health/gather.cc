@@ -31,6 +31,7 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   const NodeIdentity identity = sources.member.identity();
   facts.state = identity.state;
   facts.readability = sources.member.readability();
+  facts.standing = sources.member.standing();
   facts.self_http = sources.member.options().http_address;
   facts.self_raft = sources.member.options().raft_address;
   facts.join_problem = sources.member.join_problem();

@@ -84,12 +84,14 @@ HealthReason NoLeader(const HealthFacts& facts) {
 HealthReason NoCluster(const HealthFacts& facts) {
   const std::string& self = facts.self_http;
   const std::string why = facts.join_problem.empty() ? "" : ": " + facts.join_problem;
+  if (facts.standing == Standing::kCalled) {
+    return {Verdict::kDegraded, "no-cluster",
+            "this server belongs to no cluster, and an existing one is expected to admit it" + why,
+            "wait; if it stays so, influxd-ctl -bind <a member> add-meta " + self + " reports why"};
+  }
   return {Verdict::kDegraded, "no-cluster", "this server belongs to no cluster" + why,
           "to add it to a cluster: influxd-ctl -bind <a member> add-meta " + self +
-              " (if it was a member and lost its files, first: influxd-ctl -bind <a member> "
-              "remove-meta -force -tcpAddr " +
-              facts.self_raft + " " + self + "); only to found a new cluster: influxd-ctl -bind " +
-              self + " add-meta " + self};
+              "; only to found a new cluster: influxd-ctl -bind " + self + " add-meta " + self};
 }
 
 void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
@@ -168,6 +170,10 @@ std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
   if (facts.state == NodeState::kNew || facts.state == NodeState::kRemoved) {
     return NoCluster(facts);
   }
+  if (facts.standing == Standing::kSuperseded) {
+    return HealthReason{Verdict::kFail, "superseded", "the cluster refuses this server",
+                        std::string(kSupersededText)};
+  }
   if (facts.is_directory_gone) {
     return HealthReason{Verdict::kFail, "directory-gone",
                         "the meta directory was deleted or replaced: this server's writes will be "
@@ -199,7 +205,7 @@ std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
         Verdict::kFail, "raft-stalled", "the Raft loop has stopped making progress",
         "check this host's CPU, memory and disk; restart the server if it persists"};
   }
-  if (facts.state == NodeState::kJoining) {
+  if (facts.state == NodeState::kJoining || facts.standing == Standing::kCatchingUp) {
     return HealthReason{Verdict::kDegraded, "joining", "this server is joining a cluster",
                         "wait; if this persists, run influxd-ctl add-meta " + facts.self_http +
                             " against another server"};

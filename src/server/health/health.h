@@ -41,6 +41,7 @@ struct HealthFacts {
   bool has_started = false;
   NodeState state = NodeState::kNew;
   Member::Readability readability = Member::Readability::kNotYet;
+  Standing standing = Standing::kSettled;
   std::string self_http;
   std::string self_raft;
   std::string join_problem;  ///< Why the join list has not led into a cluster yet; empty: nothing.

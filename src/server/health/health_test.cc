@@ -132,8 +132,9 @@ TEST(Health, WhoIsInNoClusterIsToldWhyAndIsNotSentToFoundOne) {
   ASSERT_TRUE(reason);
   EXPECT_THAT(reason->text, HasSubstr("b:8091 does not add it"));
   EXPECT_THAT(reason->advice, HasSubstr("influxd-ctl -bind <a member> add-meta a:8091"));
-  EXPECT_THAT(reason->advice, HasSubstr("remove-meta -force -tcpAddr a:8089 a:8091"));
   EXPECT_THAT(reason->advice, HasSubstr("only to found a new cluster"));
+  facts.standing = Standing::kCalled;
+  EXPECT_EQ(WhyNotReady(facts)->advice.find("found"), std::string::npos);
 }
 
 TEST(Health, StrangersAreToldTheVerdictOnly) {

@@ -27,6 +27,17 @@ namespace almanac::server {
   return out;
 }
 
+/// The raft ids on record with both addresses, oldest first. More than one means that a
+/// re-admission is under way (join/readmission_plan.h).
+[[nodiscard]] inline std::vector<RaftId> RecordsAt(const model::Cluster& cluster,
+                                                   std::string_view http, std::string_view raft) {
+  std::vector<RaftId> ids;
+  for (const auto& member : MembersOf(cluster)) {
+    if (member.http_address == http && member.raft_address == raft) ids.push_back(member.raft_id);
+  }
+  return ids;
+}
+
 [[nodiscard]] inline const std::vector<model::RemovalJob>& RemovalsOf(
     const model::Cluster& cluster) {
   return cluster.private_state().removals->jobs;

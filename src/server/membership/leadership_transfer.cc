@@ -49,7 +49,7 @@ Result<MemberAddress> FindTarget(const std::vector<MemberAddress>& voters,
   std::string names;
   for (const std::string& name : known) names += (names.empty() ? "" : ", ") + name;
   return Fail(ErrorCode::kNotFound,
-              http_address + " is no voter of this cluster; its voters: " + names);
+              http_address + " is not a voter of this cluster; its voters: " + names);
 }
 
 /// `wanted` if it may lead; without an id: whoever is furthest. Asked again until a deadline, since
@@ -57,7 +57,7 @@ Result<MemberAddress> FindTarget(const std::vector<MemberAddress>& voters,
 Result<RaftId> Choose(const TransferEnvironment& environment, const MemberAddress& wanted) {
   store::Store& store = environment.store;
   const Clock& clock = environment.clock;
-  Result<RaftId> chosen = Fail(ErrorCode::kNotLeader, "this member does not lead");
+  Result<RaftId> chosen = Fail(ErrorCode::kNotLeader, "this member is not the leader");
   static_cast<void>(PollUntil(clock, clock.Now() + kHearTimeout, kPollInterval, [&] {
     const auto consensus = store.consensus();
     if (consensus == nullptr || environment.member.is_stopping()) return true;
@@ -74,10 +74,10 @@ Result<RaftId> Choose(const TransferEnvironment& environment, const MemberAddres
       return true;
     }
     const auto peer = std::ranges::find(status.peers, wanted.id, &PeerProgress::id);
-    chosen =
-        peer != status.peers.end() && peer->is_active
-            ? Result<RaftId>(wanted.id)
-            : Fail(ErrorCode::kPrecondition, wanted.http + " is not heard from; it must be up");
+    chosen = peer != status.peers.end() && peer->is_active
+                 ? Result<RaftId>(wanted.id)
+                 : Fail(ErrorCode::kPrecondition,
+                        wanted.http + " does not respond to the leader; start it first");
     return chosen.has_value();
   }));
   return chosen;
@@ -100,9 +100,9 @@ Result<MemberAddress> AwaitSuccessor(const TransferEnvironment& environment) {
   }));
   if (serves) return now;
   if (member.is_stopping()) return Fail(ErrorCode::kClosed, "server closed");
-  return Fail(ErrorCode::kUnknownOutcome, now.http.empty()
-                                              ? "leadership was handed over, and nobody leads yet"
-                                              : now.http + " leads, and does not serve yet");
+  return Fail(ErrorCode::kUnknownOutcome,
+              now.http.empty() ? "leadership was transferred, but no leader is known yet"
+                               : now.http + " is the leader but is not serving yet");
 }
 
 }  // namespace
@@ -113,7 +113,7 @@ Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
   store::Store& store = environment.store;
   const Clock& clock = environment.clock;
   if (!member.leadership().is_serving) {
-    return Fail(ErrorCode::kNotLeader, "this member does not lead");
+    return Fail(ErrorCode::kNotLeader, "this member is not the leader");
   }
   MemberAddress wanted;
   if (!http_address.empty()) {
@@ -125,20 +125,21 @@ Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
   const auto target = Choose(environment, wanted);
   if (!target) return tl::unexpected(target.error());
   const auto consensus = store.consensus();
-  if (consensus == nullptr) return Fail(ErrorCode::kNotLeader, "this member does not lead");
+  if (consensus == nullptr) return Fail(ErrorCode::kNotLeader, "this member is not the leader");
   const std::string name = NameOf(*store.view()->cluster, *target);
   const Status handed = Await<void>(
       [&](consensus::StatusDone done) { consensus->TransferLeadership(*target, std::move(done)); },
-      clock.Now() + kTransferTimeout, "hand leadership over");
+      clock.Now() + kTransferTimeout, "transfer leadership");
   if (!handed) {
     if (handed.error().code != ErrorCode::kTimeout) return tl::unexpected(handed.error());
-    return Fail(ErrorCode::kUnavailable, name + " did not take leadership over in time; " +
-                                             member.options().http_address + " leads as before");
+    return Fail(ErrorCode::kUnavailable, name + " did not take over leadership in time; " +
+                                             member.options().http_address +
+                                             " is still the leader");
   }
   auto leader = AwaitSuccessor(environment);
   if (leader && leader->id != *target) {
     return Fail(ErrorCode::kUnavailable,
-                name + " did not stay leader; " + leader->http + " leads now");
+                name + " did not stay leader; " + leader->http + " is now the leader");
   }
   return leader;
 }

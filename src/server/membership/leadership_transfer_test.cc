@@ -75,7 +75,7 @@ TEST_F(LeadershipTransferTest, TheNamedVoterLeads) {
   ASSERT_TRUE(leader) << leader.error().message;
   EXPECT_EQ(leader->http, "n3:8091");
   EXPECT_EQ(raft().handed_to(), RaftId(3));
-  ExpectRefusal("n3:8091", ErrorCode::kNotLeader, "this member does not lead");
+  ExpectRefusal("n3:8091", ErrorCode::kNotLeader, "this member is not the leader");
 }
 
 TEST_F(LeadershipTransferTest, AVoterOnLoopbackIsMeantByEachNameOfThisMachine) {
@@ -122,11 +122,13 @@ TEST_F(LeadershipTransferTest, WhoLeadsAlreadyIsLeftInPeace) {
 
 TEST_F(LeadershipTransferTest, OnlyAVoterThatIsUpAndStaysMayLead) {
   Learn("n4");
-  const std::string voters = " is no voter of this cluster; its voters: n1:8091, n2:8091, n3:8091";
+  const std::string voters =
+      " is not a voter of this cluster; its voters: n1:8091, n2:8091, n3:8091";
   ExpectRefusal("n4:8091", ErrorCode::kNotFound, "n4:8091" + voters);
   ExpectRefusal("n9:8091", ErrorCode::kNotFound, "n9:8091" + voters);
   raft().SetDown(RaftId(3), true);
-  ExpectRefusal("n3:8091", ErrorCode::kPrecondition, "n3:8091 is not heard from; it must be up");
+  ExpectRefusal("n3:8091", ErrorCode::kPrecondition,
+                "n3:8091 does not respond to the leader; start it first");
   Must(actions->Execute(
       model::BeginRemoval{RaftId(2), NodeId(2), "n2:8091", "n2:8089", false, "r"}));
   ExpectRefusal("n2:8091", ErrorCode::kPrecondition, "n2:8091 is being removed");
@@ -136,7 +138,7 @@ TEST_F(LeadershipTransferTest, OnlyAVoterThatIsUpAndStaysMayLead) {
 
 TEST_F(LeadershipTransferTest, WhereNobodyTakesItOverTheLeaderStays) {
   ExpectRefusal("n2:8091", ErrorCode::kUnavailable,
-                "n2:8091 did not take leadership over in time; n1:8091 leads as before");
+                "n2:8091 did not take over leadership in time; n1:8091 is still the leader");
   EXPECT_TRUE(member->leadership().is_serving);
 }
 
@@ -155,7 +157,8 @@ TEST_F(LeadershipTransferTest, TheAnswerComesOnceTheNewLeaderServes) {
 TEST_F(LeadershipTransferTest, ALeaderThatNeverServesIsNoSuccess) {
   peers.on_barrier = nullptr;
   raft().SetSuccessor(RaftId(2));
-  ExpectRefusal("n2:8091", ErrorCode::kUnknownOutcome, "n2:8091 leads, and does not serve yet");
+  ExpectRefusal("n2:8091", ErrorCode::kUnknownOutcome,
+                "n2:8091 is the leader but is not serving yet");
 }
 
 TEST_F(LeadershipTransferTest, AServerThatStopsDoesNotWaitForTheNewLeader) {
@@ -173,7 +176,7 @@ TEST_F(LeadershipTransferTest, AServerThatStopsDoesNotWaitForTheNewLeader) {
 TEST_F(LeadershipTransferTest, AnotherOneThanTheNamedIsNoSuccess) {
   raft().SetSuccessor(RaftId(2));
   ExpectRefusal("n3:8091", ErrorCode::kUnavailable,
-                "n3:8091 did not stay leader; n2:8091 leads now");
+                "n3:8091 did not stay leader; n2:8091 is now the leader");
 }
 
 }  // namespace

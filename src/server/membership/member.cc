@@ -27,7 +27,11 @@ Member::Member(MemberOptions options, const MemberEnvironment& environment)
       pool_(environment.pool),
       clock_(environment.clock),
       random_(environment.random),
-      roster_(environment.store) {}
+      roster_(environment.store),
+      calls_(options_.bootstrap_delay),
+      join_list_(options_.join.empty() || options_.bootstrap_delay == Duration::zero()
+                     ? JoinList::kHasNoCluster
+                     : JoinList::kUnasked) {}
 
 Member::~Member() { Stop(clock_.Now()); }
 
@@ -61,6 +65,7 @@ Status Member::Start() {
   if (const Status loaded = LoadLocked(); !loaded) return loaded;
   if (const Status started = StartLocked(); !started) return started;
   const std::lock_guard lock(mutex_);
+  calls_.Begin(clock_.Now());
   has_started_ = true;
   return {};
 }
@@ -76,8 +81,8 @@ Status Member::StartLocked() {
   if (loaded.state == NodeState::kRemoved) {
     if (options_.single_server && !loaded.is_new_once_wiped) {
       log::Warn(
-          "-single-server founds nothing here: this server was removed from a cluster. Add it to "
-          "one, or empty its meta directory before the start");
+          "Ignoring -single-server because this server was removed from a cluster. Add it to a "
+          "cluster, or empty its meta directory and restart it");
     }
     return FinishLeavingLocked();
   }
@@ -93,7 +98,7 @@ Status Member::Bootstrap() {
 Status Member::BootstrapLocked() {
   const NodeIdentity before = identity();
   if (before.state == NodeState::kJoining || before.state == NodeState::kMember) {
-    return Fail(ErrorCode::kPrecondition, "this node belongs to a group already");
+    return Fail(ErrorCode::kPrecondition, "this node is already in a cluster");
   }
   // Left over from a bootstrap that did not get as far as node.json: nothing was acknowledged from
   // it.
@@ -108,7 +113,7 @@ Status Member::BootstrapLocked() {
   if (const Status written = replicas_.Bootstrap(replica, *store_.Capture(cluster)); !written)
     return written;
   if (const Status saved = SaveLocked(identity); !saved) return saved;
-  log::Info("Founded a new group",
+  log::Info("Bootstrapped a new cluster",
             {{"raft_id", identity.raft_id.value()}, {"raft", options_.raft_address}});
   return StartReplicaLocked(identity, {});
 }
@@ -144,7 +149,7 @@ Status Member::RetireLocked(const ReplicaIdentity& who) {
       return saved;
     }
     StopReplicaLocked(clock_.Now());
-    log::Info("Left the group", {{"raft_id", identity.raft_id.value()}});
+    log::Info("Left the cluster", {{"raft_id", identity.raft_id.value()}});
   }
   // Whether or not the files can be deleted: what the group had is not served any more.
   store_.LeaveGroup();
@@ -165,9 +170,8 @@ bool Member::BeginsAnew(const NodeIdentity& identity) const {
   // Who never voted may still get itself into a group (contracts 17): a learner, which may have
   // been told that it is a member, and then been taken out by the next leader.
   if (identity.state == NodeState::kJoining) return true;
-  // Voters are in the metadata a moment after they became one.
-  return !configuration.HasVoter(identity.raft_id) &&
-         (configuration.Contains(identity.raft_id) || identity.node_id == NodeId());
+  // The node id is recorded only for a voter, and before its join is reported as done.
+  return !configuration.HasVoter(identity.raft_id) && identity.node_id == NodeId();
 }
 
 Status Member::FinishLeavingLocked() {
@@ -175,16 +179,24 @@ Status Member::FinishLeavingLocked() {
     if (const Status wiped = WipeLocked(); !wiped) return wiped;
   }
   if (!identity().is_new_once_wiped) return {};
-  return options_.single_server ? BootstrapLocked() : SaveLocked(NodeIdentity{});
+  if (options_.single_server) return BootstrapLocked();
+  {
+    // An interrupted re-admission ends here, and the cluster calls again.
+    const std::lock_guard lock(mutex_);
+    calls_.Forget();
+    calls_.Begin(clock_.Now());
+  }
+  return SaveLocked(NodeIdentity{});
 }
 
 void Member::Stop(Deadline deadline) {
   is_stopping_.store(true);
+  RunAfterListening();
   const std::lock_guard lifecycle(lifecycle_);
   // A voter must not be found as one that is still joining: such a node starts without its files.
   if (const NodeIdentity wanted = WantedIdentity(); !(wanted == identity())) {
     if (const Status saved = SaveLocked(wanted); !saved)
-      log::Failure("Can't update node.json", {{"error", saved.error().message}});
+      log::Failure("Cannot update node.json", {{"error", saved.error().message}});
   }
   StopReplicaLocked(deadline);
   // Nobody waits for its end any more.
@@ -196,7 +208,7 @@ Status Member::StartReplicaLocked(const NodeIdentity& identity,
                                   std::map<RaftId, std::string> peers) {
   if (is_stopping()) return Fail(ErrorCode::kClosed, "this node is stopping");
   if (replica_ != nullptr)
-    return Fail(ErrorCode::kPrecondition, "this node takes part in a group already");
+    return Fail(ErrorCode::kPrecondition, "this node already runs a Raft replica");
   {
     const std::lock_guard lock(mutex_);
     replica_since_ = clock_.Now();
@@ -242,16 +254,16 @@ Status Member::WipeLocked() {
   if (!stored) return tl::unexpected(stored.error());
   if (*stored && (*stored)->state == NodeState::kMember) {
     return Fail(ErrorCode::kInternal,
-                "node.json names a member: its Raft state must not be deleted");
+                "refusing to delete the Raft state: node.json says that this node is a member");
   }
   if (!*stored || (*stored)->state == NodeState::kNew) {
     const auto has_run = replicas_.HasRun();
     if (!has_run) return tl::unexpected(has_run.error());
     if (*has_run) {
       return Fail(ErrorCode::kPrecondition,
-                  "a member has run in " + directory_.raft_path() +
-                      ", but node.json is gone: put it back with node.json.sum, or, if the state "
-                      "there is not needed any more, empty the meta directory");
+                  "Raft state exists in " + directory_.raft_path() +
+                      ", but node.json is gone: restore it together with node.json.sum, or empty "
+                      "the meta directory if the state is no longer needed");
     }
   }
   return directory_.WipeRaftState();
@@ -269,7 +281,7 @@ Status Member::RegisterSingleServer(Deadline deadline) {
   });
   if (is_stopping()) return Fail(ErrorCode::kClosed, "this node is stopping");
   if (is_over) return {};
-  return Fail(ErrorCode::kUnavailable, "single server: it does not lead yet; /health says why");
+  return Fail(ErrorCode::kUnavailable, "the single server is not the leader yet; see /health");
 }
 
 bool Member::NameItself() {
@@ -318,7 +330,7 @@ Member::Readability Member::readability() const {
   {
     const std::lock_guard lock(mutex_);
     // What it is isn't known, or what it holds isn't here yet: an empty state would be a lie.
-    if (!has_started_) return Readability::kNotYet;
+    if (!has_started_ || is_superseded_) return Readability::kNotYet;
     if (identity_.state == NodeState::kNew || identity_.state == NodeState::kRemoved ||
         catch_up_.is_done()) {
       return Readability::kFresh;
@@ -338,12 +350,12 @@ Member::Readability Member::readability() const {
 
 std::optional<HandshakeRefusal> Member::CheckPeer(RaftId peer) const {
   if (IsUnjoined()) {
-    return HandshakeRefusal{HandshakeRefusal::Reason::kNotJoined, "this node belongs to no group"};
+    return HandshakeRefusal{HandshakeRefusal::Reason::kNotJoined, "this node is not in a cluster"};
   }
   if (!roster_.WasRemoved(peer)) return std::nullopt;
   return HandshakeRefusal{
       HandshakeRefusal::Reason::kRemoved,
-      "raft id " + std::to_string(peer.value()) + " was removed from this group"};
+      "raft id " + std::to_string(peer.value()) + " was removed from this cluster"};
 }
 
 }  // namespace almanac::server

@@ -14,12 +14,14 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "base/random.h"
+#include "server/membership/call_watch.h"
 #include "server/membership/catch_up.h"
 #include "server/membership/errand.h"
 #include "server/membership/group_roster.h"
@@ -38,7 +40,18 @@ struct MemberOptions {
   /// The join list, HTTP addresses: whom this node asks to be added by, and where nobody else that
   /// is known is left.
   std::vector<std::string> join = {};
+  /// How long a server with an empty directory waits for a cluster to call it.
+  Duration bootstrap_delay = {};
 };
+
+inline constexpr std::string_view kCalledText =
+    "an existing cluster expects a member at this server's address, so this server does not "
+    "bootstrap a new one. That cluster's leader re-admits it if the cluster has a quorum and the "
+    "secrets match; without a quorum, run `influxd-meta recover` on a server that has its state";
+inline constexpr std::string_view kSupersededText =
+    "this meta directory is superseded: the server was re-admitted with an empty directory under a "
+    "new raft id. Nothing was deleted. Stop this server and start it on its current directory, or "
+    "move this directory aside and start it on an empty one";
 
 /// Everything around a member, borrowed for its life.
 struct MemberEnvironment {
@@ -127,6 +140,19 @@ class Member {
   enum class Readability { kFresh, kStale, kNotYet };
   [[nodiscard]] Readability readability() const;
 
+  /// Whether this server may count as up. Anything but kSettled fails /ping.
+  [[nodiscard]] Standing standing() const;
+  /// Runs `task` once standing() is not kListening, or this node stops. `task` must not block.
+  void AfterListening(std::function<void()> task);
+  /// A member of some cluster dialled this server's Raft port while no replica ran.
+  void OnCalled(bool has_proved_secret);
+  /// The result of the latest survey of the join list.
+  void SetJoinListHasCluster(bool has_cluster);
+  /// The leader reports that `who` was replaced by a re-admission. The files stay as they are.
+  void MarkSuperseded(const ReplicaIdentity& who);
+  /// kPrecondition while an existing cluster expects this empty server, or may be about to call it.
+  [[nodiscard]] Status CheckMayBootstrap() const;
+
   /// Why the join list has not brought this node into a cluster yet; empty: no attempt has failed.
   [[nodiscard]] std::string join_problem() const;
   void SetJoinProblem(std::string problem);
@@ -138,6 +164,15 @@ class Member {
   [[nodiscard]] std::optional<HandshakeRefusal> CheckPeer(RaftId peer) const;
 
  private:
+  enum class JoinList { kUnasked, kHasCluster, kHasNoCluster };
+
+  /// The caller holds mutex_.
+  [[nodiscard]] Status CheckMayBootstrapLocked() const;
+  /// `self` votes, and the identity that it replaced, if any, is off the record.
+  [[nodiscard]] bool HasPlace(RaftId self) const;
+  void RunAfterListening();
+  [[nodiscard]] Status AnswerRecall();
+  [[nodiscard]] Status NoteListedLocked(const EnlistRequest& request);
   [[nodiscard]] Status StartReplicaLocked(const NodeIdentity& identity,
                                           std::map<RaftId, std::string> peers);
   /// Whether the life cycle may move: Start() is over, and Stop() has not begun.
@@ -204,6 +239,10 @@ class Member {
   Instant replica_since_{};
   mutable CatchUp catch_up_;  ///< Of the replica that runs.
   Errand question_;           ///< To the leader, how far the group is.
+  CallWatch calls_;
+  JoinList join_list_;
+  std::vector<std::function<void()>> after_listening_;
+  bool is_superseded_ = false;
   bool claimed_ = false;
   std::string reserved_by_;  ///< Raft address of a node that is about to add this one.
   Instant reserved_until_{};

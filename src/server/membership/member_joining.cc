@@ -14,7 +14,7 @@
 namespace almanac::server {
 namespace {
 
-constexpr std::string_view kIsAdding = "this node is itself adding another one; try again";
+constexpr std::string_view kIsAdding = "this node is adding another node; try again";
 
 }  // namespace
 
@@ -33,20 +33,28 @@ Status Member::Enlist(const EnlistRequest& request) {
       return BecomeLearnerLocked(request);
     case EnlistStep::kMember:
       return BecomeMemberLocked(request);
+    case EnlistStep::kListed:
+      return NoteListedLocked(request);
+    case EnlistStep::kRecall:
+      return AnswerRecall();
   }
-  return Fail(ErrorCode::kInvalid, "unknown step of a join");
+  return Fail(ErrorCode::kInvalid, "unknown join step");
 }
 
 Status Member::Reserve(const EnlistRequest& request) {
-  if (request.members.empty()) return Fail(ErrorCode::kInvalid, "nobody reserves this node");
+  if (request.members.empty())
+    return Fail(ErrorCode::kInvalid, "the reserve request names no caller");
   const std::string& caller = request.members.front().raft;
   const std::lock_guard lock(mutex_);
   if (claimed_) return Fail(ErrorCode::kPrecondition, std::string(kIsAdding));
   if (identity_.state == NodeState::kJoining || identity_.state == NodeState::kMember)
-    return Fail(ErrorCode::kPrecondition, "this node belongs to a group already; try again");
+    return Fail(ErrorCode::kPrecondition, "this node is already in a cluster; try again");
+  if (identity_.state == NodeState::kNew && calls_.standing(clock_.Now()) == Standing::kCalled) {
+    return Fail(ErrorCode::kPrecondition, std::string(kCalledText));
+  }
   if (IsReservedLocked() && reserved_by_ != caller) {
     return Fail(ErrorCode::kPrecondition,
-                "the node at raft address " + reserved_by_ + " is adding this one; try again");
+                "the node at raft address " + reserved_by_ + " is adding this node; try again");
   }
   reserved_by_ = caller;
   reserved_until_ = clock_.Now() + limits::kReservationTime;
@@ -54,26 +62,28 @@ Status Member::Reserve(const EnlistRequest& request) {
 }
 
 Status Member::Promise(const EnlistRequest& request) {
-  if (request.members.empty()) return Fail(ErrorCode::kInvalid, "nobody asks for a promise");
+  if (request.members.empty())
+    return Fail(ErrorCode::kInvalid, "the promise request names no caller");
   const MemberAddress& caller = request.members.front();
   {
     const std::lock_guard lock(mutex_);
     if (identity_.state == NodeState::kJoining || identity_.state == NodeState::kMember) {
       // Not kPrecondition, as all that passes by itself.
       return Fail(ErrorCode::kRejected,
-                  "this node belongs to a cluster already, which has no leader at this moment; if "
-                  "most of its servers are lost for good: influxd-meta recover");
+                  "this node is already in a cluster that has no leader; if most of its servers "
+                  "are permanently lost, run `influxd-meta recover`");
     }
     if (identity_.state == NodeState::kRemoved) {
       return Fail(ErrorCode::kPrecondition,
-                  "this node was removed from a cluster, which may be there still");
+                  "this node was removed from a cluster that may still exist");
     }
+    if (Status is_new = CheckMayBootstrapLocked(); !is_new) return is_new;
     // However long ago: if that one has founded a cluster and died, a second one would be here when
     // it comes back.
     if (!promised_to_.empty() && promised_to_ != caller.raft) {
-      return Fail(ErrorCode::kPrecondition, "the node at raft address " + promised_to_ +
-                                                " was about to found the cluster; if it is down, "
-                                                "start it");
+      return Fail(ErrorCode::kPrecondition,
+                  "the node at raft address " + promised_to_ +
+                      " was about to bootstrap the cluster; if it is down, start it");
     }
     if (caller.raft == options_.raft_address) {
       promised_to_ = caller.raft;
@@ -101,18 +111,18 @@ Status Member::BecomeLearnerLocked(const EnlistRequest& request) {
   }
   if (before.state == NodeState::kMember && before.group != request.group) {
     return Fail(ErrorCode::kPrecondition,
-                "this node is a member of another group; if that one is gone, stop this node, "
-                "empty its meta directory, start it, and add it again");
+                "this node is a member of another group; if that cluster no longer exists, stop "
+                "this node, empty its meta directory, start it, and add it again");
   }
   // Even one that takes itself for a learner: it may vote, and not have heard of that yet. Only the
   // group can say that it is out (Retirement::Enlist).
   if (before.state == NodeState::kMember) {
     return Fail(ErrorCode::kPrecondition,
-                "this node is a member of this group already, under raft id " +
+                "this node is already a member of this cluster, with raft id " +
                     std::to_string(before.raft_id.value()) +
-                    "; if its addresses have changed, it reports them by itself");
+                    "; it reports changed addresses automatically");
   }
-  if (request.raft_id == RaftId()) return Fail(ErrorCode::kInvalid, "raft id 0 is nobody's");
+  if (request.raft_id == RaftId()) return Fail(ErrorCode::kInvalid, "raft id 0 is not valid");
   if (before.state == NodeState::kJoining) StopReplicaLocked(clock_.Now());
   NodeIdentity identity{NodeState::kJoining,   NodeId(),
                         request.raft_id,       request.group,
@@ -132,7 +142,7 @@ Status Member::BecomeLearnerLocked(const EnlistRequest& request) {
   roster_.SetEnlistedBy(request.members);
   std::map<RaftId, std::string> addresses;
   for (const MemberAddress& member : request.members) addresses.emplace(member.id, member.raft);
-  log::Info("Enlisted", {{"raft_id", request.raft_id.value()}});
+  log::Info("Joining a cluster as a learner", {{"raft_id", request.raft_id.value()}});
   return StartReplicaLocked(identity, std::move(addresses));
 }
 
@@ -150,6 +160,18 @@ Status Member::BecomeMemberLocked(const EnlistRequest& request) {
   return SaveLocked(std::move(identity));
 }
 
+Status Member::NoteListedLocked(const EnlistRequest& request) {
+  NodeIdentity identity = this->identity();
+  if (identity.state != NodeState::kMember || identity.group != request.group ||
+      identity.raft_id != request.raft_id) {
+    return Fail(ErrorCode::kPrecondition, "this node is not a member with raft id " +
+                                              std::to_string(request.raft_id.value()));
+  }
+  if (request.node_id == NodeId() || identity.node_id == request.node_id) return {};
+  identity.node_id = request.node_id;
+  return SaveLocked(std::move(identity));
+}
+
 std::string Member::join_problem() const {
   const std::lock_guard lock(mutex_);
   return join_problem_;
@@ -163,7 +185,8 @@ void Member::SetJoinProblem(std::string problem) {
 bool Member::ClaimLeadership() {
   const std::lock_guard lock(mutex_);
   if (!has_started_ || is_stopping() || claimed_ || IsReservedLocked() ||
-      identity_.state == NodeState::kMember || identity_.state == NodeState::kJoining) {
+      identity_.state == NodeState::kMember || identity_.state == NodeState::kJoining ||
+      !CheckMayBootstrapLocked()) {
     return false;
   }
   claimed_ = true;

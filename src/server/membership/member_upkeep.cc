@@ -29,6 +29,7 @@ constexpr std::chrono::seconds kLeaderlessBeforeReport{3};
 }  // namespace
 
 void Member::Tick() {
+  RunAfterListening();
   const Instant now = clock_.Now();
   const NodeIdentity wanted = WantedIdentity();
   const auto consensus = store_.consensus();
@@ -68,7 +69,8 @@ void Member::AskHowFar(Instant began) {
 
 void Member::RetryWipe(const ReplicaIdentity& who) {
   if (const Status wiped = Retire(who); !wiped)
-    log::Failure("Can't delete what is left here", {{"error", wiped.error().message}});
+    log::Failure("Cannot delete the Raft state of this removed node",
+                 {{"error", wiped.error().message}});
   const std::lock_guard lock(mutex_);
   wipe_.EndUntil(clock_.Now() + kWipeInterval);
 }
@@ -76,6 +78,7 @@ void Member::RetryWipe(const ReplicaIdentity& who) {
 NodeIdentity Member::WantedIdentity() const {
   const auto view = store_.view();
   const consensus::Configuration configuration = this->configuration();
+  const bool has_place = HasPlace(identity().raft_id);
   const std::lock_guard lock(mutex_);
   NodeIdentity wanted = identity_;
   if (wanted.state == NodeState::kNew || wanted.state == NodeState::kRemoved) return wanted;
@@ -84,6 +87,8 @@ NodeIdentity Member::WantedIdentity() const {
   }
   wanted.http = options_.http_address;
   wanted.raft = options_.raft_address;
+  // A server that is being re-admitted finds its meta node listed before it votes.
+  if (!has_place) return wanted;
   for (const auto& node : MetaNodesOf(*view->cluster)) {
     if (node.http_address == options_.http_address && node.tcp_address == options_.raft_address)
       wanted.node_id = node.id;
@@ -99,7 +104,7 @@ void Member::RefreshIdentity() {
     const std::string failure = saved ? std::string() : saved.error().message;
     // Once a reason: it is tried at each tick, and a full disk may be that of the log as well.
     if (!saved && failure != refresh_failure_) {
-      log::Failure("Can't update node.json", {{"error", failure}});
+      log::Failure("Cannot update node.json", {{"error", failure}});
     }
     refresh_failure_ = failure;
   }
@@ -179,14 +184,14 @@ void Member::FinishReport(const Status& told, Term term, bool has_moved) {
   const log::Field http{"http", options_.http_address};
   const log::Field raft{"raft", options_.raft_address};
   if (told && !has_moved) {
-    log::Debug("Told the group that this node is where it was", {http, raft});
+    log::Debug("Confirmed this node's addresses to the cluster", {http, raft});
   } else if (told) {
-    log::Info("Told the group where this node listens", {http, raft});
+    log::Info("Reported this node's new addresses to the cluster", {http, raft});
   } else if (is_refused) {
-    log::Failure("The group does not take the addresses of this node; the old ones stay on record",
+    log::Failure("The cluster refused this node's new addresses and keeps the old ones",
                  {http, raft, {"reason", problem}});
   } else {
-    log::Warn("Can't tell the group where this node listens", {{"error", problem}});
+    log::Warn("Cannot report this node's addresses to the cluster", {{"error", problem}});
   }
 }
 

@@ -45,7 +45,7 @@ Status MembershipActions::Promote(RaftId id) {
 }
 
 Status MembershipActions::RemoveMember(RaftId id) {
-  return Change(&consensus::Consensus::RemoveMember, id, "remove from the group");
+  return Change(&consensus::Consensus::RemoveMember, id, "remove from the cluster");
 }
 
 Status MembershipActions::TakeOut(RaftId id) {
@@ -56,10 +56,10 @@ Status MembershipActions::TakeOut(RaftId id) {
 
 Status MembershipActions::Change(Call change, RaftId id, std::string_view what) {
   const auto consensus = store_.consensus();
-  if (consensus == nullptr) return Fail(ErrorCode::kUnavailable, "this node belongs to no group");
+  if (consensus == nullptr) return Fail(ErrorCode::kUnavailable, "this node is not in a cluster");
   const auto one = Take(change_, kChangeTimeout);
   if (!one.owns_lock()) {
-    return Fail(ErrorCode::kUnavailable, "another change of the group is under way; try again");
+    return Fail(ErrorCode::kUnavailable, "another membership change is in progress; try again");
   }
   return Await<void>(
       [&](consensus::StatusDone done) { ((*consensus).*change)(id, std::move(done)); },

@@ -18,6 +18,9 @@
 
 namespace almanac::server {
 
+inline constexpr std::string_view kMembershipBusyText =
+    "another server is being added or removed; try again";
+
 /// What a join or a removal holds until it ends.
 class MembershipSequence {
  public:

@@ -71,6 +71,7 @@ void MetaServerProcess::WriteConfiguration() const {
        << "dir = \"" << directory_ << "/meta\"\n"
        << "http-bind-address = \"" << http_ << "\"\n"
        << "bind-address = \"" << raft_ << "\"\n";
+  file << "bootstrap-delay-elections = 0\n";  // Saves seconds at each start.
   for (const auto& [key, value] : settings_) file << key << " = " << value << "\n";
 }
 

@@ -172,7 +172,7 @@ class Server:
         line = (self.template.replace("{dir}", self.dir).replace("{http}", self.http)
                 .replace("{raft}", self.raft).replace("{conf}", self.conf)
                 .replace("{single}", "-single-server" if self.single else ""))
-        env = dict(os.environ)
+        env = dict(os.environ, INFLUXDB_META_BOOTSTRAP_DELAY_ELECTIONS="0")   # saves seconds at each start
         env.update(self.env or {})
         with open(self.logpath, "ab") as log:
             self.proc = subprocess.Popen(shlex.split(line), stdin=subprocess.DEVNULL, stdout=log,

@@ -14,7 +14,8 @@ target_compile_definitions(cluster_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")
 
 almanac_test(cluster_joining_sim_test
-  SOURCES cluster_following_test.cc cluster_joining_test.cc cluster_placement_test.cc ../quiet_main.cc
+  SOURCES cluster_following_test.cc cluster_joining_test.cc cluster_placement_test.cc
+          cluster_readmission_test.cc ../quiet_main.cc
   DEPS almanac_sim_cluster LABELS sim TIMEOUT 300 OPTIMIZED)
 
 # The same with planted bugs: whatever source has one is compiled once more with its switch, and taken in place of

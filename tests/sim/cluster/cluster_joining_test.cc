@@ -31,7 +31,7 @@ TEST(ClusterJoining, WhoeverDiesMeanwhileTheyEndInOneCluster) {
     ListedServers servers(seed, 3 + seed % 3);
     servers.StartAtOnce();
     Random& random = servers.world().random();
-    servers.world().RunFor(milliseconds(300 + random.Below(3000)));
+    servers.world().RunFor(milliseconds(3300 + random.Below(4500)));
     SimServer& victim = servers[random.Below(2)];
     victim.Crash(Loss::kAll);
     servers.world().RunFor(seconds(1 + random.Below(30)));
@@ -53,7 +53,9 @@ TEST(ClusterJoining, WhoLostItsDiskFoundsNothing) {
     for (const std::size_t lost : {0U, 1U}) servers[lost].Start();
     servers.world().RunFor(minutes(2));
     for (const std::size_t lost : {0U, 1U}) {
-      EXPECT_EQ(servers[lost].node_state(), store::NodeState::kNew)
+      // Of five, the other three re-admit both.
+      EXPECT_EQ(servers[lost].node_state(),
+                count == 3 ? store::NodeState::kNew : store::NodeState::kMember)
           << "seed " << seed << ": " << servers.Describe();
     }
     EXPECT_TRUE(servers.world().violations().empty()) << servers.Describe();

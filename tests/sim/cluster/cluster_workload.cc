@@ -38,6 +38,7 @@ ClusterCounts& ClusterCounts::operator+=(const ClusterCounts& other) {
   grants += other.grants;
   removals += other.removals;
   joins += other.joins;
+  readmissions += other.readmissions;
   recoveries += other.recoveries;
   exchanges += other.exchanges;
   crashes += other.crashes;
@@ -55,10 +56,10 @@ std::string ClusterCounts::ToString() const {
   };
   return of("operations", operations) + of(", acknowledged", acknowledged) +
          of(", entries", entries) + of(", commands repeated", repeats) + of(", leases", grants) +
-         of(", removals", removals) + of(", joins", joins) + of(", recoveries", recoveries) +
-         of(", exchanges of addresses", exchanges) + of(", crashes", crashes) + of(", cuts", cuts) +
-         of(", disk faults", disk_faults) + of(", requests", requests) + of(", packets", packets) +
-         of(", thread switches", switches);
+         of(", removals", removals) + of(", joins", joins) + of(", re-admissions", readmissions) +
+         of(", recoveries", recoveries) + of(", exchanges of addresses", exchanges) +
+         of(", crashes", crashes) + of(", cuts", cuts) + of(", disk faults", disk_faults) +
+         of(", requests", requests) + of(", packets", packets) + of(", thread switches", switches);
 }
 
 ClusterWorkload::ClusterWorkload(std::uint64_t seed, bool is_printing)
@@ -181,6 +182,7 @@ ClusterResult ClusterWorkload::Run() {
   if (operator_ != nullptr) {
     counts_.removals = operator_->removals();
     counts_.joins = operator_->joins();
+    counts_.readmissions = operator_->readmissions();
     counts_.recoveries = operator_->recoveries();
     counts_.exchanges = operator_->exchanges();
   }
@@ -316,6 +318,9 @@ void ClusterWorkload::LivenessPhase() {
 }
 
 bool ClusterWorkload::IsOut(SimServer& server) const {
+  // An empty server took its address while it was away: it keeps its files.
+  if (has_exchanges_ && server.standing() == server::Standing::kSuperseded)
+    return server.HasRaftState();
   const store::NodeState state = server.node_state();
   const bool knows = state == store::NodeState::kRemoved || state == store::NodeState::kNew;
   return server.is_up() && knows && !server.HasRaftState();

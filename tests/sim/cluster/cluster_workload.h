@@ -32,6 +32,7 @@ struct ClusterCounts {
   std::uint64_t grants = 0;
   std::uint64_t removals = 0;
   std::uint64_t joins = 0;
+  std::uint64_t readmissions = 0;
   std::uint64_t recoveries = 0;
   std::uint64_t exchanges = 0;
   std::uint64_t crashes = 0;

@@ -175,7 +175,8 @@ bool History::IsSettled() const {
   for (const model::Node& node : state_->public_state().meta_nodes->nodes) {
     listed.insert(node.http_address);
   }
-  return members == listed && std::ranges::all_of(internal.removals->jobs, is_finished);
+  return members == listed && members.size() == internal.members->members.size() &&
+         std::ranges::all_of(internal.removals->jobs, is_finished);
 }
 
 void History::OnState(std::string_view member, const model::GroupId& group, LogIndex index,

@@ -56,6 +56,11 @@ void RaftLoop::SendFrame(RaftId to, const std::string& message) {
     if (sender == nullptr || sender->is_over()) return;  // Its connections ended with it.
     SimReplicas* there = ports.Find(address);
     const auto loop = there == nullptr ? nullptr : there->running();
+    if (there != nullptr && loop == nullptr && there->on_called_) {
+      // The handshake of a server without a replica: both sides learn of each other.
+      there->on_called_(true);
+      sender->owner_.on_unjoined_(frame.to);
+    }
     if (loop == nullptr || loop->is_over()) return sender->Unreachable(frame.to);
     loop->OnFrame(frame, sender->owner_);
   };

@@ -126,7 +126,7 @@ void SimOperator::Step() {
   SimServer& server = *members[random().Below(members.size())];
   // What is on record at its address may be another member yet, and a lost machine can't say so.
   const bool can_be_named = !has_exchanges_ || IsInPlace(cluster_.history, server);
-  if (random().Chance(0.25) && can_be_named) return Replace(server);
+  if (random().Chance(0.5) && can_be_named) return Replace(server);
   Remove(server);
 }
 
@@ -143,8 +143,26 @@ void SimOperator::Remove(SimServer& server) {
 void SimOperator::Replace(SimServer& server) {
   server.LoseMachine();
   lost_ = &server;
+  if (random().Chance(0.6)) {
+    server.Start();
+    if (AwaitReadmission()) return;
+  }
   RemoveLost();
   server.Start();
+}
+
+bool SimOperator::AwaitReadmission() {
+  // A short wait ends in a removal in the middle of the re-admission.
+  const Clock& clock = cluster_.world.clock();
+  const Instant until = clock.Now() + milliseconds(500 + random().Below(12000));
+  while (lost_->node_state() != store::NodeState::kMember ||
+         lost_->standing() != server::Standing::kSettled) {
+    if (is_ending_ || clock.Now() >= until) return false;
+    SleepFor(clock, milliseconds(50));
+  }
+  ++readmissions_;
+  lost_ = nullptr;
+  return true;
 }
 
 void SimOperator::ComeToTermsWithLoss() {

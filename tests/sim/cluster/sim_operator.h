@@ -37,6 +37,7 @@ class SimOperator {
   [[nodiscard]] bool is_finished() const { return is_finished_; }
   [[nodiscard]] std::uint64_t removals() const { return removals_; }
   [[nodiscard]] std::uint64_t joins() const { return joins_; }
+  [[nodiscard]] std::uint64_t readmissions() const { return readmissions_; }
   [[nodiscard]] std::uint64_t recoveries() const { return recoveries_; }
   [[nodiscard]] std::uint64_t exchanges() const { return exchanges_; }
   /// On record in the newest state.
@@ -48,8 +49,10 @@ class SimOperator {
   void Main();
   void Step();
   void Remove(SimServer& server);
-  /// Its machine is lost: taken out by force, and started with an empty disk.
+  /// Its machine is lost and started with an empty disk: re-admitted, or taken out by force.
   void Replace(SimServer& server);
+  /// Whether the leader re-admits the lost server by itself in time.
+  [[nodiscard]] bool AwaitReadmission();
   void Join(SimServer& server);
   /// While one of `members` is away, which hears of it only when it is back.
   void JoinInAbsence(SimServer& server, const std::vector<SimServer*>& members);
@@ -86,6 +89,7 @@ class SimOperator {
   int fruitless_ = 0;          ///< Attempts to remove it.
   std::uint64_t removals_ = 0;
   std::uint64_t joins_ = 0;
+  std::uint64_t readmissions_ = 0;
   std::uint64_t recoveries_ = 0;
   std::uint64_t exchanges_ = 0;
   bool is_finishing_ = false;

@@ -98,6 +98,12 @@ class SimReplicas final : public apps::Replicas {
 
   void SetPeerCheck(PeerCheck check) override { check_ = std::move(check); }
   void SetOnRefused(OnRefused on_refused) override { on_refused_ = std::move(on_refused); }
+  void SetOnUnjoinedPeer(std::function<void(RaftId)> on_unjoined) override {
+    on_unjoined_ = std::move(on_unjoined);
+  }
+  void SetOnCalled(std::function<void(bool)> on_called) override {
+    on_called_ = std::move(on_called);
+  }
   [[nodiscard]] Result<bool> HasRun() override;
   [[nodiscard]] Status Bootstrap(const server::ReplicaIdentity& identity,
                                  const consensus::StateCapture& state) override;
@@ -116,6 +122,8 @@ class SimReplicas final : public apps::Replicas {
   const ReplicaWorld world_;
   PeerCheck check_;
   OnRefused on_refused_;
+  std::function<void(RaftId)> on_unjoined_;
+  std::function<void(bool)> on_called_;
   std::weak_ptr<RaftLoop> running_;
   bool is_dead_ = false;
 };

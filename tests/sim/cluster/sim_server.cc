@@ -254,6 +254,11 @@ void SimServer::LoseMachine() {
   disks_.push_back(std::make_unique<FaultyFileSystem>(cluster_.world.random().Next()));
 }
 
+void SimServer::SwapInPreviousDisk() {
+  Crash(Loss::kNothing);
+  std::swap(disks_.back(), disks_.at(disks_.size() - 2));
+}
+
 bool SimServer::HasRaftState() {
   for (const char* directory : {"/meta/raft", "/meta/raft/log", "/meta/raft/snapshots"}) {
     const auto listed = disk().List(directory);
@@ -320,6 +325,11 @@ bool SimServer::IsLeader() const {
 store::NodeState SimServer::node_state() const {
   if (!is_up() || life_->node() == nullptr) return store::NodeState::kNew;
   return life_->node()->member().identity().state;
+}
+
+server::Standing SimServer::standing() const {
+  const bool is_open = is_up() && life_->node() != nullptr && life_->node()->is_open();
+  return is_open ? life_->node()->member().standing() : server::Standing::kListening;
 }
 
 RaftId SimServer::raft_id() const {

@@ -79,6 +79,8 @@ class SimServer {
   void Crash(Loss loss);
   /// It crashes, and its disk is replaced by an empty one.
   void LoseMachine();
+  /// It crashes, and its disk is exchanged with the one that it had before.
+  void SwapInPreviousDisk();
   /// Ends, and becomes a cluster of its own by what is on its disk. Not started again.
   void Recover();
   /// As SIGTERM does. It comes to its end by itself.
@@ -94,7 +96,9 @@ class SimServer {
   [[nodiscard]] bool IsLeader() const;
   /// As node.json has it.
   [[nodiscard]] store::NodeState node_state() const;
-  /// The same; 0 while it is down, or was never in a group.
+  /// kListening while it is down or not open yet.
+  [[nodiscard]] server::Standing standing() const;
+  /// As node.json has it; 0 while it is down, or was never in a group.
   [[nodiscard]] RaftId raft_id() const;
   [[nodiscard]] FaultyFileSystem& disk() { return *disks_.back(); }
   [[nodiscard]] DiskSpeed& disk_speed() { return disk_speed_; }

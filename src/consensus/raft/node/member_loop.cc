@@ -47,8 +47,10 @@ Status MemberLoop::Start() {
   transport.group = options_.group;
   transport.self = options_.self;
   transport.boot = environment_.random.Next();
-  const DialEnvironment dialling{loop_, environment_.listener.secret(), environment_.random,
-                                 environment_.names, environment_.listener.tls().client};
+  DialEnvironment dialling{loop_, environment_.listener.secret(), environment_.random,
+                           environment_.names, environment_.listener.tls().client};
+  dialling.redial_time =
+      std::max<Duration>(options_.election_timeout, std::chrono::milliseconds(100));
   transport_ = std::make_unique<TcpTransport>(transport, dialling, *files_.snapshots, background_,
                                               static_cast<TransportEvents&>(*this));
   measured_log_ = std::make_unique<MeasuredLog>(*files_.log, loop_->clock(), measurements_,

@@ -47,6 +47,11 @@ void Dial::OnLateLookUp() {
 
 void Dial::OnLateAddress() { TryNext(Error{ErrorCode::kUnavailable, "timed out"}); }
 
+// An address that swallows what it is sent must not cost the others their turn.
+Duration Dial::AddressTime() const {
+  return std::max<Duration>(limits::kHandshakeTimeout / addresses_.size(), kAddressTimeMin);
+}
+
 void Dial::LookUp(const std::string& address) {
   const std::weak_ptr<Dial> weak = weak_from_this();
   const auto answer = [weak, loop = environment_.loop](Result<std::vector<SocketAddress>> found) {
@@ -90,9 +95,7 @@ void Dial::TryNext(Error why_not_the_last) {
         });
     if (watched) {
       connecting_ = std::move(*socket);
-      // One that swallows what it is sent must not cost the others their turn.
-      Allow(std::max<Duration>(limits::kHandshakeTimeout / addresses_.size(), kAddressTimeMin),
-            &Dial::OnLateAddress);
+      Allow(std::min(AddressTime(), environment_.redial_time), &Dial::OnLateAddress);
       return;
     }
     why_not_the_last = watched.error();
@@ -110,6 +113,7 @@ void Dial::OnConnected() {
   if (const Status outcome = ConnectOutcome(connecting_.get()); !outcome) {
     return TryNext(outcome.error());
   }
+  Allow(AddressTime(), &Dial::OnLateAddress);
   if (environment_.tls == nullptr) {
     stream_ = std::make_unique<TcpStream>(std::move(connecting_));
     return BeginHandshake();

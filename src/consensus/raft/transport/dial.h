@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/os/event_loop.h"
 #include "base/os/thread.h"
 #include "base/random.h"
@@ -32,6 +33,9 @@ struct DialEnvironment {
   std::shared_ptr<const tls::ClientContext> tls = nullptr;
   /// Blocks; runs on `names`.
   std::function<Result<std::vector<SocketAddress>>(const HostPort&)> look_up = Resolve;
+  /// Bounds both the wait for a TCP connection and the pause between attempts, so that a peer that
+  /// restarts, even at a new IP address, is called within twice this time.
+  Duration redial_time = limits::kHandshakeTimeout;
 };
 
 /// How an attempt ended: a stream, or why there is none; `refusal` is set where the member itself
@@ -66,6 +70,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   void Allow(Duration span, void (Dial::*late)());
   void OnLateLookUp();
   void OnLateAddress();
+  [[nodiscard]] Duration AddressTime() const;
   void LookUp(const std::string& address);
   void OnAddresses(Result<std::vector<SocketAddress>> addresses);
   void TryNext(Error why_not_the_last);

@@ -67,6 +67,16 @@ void PeerListener::Detach() {
   sink_ = nullptr;
 }
 
+void PeerListener::SetOnCalled(std::function<void(bool)> on_called) {
+  const std::lock_guard lock(mutex_);
+  on_called_ = std::move(on_called);
+}
+
+void PeerListener::NoteHello() {
+  const std::lock_guard lock(mutex_);
+  if (!sink_ && on_called_) on_called_(false);
+}
+
 void PeerListener::OnAcceptable() {
   for (;;) {
     Result<std::optional<UniqueFd>> next = AcceptTcp(socket_.get());
@@ -113,6 +123,7 @@ void PeerListener::OnReady(Strangers::iterator stranger) {
   if (link.stream == nullptr && !OpenStream(stranger)) return;
   if (stranger->tls_stream != nullptr && !ContinueTls(stranger)) return;
   const Result<HandshakeStep> step = stranger->io.Drive(*link.stream, link.handshake);
+  if (link.handshake.hello().to != RaftId()) NoteHello();
   if (!step) return Drop(stranger);
   if (*step == HandshakeStep::kNeedBytes) return;
   if (*step == HandshakeStep::kProven) {
@@ -187,6 +198,7 @@ void PeerListener::HandOver(std::shared_ptr<AuthenticatedLink> link) {
     sink_(std::move(link));
     return;
   }
+  if (on_called_) on_called_(true);
   link->handshake.Refuse(RefusalCode::kNotJoined, "this node is not a member of a cluster");
   const Status sent = HandshakeIo::Send(*link->stream, link->handshake.TakeOutput());
   if (!sent) log::Debug("refusal not sent", {{"error", sent.error().message}});

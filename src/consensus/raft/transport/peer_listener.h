@@ -50,6 +50,9 @@ class PeerListener {
   void Attach(Sink sink);
   /// The sink isn't called any more once this returns.
   void Detach();
+  /// `on_called` hears of callers while there is no sink: with false at their hello, and with true
+  /// once they have proved the secret. The previous function is not called once this returns.
+  void SetOnCalled(std::function<void(bool)> on_called);
 
   [[nodiscard]] std::uint16_t port() const { return port_; }
   [[nodiscard]] const PeerSecret& secret() const { return secret_; }
@@ -83,6 +86,7 @@ class PeerListener {
   void Refuse(Strangers::iterator stranger, const std::string& reason);
   void Drop(Strangers::iterator stranger);
   void HandOver(std::shared_ptr<AuthenticatedLink> link);
+  void NoteHello();
   void DropLate();
 
   const std::shared_ptr<EventLoop> loop_;
@@ -97,7 +101,8 @@ class PeerListener {
   Instant next_refusal_line_{};
   std::uint64_t unreported_refusals_ = 0;
   std::mutex mutex_;
-  Sink sink_;  ///< Guarded by mutex_.
+  Sink sink_;                            ///< Guarded by mutex_.
+  std::function<void(bool)> on_called_;  ///< Guarded by mutex_.
   std::unique_ptr<Thread> thread_;
 };
 

@@ -96,7 +96,7 @@ void PeerSender::OnOpen(std::unique_ptr<ByteStream> stream) {
 void PeerSender::ScheduleConnect(bool was_refused) {
   if (was_refused) next_pause_ = limits::kReconnectPauseMax;
   // Half to all of it, so that members which lost each other at once don't come back at once.
-  const auto half = next_pause_ / 2;
+  const auto half = std::min<Duration>(next_pause_, environment_.redial_time) / 2;
   const Duration pause =
       half + Duration(environment_.random.Below(static_cast<std::uint64_t>(half.count())));
   next_pause_ = std::min<Duration>(2 * next_pause_, limits::kReconnectPauseMax);

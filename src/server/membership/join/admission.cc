@@ -50,35 +50,44 @@ Admission::Admission(const AdmissionEnvironment& environment)
       clock_(environment.clock),
       random_(environment.random),
       resolve_(environment.resolve),
-      probe_(environment.probe) {}
+      probe_(environment.probe),
+      readmission_(environment.readmission) {}
 
 Result<MetaNodeAddress> Admission::Join(const std::string& address) {
   if (joins_.fetch_add(1) >= limits::kJoinsMax) {
     joins_.fetch_sub(1);
     return Fail(ErrorCode::kExhausted,
-                std::to_string(limits::kJoinsMax) + " nodes are being added already; try again");
+                std::to_string(limits::kJoinsMax) + " nodes are already being added; try again");
   }
   auto joined = JoinBounded(address);
   joins_.fetch_sub(1);
   return joined;
 }
 
+Result<bool> Admission::AwaitClaim() {
+  // Another node's reservation, the wait for a call, and a re-admission all end soon.
+  const Duration patience =
+      std::max<Duration>(limits::kReservationTime, member_.options().bootstrap_delay);
+  bool claimed = false;
+  static_cast<void>(PollUntil(clock_, clock_.Now() + patience + kPollInterval, kPollInterval, [&] {
+    claimed = member_.ClaimLeadership();
+    return claimed || member_.is_stopping() || !member_.IsUnjoined();
+  }));
+  if (claimed || !member_.IsUnjoined()) return claimed;
+  if (const Status is_new = member_.CheckMayBootstrap(); !is_new) {
+    return Fail(ErrorCode::kExists, is_new.error().message);
+  }
+  return Fail(ErrorCode::kExists, "meta node \"" + member_.options().http_address +
+                                      "\" is about to be added by another node; try again");
+}
+
 Result<MetaNodeAddress> Admission::JoinBounded(const std::string& address) {
   std::unique_lock founding(founding_, std::defer_lock);
   if (member_.IsUnjoined()) founding.lock();
-  // Reserved by another node that is about to add this one: that is soon over, and then this node
-  // knows a leader.
-  bool claimed = false;
-  static_cast<void>(PollUntil(clock_, clock_.Now() + limits::kReservationTime + kPollInterval,
-                              kPollInterval, [&] {
-                                claimed = member_.ClaimLeadership();
-                                return claimed || member_.is_stopping() || !member_.IsUnjoined();
-                              }));
+  const auto claim = AwaitClaim();
+  if (!claim) return tl::unexpected(claim.error());
+  const bool claimed = *claim;
   const ClaimGuard guard(member_, claimed);
-  if (!claimed && member_.IsUnjoined()) {
-    return Fail(ErrorCode::kExists, "meta node \"" + member_.options().http_address +
-                                        "\" is about to be added by another one; try again");
-  }
   if (!claimed && founding.owns_lock()) founding.unlock();
   // One that has just started knows its leader in a moment, and may be it.
   static_cast<void>(PollUntil(clock_, clock_.Now() + kLeaderTimeout, kPollInterval, [&] {
@@ -86,6 +95,8 @@ Result<MetaNodeAddress> Admission::JoinBounded(const std::string& address) {
   }));
   const auto remote = peers_.GetStatus(address, clock_.Now() + kStatusTimeout);
   if (!remote) return tl::unexpected(remote.error());
+  if (const Status own = CheckIsWhoItSays(address, *remote); !own)
+    return tl::unexpected(own.error());
   if (const Status fit = CheckNode(address, *remote); !fit) return tl::unexpected(fit.error());
   if (!claimed) return AddMember(*remote);
   auto founded = Found(*remote);
@@ -97,6 +108,30 @@ Result<MetaNodeAddress> Admission::JoinBounded(const std::string& address) {
 bool Admission::IsSelf(const RemoteStatus& remote) const {
   const MemberOptions& self = member_.options();
   return remote.http_address == self.http_address && remote.raft_address == self.raft_address;
+}
+
+Status Admission::CheckIsWhoItSays(const std::string& address, const RemoteStatus& remote) {
+  const MemberOptions& self = member_.options();
+  const auto group = member_.group();
+  if (address == self.http_address || remote.group == group) return {};
+  // Without a group, this node has claimed leadership, and its own status shows that.
+  if (!group && IsSelf(remote) && remote.group == GroupId{} && remote.leader == self.raft_address) {
+    return {};
+  }
+  bool is_taken =
+      remote.http_address == self.http_address || remote.raft_address == self.raft_address;
+  if (!is_taken && address != remote.http_address && FindVoter(remote)) {
+    // An emptied member may be re-admitted between two requests, so `address` is asked again last.
+    const auto there = peers_.GetStatus(remote.http_address, clock_.Now() + kStatusTimeout);
+    const auto again = peers_.GetStatus(address, clock_.Now() + kStatusTimeout);
+    is_taken = there && there->group == group && again && again->group != group;
+  }
+  if (!is_taken) return {};
+  return Fail(ErrorCode::kPrecondition,
+              "meta node at \"" + address + "\" advertises http " + remote.http_address +
+                  " and raft " + remote.raft_address +
+                  ", which lead to another server; set hostname in its configuration to a name or "
+                  "address that the other nodes can reach, restart it, and try again");
 }
 
 Status Admission::CheckNode(const std::string& address, const RemoteStatus& remote) const {
@@ -152,7 +187,9 @@ Result<MetaNodeAddress> Admission::FoundAlone() {
   if (const Status founded = member_.Bootstrap(); !founded) return tl::unexpected(founded.error());
   const bool serving = PollUntil(clock_, clock_.Now() + kChangeTimeout, kPollInterval,
                                  [&] { return member_.leadership().is_serving; });
-  if (!serving) return Fail(ErrorCode::kInternal, "founded a group, but no leader came up");
+  if (!serving)
+    return Fail(ErrorCode::kInternal,
+                "bootstrapped a cluster, but no leader was elected in time; see /health");
   return AddMember(RemoteStatus{"meta", "", self.http_address, self.raft_address, {}});
 }
 
@@ -163,28 +200,33 @@ Result<MetaNodeAddress> Admission::AddMember(const RemoteStatus& found) {
     return !IsBeingRemoved(*store_.view()->cluster, found.http_address);
   });
   if (!is_staying) {
-    return Fail(ErrorCode::kPrecondition,
-                found.http_address + " is being removed at this moment; try again");
+    return Fail(ErrorCode::kPrecondition, found.http_address + " is being removed; try again");
   }
   // Known already: any member may say so, the leader or not.
   if (const auto known = FindJoined(found)) return *known;
   if (!member_.leadership().is_serving)
     return Fail(ErrorCode::kNotLeader, "this node is not the leader");
+  if (readmission_ != nullptr && NeedsReadmission(found)) {
+    const Status back = readmission_->Request({found.http_address, found.raft_address});
+    if (!back) return tl::unexpected(back.error());
+  }
   auto sequence = actions_.TakeSequence(kSequenceTimeout);
   // A removal from the same place may have begun while this waited.
   if (!sequence.owns_lock() || IsBeingRemoved(*store_.view()->cluster, found.http_address)) {
-    return Fail(ErrorCode::kUnavailable,
-                "another server is being added or removed at this moment; try again");
+    return Fail(ErrorCode::kUnavailable, "another server is being added or removed; try again");
   }
   // Before it looks for who is on record where, and has a newcomer answer it there.
   if (const Status self = RecordSelf(); !self)
-    return Annotate(self.error(), "record where this leader has moved");
+    return Annotate(self.error(), "record the leader's new addresses");
   RemoteStatus remote = found;
-  if (FindVoter(remote)) remote = AwaitFollowing(std::move(remote));
-  if (const auto known = FindJoined(remote)) return *known;
+  const auto voter = FindVoter(remote);
+  if (voter) remote = AwaitFollowing(std::move(remote));
+  if (const auto known = FindJoined(remote); known && voter) {
+    TellListed(*voter, *known);
+    return *known;
+  }
   if (const Status free = CheckPlace(remote); !free) return tl::unexpected(free.error());
 
-  const auto voter = FindVoter(remote);
   const Result<RaftId> id = voter ? Result<RaftId>(*voter) : Enrol(remote, sequence);
   if (!id) return tl::unexpected(id.error());
   // It may have moved while it caught up.
@@ -194,20 +236,38 @@ Result<MetaNodeAddress> Admission::AddMember(const RemoteStatus& found) {
   if (!created) return Annotate(created.error(), "record in the metadata");
   const auto added = FindMetaNode(*store_.view()->cluster, member.http, "");
   if (!added) return Fail(ErrorCode::kInternal, "node not found");
+  TellListed(*id, *added);
   return *added;
+}
+
+bool Admission::NeedsReadmission(const RemoteStatus& remote) const {
+  const auto ids = RecordsAt(*store_.view()->cluster, remote.http_address, remote.raft_address);
+  return ids.size() > 1 || (!IsSelf(remote) && FindVoter(remote) && remote.group == GroupId{} &&
+                            remote.leader.empty());
+}
+
+void Admission::TellListed(RaftId id, const MetaNodeAddress& node) {
+  const NodeIdentity self = member_.identity();
+  const EnlistRequest request{self.group, id, {}, EnlistStep::kListed, node.id};
+  const Status told = id == self.raft_id
+                          ? member_.Enlist(request)
+                          : peers_.Enlist(node.http, request, clock_.Now() + kStatusTimeout);
+  if (told) return;
+  log::Debug("A new member did not record its node id",
+             {{"http", node.http}, {"error", told.error().message}});
 }
 
 Result<RaftId> Admission::Enrol(const RemoteStatus& remote, MembershipSequence& sequence) {
   if (const Status cleared = RemoveRemains(remote); !cleared)
-    return Annotate(cleared.error(), "clear remains");
+    return Annotate(cleared.error(), "clean up an interrupted join");
   const auto registered =
       actions_.Execute(model::RegisterMember{remote.http_address, remote.raft_address, NodeId()});
-  if (!registered) return Annotate(registered.error(), "hand out a raft id");
+  if (!registered) return Annotate(registered.error(), "allocate a raft id");
   const RaftId id(registered->outcome.value);
   std::string step;
   if (const Status in = BringIn(id, remote, sequence, &step); !in) {
     if (const Status out = actions_.TakeOut(id); !out) {
-      log::Warn("Can't take an unfinished member out again; the next attempt will",
+      log::Warn("Cannot undo a failed join; the leader will retry",
                 {{"raft_id", id.value()}, {"error", out.error().message}});
     }
     return Annotate(in.error(), "add " + remote.http_address + ": " + step);
@@ -218,7 +278,7 @@ Result<RaftId> Admission::Enrol(const RemoteStatus& remote, MembershipSequence& 
 RemoteStatus Admission::AwaitFollowing(RemoteStatus remote) {
   // What was asked first may be older than its promotion, or it is starting.
   static_cast<void>(PollUntil(clock_, clock_.Now() + kLeaderTimeout, kPollInterval, [&] {
-    if (!remote.leader.empty()) return true;
+    if (!remote.leader.empty() || member_.is_stopping()) return true;
     auto now = peers_.GetStatus(remote.http_address, clock_.Now() + kLeaderTimeout);
     if (now && now->raft_address == remote.raft_address) remote = std::move(*now);
     return !remote.leader.empty();
@@ -240,10 +300,14 @@ std::optional<MetaNodeAddress> Admission::FindJoined(const RemoteStatus& remote)
   const MemberOptions& self = member_.options();
   const bool is_self = remote.http_address == self.http_address;
   if (!FindVoter(remote) || (!is_self && remote.leader.empty())) return std::nullopt;
+  if (NeedsReadmission(remote)) return std::nullopt;
   return FindMetaNode(*store_.view()->cluster, remote.http_address, remote.raft_address);
 }
 
 Status Admission::CheckPlace(const RemoteStatus& remote) const {
+  if (RecordsAt(*store_.view()->cluster, remote.http_address, remote.raft_address).size() > 1) {
+    return Fail(ErrorCode::kUnavailable, remote.http_address + " is being re-admitted; try again");
+  }
   const auto configuration = member_.configuration();
   const RaftId self = member_.identity().raft_id;
   for (const auto& member : MembersOf(*store_.view()->cluster)) {
@@ -257,7 +321,8 @@ Status Admission::CheckPlace(const RemoteStatus& remote) const {
                     std::to_string(member.raft_id.value()) + ", http " + member.http_address +
                     ", raft " + member.raft_address +
                     "), but follows no leader of this cluster; if it is still starting, try "
-                    "again; if its files are gone, remove it first (influxd-ctl -bind " +
+                    "again; if it runs on an old directory, restart it on an empty one; if its "
+                    "addresses have changed, remove it first (influxd-ctl -bind " +
                     member_.options().http_address + " remove-meta -force -tcpAddr " +
                     member.raft_address + " " + member.http_address + ")");
   }
@@ -287,7 +352,7 @@ Status Admission::MakeVoter(EnlistRequest request, const RemoteStatus& remote, s
   *step = "catch up through its raft address " + remote.raft_address;
   if (Status done = AwaitCaughtUp(request.raft_id); !done) return done;
   // Not before it may not start without its state: a voter that did could vote a second time.
-  *step = "make it hold its membership";
+  *step = "persist its membership";
   request.step = EnlistStep::kMember;
   if (Status done = peers_.Enlist(remote.http_address, request, clock_.Now() + kEnlistTimeout);
       !done)
@@ -297,10 +362,9 @@ Status Admission::MakeVoter(EnlistRequest request, const RemoteStatus& remote, s
 }
 
 Status Admission::AwaitCaughtUp(RaftId id) {
-  Status state =
-      Fail(ErrorCode::kTimeout,
-           "not caught up within 30 s; is that address reachable from here, and has it room on its "
-           "disk?");
+  Status state = Fail(ErrorCode::kTimeout,
+                      "not caught up within 30 s; check that the leader can reach that address and "
+                      "that the node has free disk space");
   const bool done = PollUntil(clock_, clock_.Now() + limits::kCatchUpTimeout, kPollInterval, [&] {
     const auto consensus = store_.consensus();
     if (consensus == nullptr || !member_.leadership().is_serving) {

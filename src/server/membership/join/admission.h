@@ -19,6 +19,7 @@
 #include "base/os/waiting.h"
 #include "base/random.h"
 #include "server/membership/join/reachability.h"
+#include "server/membership/join/readmission.h"
 #include "server/membership/member.h"
 #include "server/membership/membership_actions.h"
 #include "server/membership/peer/peer_api.h"
@@ -48,6 +49,7 @@ struct AdmissionEnvironment {
   Random& random;
   ResolveHost resolve;
   ProbeHost probe;
+  Readmission* readmission = nullptr;  ///< Null: a member that lost its state is refused.
 };
 
 /// Thread-safe; blocking, for worker threads. One sequence at a time: others wait, up to kJoinsMax.
@@ -77,6 +79,14 @@ class Admission {
 
  private:
   [[nodiscard]] Result<MetaNodeAddress> JoinBounded(const std::string& address);
+  /// Waits until this unjoined node has claimed leadership (true) or has been added to a group.
+  [[nodiscard]] Result<bool> AwaitClaim();
+  /// kPrecondition where the server at `address` advertises the addresses of another one.
+  [[nodiscard]] Status CheckIsWhoItSays(const std::string& address, const RemoteStatus& remote);
+  /// `remote` is a member that lost its state, or is being re-admitted.
+  [[nodiscard]] bool NeedsReadmission(const RemoteStatus& remote) const;
+  /// Makes the voter `id` record its listing. A failure leaves that to the voter's own upkeep.
+  void TellListed(RaftId id, const MetaNodeAddress& node);
   /// What can be known to be wrong before anything is changed.
   [[nodiscard]] Status CheckNode(const std::string& address, const RemoteStatus& remote) const;
   /// This node has claimed: founds the group, and is its first member.
@@ -129,6 +139,7 @@ class Admission {
   Random& random_;
   const ResolveHost resolve_;
   const ProbeHost probe_;
+  Readmission* const readmission_;
   std::atomic<std::size_t> joins_{0};
   WaitableMutex founding_;               ///< Whoever finds this node unjoined: one at a time.
   mutable std::mutex leaderless_mutex_;  ///< Leaf.

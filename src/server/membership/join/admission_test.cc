@@ -42,8 +42,7 @@ TEST(Reachability, AGroupIsOnLoopbackAsAWholeOrNotAtAll) {
   EXPECT_EQ(Refusal(remote, remote), "");
   EXPECT_THAT(Refusal(remote, named), HasSubstr("localhost:8091, which is a loopback address"));
   EXPECT_THAT(Refusal(remote, named), HasSubstr("set hostname in its configuration"));
-  EXPECT_THAT(Refusal(local, remote),
-              HasSubstr("this node says that others reach it at 127.0.0.1"));
+  EXPECT_THAT(Refusal(local, remote), HasSubstr("this node advertises 127.0.0.1"));
 }
 
 /// /etc/hosts of a usual Debian.
@@ -59,8 +58,8 @@ TEST(Reachability, WhatNobodyCanDialIsRefusedWithTheWayOut) {
   const AdvertisedNode self{"n1:8091", "n1:8089"};
   EXPECT_THAT(Refusal(self, {"n2:8091", "0.0.0.0:8089"}), HasSubstr("placeholder"));
   EXPECT_THAT(Refusal(self, {"n2:8091", "[::]:8089"}), HasSubstr("placeholder"));
-  EXPECT_THAT(Refusal(self, {"n2:8091", ":8089"}), HasSubstr("no host:port"));
-  EXPECT_THAT(Refusal(self, {"n2:8091", "n2:0"}), HasSubstr("no host:port"));
+  EXPECT_THAT(Refusal(self, {"n2:8091", ":8089"}), HasSubstr("not a valid host:port"));
+  EXPECT_THAT(Refusal(self, {"n2:8091", "n2:0"}), HasSubstr("not a valid host:port"));
   EXPECT_THAT(Refusal(self, {"nowhere:8091", "n2:8089"}), HasSubstr("does not resolve here"));
 }
 
@@ -109,7 +108,7 @@ TEST_F(AdmissionTest, AnUnreachableNodeIsRefusedBeforeAnythingChanges) {
 TEST_F(AdmissionTest, IsAskedToHoldItsMembershipBeforeItIsPromoted) {
   const auto joined = NewAdmission()->Join("n4:8091");
   ASSERT_TRUE(joined) << joined.error().message;
-  EXPECT_EQ(steps, (std::vector{EnlistStep::kLearner, EnlistStep::kMember}));
+  EXPECT_EQ(steps, (std::vector{EnlistStep::kLearner, EnlistStep::kMember, EnlistStep::kListed}));
   EXPECT_TRUE(IsVoter(RaftId(4)));
   EXPECT_TRUE(IsListed("n4"));
 }
@@ -129,9 +128,8 @@ TEST_F(AdmissionTest, AMemberThatHasNotHeardOfTheLeaderIsNoStranger) {
 
 TEST_F(AdmissionTest, AFailureTakesTheLearnerOutAgainAndNamesTheStep) {
   const std::size_t before = Records();
-  for (const auto& [failing, text] :
-       {std::pair{EnlistStep::kLearner, "enlist"},
-        std::pair{EnlistStep::kMember, "make it hold its membership"}}) {
+  for (const auto& [failing, text] : {std::pair{EnlistStep::kLearner, "enlist"},
+                                      std::pair{EnlistStep::kMember, "persist its membership"}}) {
     peers.on_enlist = [refused = failing](const std::string&, const EnlistRequest& request) {
       return request.step == refused ? Status(Fail(ErrorCode::kUnavailable, "refused")) : Status{};
     };
@@ -265,7 +263,7 @@ TEST_F(MovedMember, IsRecordedWhereItAnswers) {
 /// A server that was moved with rsync, and the old machine is started again.
 TEST_F(MovedMember, IsNotWhoRunsOnACopyOfItsDirectory) {
   peers.on_who = [](const std::string&) -> Result<RaftId> { return RaftId(2); };
-  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "raft id 2 lives at n2:8091");
+  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "raft id 2 still runs at n2:8091");
   // The same server under its old name: it says where it is now.
   const auto usual = peers.on_status;
   peers.on_status = [](const std::string&) -> Result<RemoteStatus> {
@@ -280,16 +278,16 @@ TEST_F(MovedMember, KeepsItsRecordWhereItCantBeReached) {
   ExpectRefused(RaftId(2), "n7:8091", "0.0.0.0:8089", "placeholder");
   ExpectRefused(RaftId(2), "localhost:8091", "localhost:8089", "loopback");
   probed = Fail(ErrorCode::kTimeout, "no answer");
-  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "nobody answers at n7:8089");
+  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "no answer from n7:8089");
   EXPECT_TRUE(Move(RaftId(2), "n2:8091", "n2:8089")) << "on record already: nothing to try";
   probed = {};
   peers.on_status = nullptr;
-  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "nobody answers at n7:8091");
+  ExpectRefused(RaftId(2), "n7:8091", "n7:8089", "no answer from n7:8091");
 }
 
 TEST_F(MovedMember, TakesNoOtherMembersPlace) {
-  ExpectRefused(RaftId(2), "n3:8091", "n3:8089", "raft id 3 is on record there");
-  ExpectRefused(RaftId(2), "n1:8091", "n1:8089", "raft id 1 is on record there");
+  ExpectRefused(RaftId(2), "n3:8091", "n3:8089", "raft id 3 already has that address");
+  ExpectRefused(RaftId(2), "n1:8091", "n1:8089", "raft id 1 already has that address");
 }
 
 /// As a machine gets the address of one that died, or two get each other's.
@@ -306,13 +304,14 @@ TEST_F(MovedMember, TakesThePlaceOfOneThatIsGoneFromThere) {
     return node == nodes.end() ? NodeId() : node->id;
   };
   const std::pair nodes(node_at("n2:8091"), node_at("n3:8091"));
-  ExpectRefused(RaftId(2), "n3:8091", "n3:8089", "raft id 3 is on record there");
+  ExpectRefused(RaftId(2), "n3:8091", "n3:8089", "raft id 3 already has that address");
   at = {{"n2:8191", RaftId(2)}, {"n3:8091", RaftId(3)}};
   const auto usual = peers.on_status;
   peers.on_status = [](const std::string& address) -> Result<RemoteStatus> {
     return RemoteStatus{"meta", "n1:8089", address, "n3:8089", {}};
   };
-  ExpectRefused(RaftId(2), "n2:8191", "n3:8089", "raft id 3 is on record there");  // One port.
+  ExpectRefused(RaftId(2), "n2:8191", "n3:8089",
+                "raft id 3 already has that address");  // One port.
   peers.on_status = usual;
   at = {{"n2:8091", RaftId(3)}, {"n3:8091", RaftId(2)}};
   ASSERT_TRUE(Move(RaftId(2), "n3:8091", "n3:8089"));
@@ -337,7 +336,7 @@ TEST_F(MovedMember, ALeaderIsRecordedBeforeItAddsOthers) {
   ASSERT_TRUE(actions->Execute(model::UpdateMember{RaftId(1), "n1:8091", "n1:7089"}));
   std::vector<MemberAddress> told;
   peers.on_enlist = [&](const std::string&, const EnlistRequest& request) {
-    told = request.members;
+    if (request.step == EnlistStep::kLearner) told = request.members;
     return Status{};
   };
   const auto joined = NewAdmission()->Join("n4:8091");
@@ -429,7 +428,7 @@ TEST_F(NewNode, PromisesItsHelpToOneUntilThatOneReleasesIt) {
   for (int i = 0; i < 20; ++i) static_cast<void>(clock.Now());  // The reservation is over.
   const Status other = Ask(EnlistStep::kPromise, "n8:8089");
   ASSERT_FALSE(other);
-  EXPECT_THAT(other.error().message, HasSubstr("n9:8089 was about to found the cluster"));
+  EXPECT_THAT(other.error().message, HasSubstr("n9:8089 was about to bootstrap the cluster"));
   EXPECT_TRUE(Ask(EnlistStep::kRelease, "n8:8089")) << "it has nothing to release";
   EXPECT_FALSE(Ask(EnlistStep::kPromise, "n8:8089"));
   EXPECT_TRUE(Ask(EnlistStep::kPromise, "n9:8089")) << "the same one may ask again";
@@ -438,7 +437,7 @@ TEST_F(NewNode, PromisesItsHelpToOneUntilThatOneReleasesIt) {
 }
 
 TEST_F(UnjoinedNode, FoundsNothingWhereTheOtherIsBusy) {
-  enlisted = Fail(ErrorCode::kExists, "this node is itself adding another one; try again");
+  enlisted = Fail(ErrorCode::kExists, "this node is adding another node; try again");
   const auto joined = NewAdmission()->Join("n4:8091");
   ASSERT_FALSE(joined);
   EXPECT_EQ(joined.error().code, ErrorCode::kExists);

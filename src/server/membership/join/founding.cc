@@ -21,7 +21,7 @@ Status Admission::FoundWith(const std::vector<RemoteStatus>& others) {
   for (const RemoteStatus& other : others) {
     // It may have no list, and then asks nobody. Who has one asks as well: it is added once.
     if (const auto added = Join(other.http_address); !added) {
-      log::Warn("Can't add a server of the join list yet",
+      log::Warn("Cannot add a server of the join list yet",
                 {{"server", other.http_address}, {"error", added.error().message}});
     }
   }
@@ -32,7 +32,7 @@ Status Admission::CheckPromise() const {
   const std::lock_guard lock(leaderless_mutex_);
   if (leaderless_.empty()) return {};
   return Fail(ErrorCode::kPrecondition,
-              *leaderless_.begin() + " belongs to a cluster, which has no leader at this moment");
+              *leaderless_.begin() + " belongs to a cluster that has no leader");
 }
 
 // Those first that belonged to a cluster: one that was emptied since says so here, and not before
@@ -48,15 +48,15 @@ std::vector<std::string> Admission::InTurn(const std::vector<RemoteStatus>& othe
 
 Status Admission::FoundByPromises(const std::vector<RemoteStatus>& others) {
   const std::unique_lock founding(founding_, std::try_to_lock);
-  if (!founding.owns_lock()) return Fail(ErrorCode::kExists, "this node is adding another one");
+  if (!founding.owns_lock()) return Fail(ErrorCode::kExists, "this node is adding another node");
   {
     const std::lock_guard lock(leaderless_mutex_);
     for (const std::string& address : leaderless_) {
       if (std::ranges::find(others, address, &RemoteStatus::http_address) != others.end()) continue;
       return Fail(ErrorCode::kUnavailable,
                   address +
-                      " belongs to a cluster and does not answer now: start it. If it is lost "
-                      "for good, restart this server");
+                      " belongs to a cluster and does not answer; start it, or restart this server "
+                      "if it is permanently lost");
     }
   }
   for (const RemoteStatus& other : others) {
@@ -70,7 +70,7 @@ Status Admission::FoundByPromises(const std::vector<RemoteStatus>& others) {
   const bool claimed = member_.ClaimLeadership();
   const ClaimGuard guard(member_, claimed);
   Status agreed =
-      claimed ? Status{} : Fail(ErrorCode::kExists, "another server is about to add this one");
+      claimed ? Status{} : Fail(ErrorCode::kExists, "another server is about to add this server");
   for (const std::string& address : InTurn(others)) {
     if (!agreed) break;
     agreed = peers_.Enlist(address, request, clock_.Now() + kPromiseTimeout);

@@ -14,7 +14,6 @@ namespace {
 /// Enlisting, catching up and the changes around it (admission.cc), and somebody else's join
 /// before.
 constexpr std::chrono::seconds kJoinTimeout{90};
-constexpr std::chrono::seconds kPeerStatusTimeout{5};
 constexpr Duration kPauseMin = std::chrono::seconds(1);
 constexpr Duration kPauseMax = std::chrono::seconds(30);
 /// The join that made this node a member lists it right after.
@@ -44,6 +43,7 @@ Joiner::Joiner(std::vector<std::string> peers, const JoinerEnvironment& environm
       pool_(environment.pool),
       clock_(environment.clock),
       random_(environment.random),
+      resolve_(environment.resolve),
       pause_(kPauseMin) {}
 
 Joiner::Want Joiner::FindWant() const {
@@ -101,36 +101,55 @@ void Joiner::Attempt(Want want) {
 }
 
 Status Joiner::AskPeers() {
-  const std::string& self = member_.options().http_address;
   Listed listed;
-  Status joined = Fail(ErrorCode::kUnavailable, "[meta] join names no other node");
-  for (const std::string& address : peer_addresses_) {
-    if (address == self) continue;
-    // Somebody else may have added it in the meantime.
-    if (is_stopping_.load() || member_.identity().state != NodeState::kNew) return {};
-    // A join may take long: one that hangs must not keep this node from the next peer.
-    auto status = peers_.GetStatus(address, clock_.Now() + kPeerStatusTimeout);
-    if (!status) {
-      listed.silent.push_back(address);
-    } else if (IsInCluster(*status)) {
-      listed.has_member = true;
-      const Status answer = peers_.Join(address, self, clock_.Now() + kJoinTimeout);
-      if (answer) {
-        log::Info("Joined through a join peer", {{"peer", address}});
-        return {};
+  Status joined = Fail(ErrorCode::kUnavailable,
+                       "[meta] join names no other node; if it names other hosts, set hostname to "
+                       "a different value on each");
+  for (const std::string& entry : peer_addresses_) {
+    if (entry == member_.options().http_address) continue;
+    for (ListedServer& server : SurveyJoinEntry(entry, resolve_, peers_, clock_)) {
+      // Another server may have added this one in the meantime.
+      if (is_stopping_.load() || member_.identity().state != NodeState::kNew) return {};
+      if (!server.status || !IsInCluster(*server.status)) {
+        Count(std::move(server), &listed);
+        continue;
       }
-      // The first refusal counts, before any who only knows no leader.
-      if (IsRefusal(joined)) continue;
-      joined = Annotate(answer.error(), address + " is in a cluster and does not add this server");
-      // The next one may take long to say the same.
-      if (IsRefusal(joined)) Report(joined);
-    } else if (status->raft_address != member_.options().raft_address) {
-      listed.unjoined.push_back(std::move(*status));
+      listed.has_member = true;
+      member_.SetJoinListHasCluster(true);
+      if (JoinThrough(server.address, &joined)) return {};
     }
   }
   has_found_member_ = listed.has_member;
+  member_.SetJoinListHasCluster(listed.has_member);
   return listed.has_member || (listed.unjoined.empty() && listed.silent.empty()) ? joined
                                                                                  : Found(listed);
+}
+
+bool Joiner::JoinThrough(const std::string& address, Status* problem) {
+  const Status answer =
+      peers_.Join(address, member_.options().http_address, clock_.Now() + kJoinTimeout);
+  if (answer) {
+    log::Info("Joined through a join peer", {{"peer", address}});
+    return true;
+  }
+  // The first refusal says more than a later "no leader".
+  if (IsRefusal(*problem)) return false;
+  *problem = Annotate(answer.error(), address + " is in a cluster and does not add this server");
+  // The next server may take long to say the same.
+  if (IsRefusal(*problem)) Report(*problem);
+  return false;
+}
+
+void Joiner::Count(ListedServer server, Listed* listed) const {
+  if (!server.status) {
+    if (std::ranges::find(listed->silent, server.address) != listed->silent.end()) return;
+    return listed->silent.push_back(std::move(server.address));
+  }
+  const std::string& raft = server.status->raft_address;
+  const bool is_counted = raft == member_.options().raft_address ||
+                          std::ranges::find(listed->unjoined, raft, &RemoteStatus::raft_address) !=
+                              listed->unjoined.end();
+  if (!is_counted) listed->unjoined.push_back(std::move(*server.status));
 }
 
 Status Joiner::Found(const Listed& listed) {
@@ -138,11 +157,12 @@ Status Joiner::Found(const Listed& listed) {
   const std::size_t needed = all / 2 + 1;
   if (1 + listed.unjoined.size() < needed) {
     turn_since_.reset();
-    return Fail(ErrorCode::kUnavailable, "no cluster is there yet, and " + std::to_string(needed) +
-                                             " of the " + std::to_string(all) +
-                                             " servers must be up to found one; no answer from " +
-                                             listed.silent.front());
+    return Fail(ErrorCode::kUnavailable,
+                "no cluster exists yet, and " + std::to_string(needed) + " of the " +
+                    std::to_string(all) + " servers must be up to bootstrap one; no answer from " +
+                    listed.silent.front());
   }
+  if (Status is_new = member_.CheckMayBootstrap(); !is_new) return is_new;
   // Any one may, so that one without a list, or one that fails, keeps nobody waiting for ever.
   const std::string& self = member_.options().http_address;
   const auto before = std::ranges::count_if(
@@ -150,9 +170,9 @@ Status Joiner::Found(const Listed& listed) {
   const Instant now = clock_.Now();
   if (!turn_since_) turn_since_ = now;
   if (now < *turn_since_ + before * kTurn)
-    return Fail(ErrorCode::kUnavailable, "another server is about to found the cluster");
+    return Fail(ErrorCode::kUnavailable, "another server is about to bootstrap the cluster");
   const Status founded = admission_.FoundWith(listed.unjoined);
-  if (founded) log::Info("Founded the cluster of the join list", {{"servers", all}});
+  if (founded) log::Info("Bootstrapped a cluster from the join list", {{"servers", all}});
   return founded;
 }
 
@@ -163,10 +183,11 @@ void Joiner::Report(const Status& done) {
   member_.SetJoinProblem(problem);
   if (!is_news || done) return;
   next_complaint_ = now + kJoinComplaintInterval;
-  log::Warn("Can't join through a join peer yet", {{"error", problem}});
+  log::Warn("Cannot join through a join peer yet", {{"error", problem}});
 }
 
 Status Joiner::AskLeader() {
+  if (FindWant() != Want::kBeListed) return {};
   const std::string& self = member_.options().http_address;
   Status done;
   if (member_.leadership().is_serving) {
@@ -177,7 +198,7 @@ Status Joiner::AskLeader() {
     if (leader.empty() || leader == self) return Fail(ErrorCode::kUnavailable, "no leader");
     done = peers_.Join(leader, self, clock_.Now() + kJoinTimeout);
   }
-  log::Info("A join was cut off before this member was listed; asked for it",
+  log::Info("Asked the leader to finish an interrupted join",
             {{"error", done ? "" : done.error().message}});
   return done;
 }

@@ -17,6 +17,7 @@
 #include "base/os/thread.h"
 #include "base/random.h"
 #include "server/membership/join/admission.h"
+#include "server/membership/join/join_list.h"
 #include "server/membership/member.h"
 #include "server/membership/peer/peer_api.h"
 #include "store/store.h"
@@ -32,6 +33,7 @@ struct JoinerEnvironment {
   WorkerPool& pool;
   const Clock& clock;
   Random& random;
+  ResolveHost resolve = {};  ///< Empty: each entry of the list is one server.
 };
 
 /// Thread-safe.
@@ -58,6 +60,10 @@ class Joiner {
   };
   /// One that is in a cluster is asked to add this node; only where there is none, one is founded.
   [[nodiscard]] Status AskPeers();
+  /// Asks the member at `address` to add this node. `problem` keeps the most telling failure.
+  [[nodiscard]] bool JoinThrough(const std::string& address, Status* problem);
+  /// Counts a server that is silent or in no cluster, unless it is this one or counted already.
+  void Count(ListedServer server, Listed* listed) const;
   /// If it is this node's turn, and a majority is there.
   [[nodiscard]] Status Found(const Listed& listed);
   void Report(const Status& done);
@@ -72,6 +78,7 @@ class Joiner {
   WorkerPool& pool_;
   const Clock& clock_;
   Random& random_;
+  const ResolveHost resolve_;
   std::atomic<bool> is_stopping_{false};
 
   // Of the attempt that runs; there is one at a time.

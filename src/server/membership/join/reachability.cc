@@ -30,14 +30,14 @@ enum class Reach { kLoopback, kNetwork };
 
 Result<Reach> FindReach(const std::string& address, const ResolveHost& resolve) {
   const auto parsed = http::ParseHostPort(address);
-  if (!parsed) return Fail(ErrorCode::kPrecondition, "is no host:port");
+  if (!parsed) return Fail(ErrorCode::kPrecondition, "is not a valid host:port");
   const auto found = resolve(*parsed);
   if (!found || found->empty()) {
     return Fail(ErrorCode::kPrecondition,
                 "does not resolve here" + (found ? "" : " (" + found.error().message + ")"));
   }
   if (std::ranges::any_of(*found, IsPlaceholder))
-    return Fail(ErrorCode::kPrecondition, "is a placeholder, which nobody can dial");
+    return Fail(ErrorCode::kPrecondition, "is a placeholder that other nodes cannot connect to");
   return std::ranges::all_of(*found, IsLoopback) ? Reach::kLoopback : Reach::kNetwork;
 }
 
@@ -64,29 +64,28 @@ Status CheckReachable(const AdvertisedNode& self, const AdvertisedNode& other,
   for (const std::string& address : {other.http, other.raft}) {
     const auto reach = FindReach(address, resolve);
     if (!reach) {
-      return Fail(ErrorCode::kPrecondition, "the node says that others reach it at " + address +
-                                                ", which " + reach.error().message +
-                                                std::string(kSetHostname));
+      return Fail(ErrorCode::kPrecondition, "the node advertises " + address + ", which " +
+                                                reach.error().message + std::string(kSetHostname));
     }
     if (!own) {
-      return Fail(ErrorCode::kPrecondition,
-                  "this node, " + self.http + ", says that others reach it at " + self.raft +
-                      ", which " + own.error().message + std::string(kSetHostname));
+      return Fail(ErrorCode::kPrecondition, "this node, " + self.http + ", advertises " +
+                                                self.raft + ", which " + own.error().message +
+                                                std::string(kSetHostname));
     }
     if (*reach == *own || HostOf(address) == HostOf(self.raft)) continue;
     const bool is_other = *reach == Reach::kLoopback;
-    return Fail(ErrorCode::kPrecondition,
-                (is_other ? "the node says that others reach it at " + address
-                          : "this node says that others reach it at " + self.raft) +
-                    ", which is a loopback address that " + (is_other ? self.raft : address) +
-                    " can't reach" + std::string(kSetHostname));
+    return Fail(
+        ErrorCode::kPrecondition,
+        (is_other ? "the node advertises " + address : "this node advertises " + self.raft) +
+            ", which is a loopback address that " + (is_other ? self.raft : address) +
+            " cannot reach" + std::string(kSetHostname));
   }
   return {};
 }
 
 Status CheckAnswers(const std::string& raft_address, const ResolveHost& resolve,
                     const ProbeHost& probe) {
-  Status last = Fail(ErrorCode::kPrecondition, "it is no host:port");
+  Status last = Fail(ErrorCode::kPrecondition, "it is not a valid host:port");
   if (const auto parsed = http::ParseHostPort(raft_address); parsed) {
     const auto found = resolve(*parsed);
     if (!found) last = tl::unexpected(found.error());
@@ -97,7 +96,7 @@ Status CheckAnswers(const std::string& raft_address, const ResolveHost& resolve,
       if (last) return {};
     }
   }
-  return Fail(ErrorCode::kPrecondition, "nobody answers at " + raft_address + " (" +
+  return Fail(ErrorCode::kPrecondition, "no answer from " + raft_address + " (" +
                                             last.error().message + ")" + std::string(kSetHostname));
 }
 

@@ -25,6 +25,7 @@ using ProbeHost = std::function<Status(const SocketAddress&)>;
 struct AdvertisedNode {
   std::string http;
   std::string raft;
+  friend bool operator==(const AdvertisedNode&, const AdvertisedNode&) = default;
 };
 
 /// kPrecondition, with what to do, where `other` advertises something that `self` and the rest of

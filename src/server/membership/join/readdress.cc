@@ -34,7 +34,7 @@ Status Admission::CheckMove(const MemberAddress& to) {
   const auto remote = peers_.GetStatus(to.http, clock_.Now() + kReportedStatusTimeout);
   if (!remote) {
     return Fail(ErrorCode::kPrecondition,
-                "nobody answers at " + to.http + " (" + remote.error().message +
+                "no answer from " + to.http + " (" + remote.error().message +
                     "); set hostname in the member's configuration to a name or address that the "
                     "other nodes can reach, and restart it");
   }
@@ -69,9 +69,10 @@ Status Admission::CheckIsFree(const MemberAddress& to) {
     // there.
     if (!is_at(other.raft_id, other.http_address) && is_at(to.id, to.http)) continue;
     return Fail(ErrorCode::kPrecondition,
-                "raft id " + std::to_string(other.raft_id.value()) + " is on record there (http " +
-                    other.http_address + ", raft " + other.raft_address +
-                    "); give the member another address, or remove the other one first");
+                "raft id " + std::to_string(other.raft_id.value()) +
+                    " already has that address (http " + other.http_address + ", raft " +
+                    other.raft_address +
+                    "); give the member another address, or remove the other member first");
   }
   return {};
 }
@@ -89,9 +90,9 @@ Status Admission::CheckIsNoCopy(const MemberAddress& to) {
   const auto who = peers_.WhoIsAt(recorded.http, clock_.Now() + kReportedStatusTimeout);
   if (!who || *who != to.id) return {};
   return Fail(ErrorCode::kPrecondition,
-              "raft id " + std::to_string(to.id.value()) + " lives at " + recorded.http +
-                  ": the directory of who listens at " + to.http +
-                  " is a copy; stop one of the two, and never start it with that directory again");
+              "raft id " + std::to_string(to.id.value()) + " still runs at " + recorded.http +
+                  ": the directory of the server at " + to.http +
+                  " is a copy; stop one of the two, and do not start it with that directory again");
 }
 
 Result<std::vector<MemberAddress>> Admission::Readdress(const ReaddressRequest& request) {
@@ -106,7 +107,7 @@ Result<std::vector<MemberAddress>> Admission::Readdress(const ReaddressRequest& 
     return Fail(ErrorCode::kNotLeader, "this node is not the leader");
   if (leads && !member_.configuration().Contains(to.id)) {
     return Fail(ErrorCode::kDenied,
-                "raft id " + std::to_string(to.id.value()) + " is not a member of this group");
+                "raft id " + std::to_string(to.id.value()) + " is not a member of this cluster");
   }
   if (!IsOnRecord(to)) {
     if (const Status fit = CheckMove(to); !fit) return tl::unexpected(fit.error());
@@ -120,8 +121,7 @@ Result<std::vector<MemberAddress>> Admission::Readdress(const ReaddressRequest& 
   if (!leads) return Fail(ErrorCode::kNotLeader, "this node is not the leader");
   const auto moves = actions_.TakeMoves(kReportSequenceTimeout);
   if (!moves.owns_lock()) {
-    return Fail(ErrorCode::kUnavailable,
-                "another server is being added or removed at this moment; try again");
+    return Fail(ErrorCode::kUnavailable, "another server is being added or removed; try again");
   }
   if (const Status recorded = Record(to); !recorded) return tl::unexpected(recorded.error());
   return AddressesNow();
@@ -143,7 +143,7 @@ Status Admission::Record(const MemberAddress& to) {
   for (const model::Member& other : OthersOnRecordAt(to)) {
     if (IsBeingRemoved(*store_.view()->cluster, other.http_address)) {
       return Fail(ErrorCode::kUnavailable,
-                  "who was there before is being removed at this moment; try again");
+                  "the previous member at that address is being removed; try again");
     }
   }
   const auto moved = actions_.Execute(model::UpdateMember{to.id, to.http, to.raft});

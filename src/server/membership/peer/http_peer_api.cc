@@ -21,6 +21,7 @@ constexpr std::string_view kGroupHeader = "Almanac-Group";
 ErrorCode CodeOf(int status, http::ErrorKind kind) {
   if (status == 503 && kind == http::ErrorKind::kUnknownOutcome) return ErrorCode::kUnknownOutcome;
   if (status == 409) return ErrorCode::kExists;
+  if (status == 410) return ErrorCode::kNotFound;
   return status == 503 ? ErrorCode::kUnavailable : ErrorCode::kRejected;
 }
 
@@ -36,6 +37,8 @@ Result<http::ClientResponse> HttpPeerApi::SendOnce(const std::string& address, c
   request.headers.Set("User-Agent", "InfluxDB Meta Service");
   if (!ask.content_type.empty()) request.headers.Set("Content-Type", ask.content_type);
   if (!ask.group.empty()) request.headers.Set(kGroupHeader, ask.group);
+  if (!ask.host.empty()) request.headers.Set("Host", ask.host);
+  if (ask.path == "/ping") request.headers.Set("Almanac-Ping", "alive");
   credential_.AddTo(request.headers);
   request.body = ask.body;
   request.deadline = deadline;
@@ -81,11 +84,11 @@ Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const A
     // The same question to another member; anything else is no answer of a peer. Whoever redirects
     // has the credential already, and must at least name the other one as a member.
     if (target->target != ask.path) {
-      return Fail(ErrorCode::kUnavailable, "redirected to a strange place");
+      return Fail(ErrorCode::kUnavailable, "redirected to an unexpected path");
     }
     if (credential_.is_set() && !IsMemberAccordingTo(address, target->address, deadline)) {
       return Fail(ErrorCode::kUnavailable,
-                  address + " redirects to " + target->address + ", which is no member");
+                  address + " redirects to " + target->address + ", which is not a member");
     }
     address = std::move(target->address);
   }
@@ -98,7 +101,12 @@ Result<std::string> HttpPeerApi::Ping(const std::string& address, Deadline deadl
 }
 
 Result<RemoteStatus> HttpPeerApi::GetStatus(const std::string& address, Deadline deadline) {
-  const auto answer = Send(address, Ask{"GET", "/status", "", "", 0}, deadline);
+  return GetStatusAs(address, "", deadline);
+}
+
+Result<RemoteStatus> HttpPeerApi::GetStatusAs(const std::string& address, const std::string& name,
+                                              Deadline deadline) {
+  const auto answer = Send(address, Ask{"GET", "/status", "", "", 0, "", name}, deadline);
   if (!answer) return tl::unexpected(answer.error());
   auto status = ParseRemoteStatus(answer->body);
   if (!status) return Annotate(status.error(), address + "/status");
@@ -147,7 +155,7 @@ Status HttpPeerApi::ConfirmRemoval(const std::string& address, const ConfirmRemo
   if (!answer) return tl::unexpected(answer.error());
   // The address may be somebody else's by now, who says yes to anything: this deletes a log.
   if (!answer->headers.Get(kGroupHeader)) {
-    return Fail(ErrorCode::kUnavailable, address + " is no member of a cluster");
+    return Fail(ErrorCode::kUnavailable, address + " is not a member of a cluster");
   }
   return {};
 }

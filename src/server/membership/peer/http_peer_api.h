@@ -27,6 +27,9 @@ class HttpPeerApi final : public PeerApi {
   [[nodiscard]] Result<std::string> Ping(const std::string& address, Deadline deadline) override;
   [[nodiscard]] Result<RemoteStatus> GetStatus(const std::string& address,
                                                Deadline deadline) override;
+  [[nodiscard]] Result<RemoteStatus> GetStatusAs(const std::string& address,
+                                                 const std::string& name,
+                                                 Deadline deadline) override;
   [[nodiscard]] Status Enlist(const std::string& address, const EnlistRequest& request,
                               Deadline deadline) override;
   [[nodiscard]] Status Join(const std::string& address, const std::string& joining,
@@ -52,6 +55,7 @@ class HttpPeerApi final : public PeerApi {
     int redirects =
         0;  ///< How many 307 to follow; each must lead to a plain host:port of the same scheme.
     std::string group = {};  ///< If set, servers of others refuse.
+    std::string host = {};   ///< If set, the name under which the server is addressed.
   };
   [[nodiscard]] Result<http::ClientResponse> SendOnce(const std::string& address, const Ask& ask,
                                                       Deadline deadline);

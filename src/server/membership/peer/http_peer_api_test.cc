@@ -138,7 +138,7 @@ TEST_F(HttpPeerApiTest, NeverGoesToAStranger) {
   const Status refused = Readdress();
   ASSERT_FALSE(refused.has_value());
   EXPECT_EQ(refused.error().message,
-            member_.address() + " redirects to " + other_.address() + ", which is no member");
+            member_.address() + " redirects to " + other_.address() + ", which is not a member");
   // Nor where the list can't be had.
   member_.Set("/debug/state", Json("garbage"));
   EXPECT_FALSE(Readdress().has_value());

@@ -71,6 +71,10 @@ std::string_view StepName(EnlistStep step) {
       return "learner";
     case EnlistStep::kMember:
       return "member";
+    case EnlistStep::kListed:
+      return "listed";
+    case EnlistStep::kRecall:
+      return "recall";
   }
   return "";
 }
@@ -79,8 +83,9 @@ std::string_view StepName(EnlistStep step) {
 std::optional<EnlistStep> ParseStep(const json::object& object) {
   if (!object.contains("step")) return EnlistStep::kLearner;
   const std::string text = http::JsonText(object, "step");
-  for (const EnlistStep step : {EnlistStep::kReserve, EnlistStep::kPromise, EnlistStep::kRelease,
-                                EnlistStep::kLearner, EnlistStep::kMember}) {
+  for (const EnlistStep step :
+       {EnlistStep::kReserve, EnlistStep::kPromise, EnlistStep::kRelease, EnlistStep::kLearner,
+        EnlistStep::kMember, EnlistStep::kListed, EnlistStep::kRecall}) {
     if (text == StepName(step)) return step;
   }
   return std::nullopt;
@@ -92,7 +97,8 @@ std::string FormatEnlistRequest(const EnlistRequest& request) {
   return json::serialize(json::object{{"group_id", model::GroupIdText(request.group)},
                                       {"raft_id", request.raft_id.value()},
                                       {"members", MemberArray(request.members)},
-                                      {"step", StepName(request.step)}});
+                                      {"step", StepName(request.step)},
+                                      {"node_id", request.node_id.value()}});
 }
 
 Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
@@ -104,9 +110,11 @@ Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
   request.group = *group;
   const auto step = ParseStep(*object);
   if (!step)
-    return Fail(ErrorCode::kInvalid, "step is not reserve, promise, release, learner or member");
+    return Fail(ErrorCode::kInvalid,
+                "step is not reserve, promise, release, learner, member, listed or recall");
   request.step = *step;
   request.raft_id = RaftId(http::JsonNumber(*object, "raft_id"));
+  request.node_id = NodeId(http::JsonNumber(*object, "node_id"));
   const bool has_group =
       request.step == EnlistStep::kLearner || request.step == EnlistStep::kMember;
   if (request.raft_id == RaftId() && has_group)
@@ -146,7 +154,8 @@ Result<ReaddressRequest> ParseReaddressRequest(std::string_view text) {
 
 std::string FormatConfirmRemovalRequest(const ConfirmRemovalRequest& request) {
   return json::serialize(json::object{{"group_id", model::GroupIdText(request.group)},
-                                      {"raft_id", request.raft_id.value()}});
+                                      {"raft_id", request.raft_id.value()},
+                                      {"voter_address", request.voter_address}});
 }
 
 Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) {
@@ -156,7 +165,7 @@ Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) 
   if (!group) return tl::unexpected(group.error());
   const RaftId id(http::JsonNumber(*object, "raft_id"));
   if (id == RaftId()) return Fail(ErrorCode::kInvalid, "raft_id is missing");
-  return ConfirmRemovalRequest{*group, id};
+  return ConfirmRemovalRequest{*group, id, http::JsonText(*object, "voter_address")};
 }
 
 Result<RemoteStatus> ParseRemoteStatus(std::string_view text) {

@@ -52,6 +52,13 @@ enum class EnlistStep {
   kLearner,
   /// You are about to be promoted: hold durably that you may not start without your state.
   kMember,
+  /// The metadata lists you as `node_id`. Record that, so that a later deletion is not mistaken for
+  /// an interrupted join.
+  kListed,
+  /// Outside that order: this group has `raft_id` on record at your addresses. Fails with
+  /// kPrecondition unless your directory is empty, and with kUnavailable until a member's Raft
+  /// handshake with you has succeeded.
+  kRecall,
 };
 
 /// POST /enlist.
@@ -60,6 +67,7 @@ struct EnlistRequest {
   RaftId raft_id;
   std::vector<MemberAddress> members;
   EnlistStep step = EnlistStep::kLearner;
+  NodeId node_id = {};  ///< For kListed.
 };
 
 /// POST /readdress: this member listens elsewhere now (contracts 4).
@@ -88,6 +96,8 @@ struct RemovalRequest {
 struct ConfirmRemovalRequest {
   GroupId group{};
   RaftId raft_id;
+  /// The caller's HTTP address if it has been a voter; otherwise empty.
+  std::string voter_address = {};
 };
 
 /// Thread-safe.
@@ -98,6 +108,12 @@ class PeerApi {
   [[nodiscard]] virtual Result<std::string> Ping(const std::string& address, Deadline deadline) = 0;
   [[nodiscard]] virtual Result<RemoteStatus> GetStatus(const std::string& address,
                                                        Deadline deadline) = 0;
+  /// The same for one of the numeric addresses of `name`. TLS verifies `name`.
+  [[nodiscard]] virtual Result<RemoteStatus> GetStatusAs(const std::string& address,
+                                                         const std::string& /*name*/,
+                                                         Deadline deadline) {
+    return GetStatus(address, deadline);
+  }
   [[nodiscard]] virtual Status Enlist(const std::string& address, const EnlistRequest& request,
                                       Deadline deadline) = 0;
   /// POST /join at `address`, following redirects between members: adds the node at `joining` to
@@ -108,7 +124,8 @@ class PeerApi {
   [[nodiscard]] virtual Status Remove(const std::string& address, const RemovalRequest& request,
                                       Deadline deadline) = 0;
   /// POST /confirm-removal at `address`, following redirects between members. Ok: out, and a
-  /// quorum knows durably. kExists: still a member. Anything else: not known.
+  /// quorum knows durably. kExists: still a member. kNotFound: superseded, not removed. Anything
+  /// else: not known.
   [[nodiscard]] virtual Status ConfirmRemoval(const std::string& address,
                                               const ConfirmRemovalRequest& request,
                                               Deadline deadline) = 0;

@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/os/await.h"
 #include "base/text/hex.h"
@@ -51,6 +52,18 @@ const RemovalJob* FindJob(const model::Cluster& cluster, const auto& matches) {
   const auto& jobs = RemovalsOf(cluster);
   const auto job = std::ranges::find_if(jobs, matches);
   return job == jobs.end() ? nullptr : &*job;
+}
+
+/// A voter leaves by a removal job or by a re-admission. Only the latest jobs are kept; once older
+/// ones may be gone, a newer voter at the caller's address decides.
+bool WasSuperseded(const model::Cluster& cluster, const consensus::Configuration& configuration,
+                   const ConfirmRemovalRequest& request) {
+  const auto is_callers = [&](const RemovalJob& job) { return job.raft_id == request.raft_id; };
+  if (request.voter_address.empty() || FindJob(cluster, is_callers) != nullptr) return false;
+  if (RemovalsOf(cluster).size() < limits::kFinishedRemovalsKept) return true;
+  return std::ranges::any_of(MembersOf(cluster), [&](const model::Member& member) {
+    return member.http_address == request.voter_address && configuration.HasVoter(member.raft_id);
+  });
 }
 
 }  // namespace
@@ -131,8 +144,7 @@ Removals::Target Removals::FindTarget(const RemovalRequest& request) const {
 Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& request) {
   const auto sequence = actions_.TakeSequence(kRemovalSequenceTimeout);
   if (!sequence.owns_lock()) {
-    return Fail(ErrorCode::kUnavailable,
-                "another server is being added or removed at this moment; try again");
+    return Fail(ErrorCode::kUnavailable, "another server is being added or removed; try again");
   }
   if (const Status current = actions_.ReadBarrier(); !current)
     return tl::unexpected(current.error());
@@ -142,8 +154,8 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
   });
   if (finished != nullptr && finished->http_address != request.http_address &&
       finished->raft_id != request.raft_id) {
-    return Fail(ErrorCode::kExists, "request \"" + request.name + "\" has removed " +
-                                        finished->http_address + "; take another name");
+    return Fail(ErrorCode::kExists, "request \"" + request.name + "\" already removed " +
+                                        finished->http_address + "; use another request name");
   }
   if (finished != nullptr) return Progress(RemovalReport{});
   const Target target = FindTarget(request);
@@ -155,8 +167,8 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
     if (request.has_others) {
       return Fail(ErrorCode::kPrecondition,
                   request.http_address +
-                      " is the only member that is left by now, and all metadata would go with it; "
-                      "ask again if that is meant");
+                      " is now the only member, and removing it deletes all metadata; repeat the "
+                      "command if that is intended");
     }
     if (const Status reset = ResetLone(target); !reset) return tl::unexpected(reset.error());
     return Progress(RemovalReport{});
@@ -180,7 +192,7 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
   const auto recorded_view = store_.view();
   const RemovalJob* job = FindJob(*recorded_view->cluster,
                                   [&](const RemovalJob& other) { return other.raft_id == id; });
-  if (job == nullptr) return Fail(ErrorCode::kUnavailable, "the removal was given up; try again");
+  if (job == nullptr) return Fail(ErrorCode::kUnavailable, "the removal was abandoned; try again");
   auto progress = Drive(*job);
   if (progress) return progress;
   const ErrorCode code = progress.error().code;
@@ -246,7 +258,7 @@ Result<RemovalReport> Removals::AskOthers(const RemovalRequest& request, Deadlin
     }
     // Its raft ids are others, which may be in use there.
     if (up->group != GroupId{} && up->group != request.group) {
-      answer = Fail(ErrorCode::kUnavailable, address + " belongs to another cluster by now");
+      answer = Fail(ErrorCode::kUnavailable, address + " now belongs to another cluster");
       continue;
     }
     const Status removed = peers_.Remove(address, request, deadline);
@@ -270,6 +282,9 @@ Status Removals::ConfirmOut(const ConfirmRemovalRequest& request) {
   const bool on_record = std::ranges::find(members, id, &model::Member::raft_id) != members.end();
   if (!was_member || on_record || member_.configuration().Contains(id))
     return Fail(ErrorCode::kExists, "still a member of the cluster");
+  if (WasSuperseded(*view->cluster, member_.configuration(), request)) {
+    return Fail(ErrorCode::kNotFound, std::string(kSupersededText));
+  }
   // It is out and never comes back under this id. The call is for the proof that a quorum knows.
   return actions_.RemoveMember(id);
 }

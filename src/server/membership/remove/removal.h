@@ -65,7 +65,8 @@ class Removals {
   [[nodiscard]] Status Leave();
 
   /// Whether the member is out, and a quorum of those that remain, this leader included, knows
-  /// that durably (contracts 19). kExists: it is still a member. Anything else: nobody knows.
+  /// that durably (contracts 19). kExists: it is still a member. kNotFound: it was superseded by a
+  /// re-admission, and must keep its files. Anything else: nobody knows.
   [[nodiscard]] Status ConfirmOut(const ConfirmRemovalRequest& request);
 
   /// A few times a second; never blocks. On the leader: what is recorded and not finished goes on,
@@ -103,6 +104,8 @@ class Removals {
   [[nodiscard]] bool MayBeOrdered(RaftId id) const;
   /// Gives up what was recorded too long ago for anybody to expect it.
   [[nodiscard]] bool IsForgotten(const model::RemovalJob& job);
+  /// Ends a re-admission at the addresses of the member that is being removed.
+  [[nodiscard]] Status CancelReadmission(const model::RemovalJob& job);
   [[nodiscard]] Status GiveUp(const model::RemovalJob& job, const Error& why);
   /// To any other member; returns when that one is known to lead.
   [[nodiscard]] Status HandOver();

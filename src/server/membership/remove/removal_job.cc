@@ -29,8 +29,8 @@ constexpr std::chrono::seconds kForgottenAfter{60};
 std::string NoMajority(std::size_t of, const char* which, std::size_t up) {
   return "refused: of the " + std::to_string(of) + " members " + which + "only " +
          std::to_string(up) + (up == 1 ? " is up" : " are up") +
-         ", which is no majority; start the others first, or, if they are gone for good, stop the "
-         "one with the newest state and run `influxd-meta recover` there";
+         ", which is not a majority; start the others first. If they are permanently lost, stop "
+         "the server with the newest state and run `influxd-meta recover` on it";
 }
 
 /// Whether a majority is up, and has everything up to `known`, of the members now and of those
@@ -77,7 +77,7 @@ Result<Removals::Progress> Removals::Drive(const RemovalJob& job) {
       return tl::unexpected(fit.error());
     }
     if (id == member_.identity().raft_id) {
-      log::Info("Removal hands leadership over", {{"raft_id", id.value()}});
+      log::Info("Transferring leadership before removal", {{"raft_id", id.value()}});
       // The leader can't take itself out safely (engine trap 3): another one does it.
       if (const Status handed = HandOver(); !handed) {
         if (const Status gone = GiveUp(job, handed.error()); !gone)
@@ -86,7 +86,7 @@ Result<Removals::Progress> Removals::Drive(const RemovalJob& job) {
       }
       return Progress();
     }
-    log::Info("Removal takes the member out", {{"raft_id", id.value()}});
+    log::Info("Removing the member from the Raft configuration", {{"raft_id", id.value()}});
   }
   const bool was_proposed = MayBeOrdered(id);
   proposed_[id] = term;
@@ -99,15 +99,26 @@ Result<Removals::Progress> Removals::Drive(const RemovalJob& job) {
     return tl::unexpected(out.error());
   }
   proposed_.erase(id);
-  log::Info("Removal: the member is out", {{"raft_id", id.value()}});
+  log::Info("Removed the member from the Raft configuration", {{"raft_id", id.value()}});
   if (job.step == RemovalStep::kRecorded) {
     if (const auto noted = actions_.Execute(model::ConfirmMemberOut{id}); !noted)
       return tl::unexpected(noted.error());
   }
+  if (const Status cancelled = CancelReadmission(job); !cancelled)
+    return tl::unexpected(cancelled.error());
   if (const auto finished = actions_.Execute(model::FinishRemoval{id}); !finished)
     return tl::unexpected(finished.error());
   log::Info("Removal finished", {{"raft_id", id.value()}, {"http", job.http_address}});
   return Progress(std::move(report));
+}
+
+Status Removals::CancelReadmission(const RemovalJob& job) {
+  const auto view = store_.view();
+  for (const RaftId id : RecordsAt(*view->cluster, job.http_address, job.raft_address)) {
+    if (id == job.raft_id || member_.configuration().HasVoter(id)) continue;
+    if (Status out = actions_.TakeOut(id); !out) return out;
+  }
+  return {};
 }
 
 Status Removals::CheckTarget(const RemovalJob& job, RemovalReport* report) {
@@ -126,7 +137,7 @@ Status Removals::CheckAnswers(const RemovalJob& job, RemovalReport* report) {
   if (!status) {
     why = status.error().message;
   } else if (status->node_type != "meta" || status->raft_address != job.raft_address) {
-    why = "something else answers there";
+    why = "a different service answers at that address";
   } else if (const auto who = peers_.WhoIsAt(job.http_address, clock_.Now() + kPingTimeout); !who) {
     why = who.error().message;
   } else if (*who != job.raft_id && *who != RaftId() && !job.is_forced) {
@@ -135,9 +146,9 @@ Status Removals::CheckAnswers(const RemovalJob& job, RemovalReport* report) {
                 "another member answers at " + job.http_address + ", raft id " +
                     std::to_string(who->value()) + " and not " +
                     std::to_string(job.raft_id.value()) +
-                    ": one of them has moved, which is not on record yet; try again in a moment");
+                    ": an address change or a re-admission is in progress; try again");
   } else if (*who != job.raft_id) {
-    why = "another member answers there";
+    why = "another member answers at that address";
   }
   if (!why) return {};
   if (!job.is_forced) {
@@ -146,8 +157,8 @@ Status Removals::CheckAnswers(const RemovalJob& job, RemovalReport* report) {
                                               "; if it is gone, remove it with -force");
   }
   report->warnings.push_back("meta node " + job.http_address + " does not answer (" + *why +
-                             "), so its meta directory is as it was; if it starts again, it "
-                             "finds itself removed and deletes its state");
+                             "), so its meta directory is unchanged; if it starts again, it "
+                             "detects its removal and deletes its state");
   return {};
 }
 
@@ -165,7 +176,7 @@ Status Removals::CheckQuorumWithout(RaftId id, LogIndex known) {
 Status Removals::GiveUp(const RemovalJob& job, const Error& why) {
   const auto gone = actions_.Execute(model::AbandonRemoval{job.raft_id});
   log::Warn(
-      "Removal given up",
+      "Removal abandoned",
       {{"raft_id", job.raft_id.value()}, {"http", job.http_address}, {"reason", why.message}});
   if (gone || gone.error().code == ErrorCode::kRejected) return {};
   return tl::unexpected(gone.error());
@@ -176,8 +187,8 @@ Status Removals::HandOver() {
   if (consensus == nullptr) return Fail(ErrorCode::kUnavailable, "no leader");
   const Status handed = Await<void>(
       [&](consensus::StatusDone done) { consensus->TransferLeadership(RaftId(), std::move(done)); },
-      clock_.Now() + kHandOverTimeout, "hand leadership over");
-  if (!handed) return Annotate(handed.error(), "hand leadership over before leaving");
+      clock_.Now() + kHandOverTimeout, "transfer leadership");
+  if (!handed) return Annotate(handed.error(), "transfer leadership before leaving");
   // Not an error where it takes longer: the job is recorded, and whoever comes leads it on.
   static_cast<void>(PollUntil(clock_, clock_.Now() + kNewLeaderTimeout, kPollInterval, [&] {
     const MemberAddress now = member_.LeaderAddress();
@@ -196,7 +207,10 @@ std::vector<RaftId> Removals::Remains() const {
   for (const model::Member& member : MembersOf(*view->cluster)) {
     const RaftId id = member.raft_id;
     const bool has_job = std::ranges::find(jobs, id, &RemovalJob::raft_id) != jobs.end();
-    if (!has_job && id != self && !configuration.HasVoter(id)) remains.push_back(id);
+    const bool is_readmitted =
+        RecordsAt(*view->cluster, member.http_address, member.raft_address).size() > 1;
+    if (!has_job && !is_readmitted && id != self && !configuration.HasVoter(id))
+      remains.push_back(id);
   }
   // Its join went on under a leader that was deposed and came back: the one between, which found no
   // learner yet, had taken it off the record.
@@ -237,8 +251,8 @@ bool Removals::IsForgotten(const RemovalJob& job) {
       MayBeOrdered(job.raft_id)) {
     return false;
   }
-  return GiveUp(job, Error{ErrorCode::kPrecondition,
-                           "it was asked for long ago, and nobody did it since; ask again"})
+  return GiveUp(job,
+                Error{ErrorCode::kPrecondition, "the removal request expired after 60s; retry"})
       .has_value();
 }
 
@@ -251,19 +265,19 @@ void Removals::Resume() {
   for (const RemovalJob& job : RemovalsOf(*view->cluster)) {
     if (!IsUnderWay(job)) continue;
     if (IsForgotten(job)) continue;
-    log::Info("Removal goes on", {{"raft_id", job.raft_id.value()}, {"http", job.http_address}});
+    log::Info("Resuming a removal", {{"raft_id", job.raft_id.value()}, {"http", job.http_address}});
     if (const auto progress = Drive(job); !progress) {
-      log::Warn("Removal does not go on",
+      log::Warn("Cannot resume a removal",
                 {{"raft_id", job.raft_id.value()}, {"error", progress.error().message}});
     }
   }
   // A join that was cut off: its learner has no vote, and nobody waits for it.
   for (const RaftId id : Remains()) {
     // What was done before may have taken long: it may vote since, by another leader.
-    if (!actions_.ReadBarrier() || member_.configuration().HasVoter(id)) continue;
+    if (!actions_.ReadBarrier() || std::ranges::count(Remains(), id) == 0) continue;
     const bool is_on_record = AddressOf(*store_.view()->cluster, id).id == id;
     const Status out = is_on_record ? actions_.TakeOut(id) : actions_.RemoveMember(id);
-    log::Info("Took out what a join left that was cut off",
+    log::Info("Removed a learner left by an interrupted join",
               {{"raft_id", id.value()}, {"error", out ? "" : out.error().message}});
   }
 }

@@ -115,7 +115,7 @@ TEST_F(RemovalTest, SomebodyElseAtThatAddressIsNotTheMember) {
   };
   const auto refused = removals->Remove({"n3:8091", false, ""});
   ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().message.find("something else answers there"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("a different service answers"), std::string::npos);
 }
 
 TEST_F(RemovalTest, M21_RefusedWhereNoMajorityWouldRemain) {
@@ -181,7 +181,7 @@ TEST_F(RemovalTest, ARecordedRemovalThatFindsNoLeaderHasAnUnknownOutcome) {
 TEST_F(RemovalTest, M21_ALeaderThatCantHandOverStays) {
   const auto refused = removals->Remove({"n1:8091", false, ""});
   ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().message.find("hand leadership over"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("transfer leadership"), std::string::npos);
   EXPECT_FALSE(IsAnythingUnderWay());
   EXPECT_TRUE(IsVoter(RaftId(1)) && IsListed("n1"));
 }

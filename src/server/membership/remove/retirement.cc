@@ -36,6 +36,12 @@ bool BelongsToAGroup(const NodeIdentity& identity) {
   return identity.state == NodeState::kMember || identity.state == NodeState::kJoining;
 }
 
+/// The leader answered: out, still a member, or superseded.
+bool IsVerdict(const Status& answer) {
+  return answer || answer.error().code == ErrorCode::kExists ||
+         answer.error().code == ErrorCode::kNotFound;
+}
+
 /// A join was cut off, and a restart came after it: nothing of the group is here, nor anybody to
 /// ask. A vote takes the state of a member, so nothing is lost with it.
 bool KnowsNothing(const Member& member) {
@@ -63,12 +69,11 @@ Status Retirement::Retire() {
   Status confirmed = Fail(ErrorCode::kExists, "still a member of the cluster");
   static_cast<void>(PollUntil(clock_, deadline, kAskAgainInterval, [&] {
     confirmed = Confirm(self, deadline);
-    return confirmed || confirmed.error().code == ErrorCode::kExists ||
-           confirmed.error().code == ErrorCode::kClosed;
+    return IsVerdict(confirmed) || confirmed.error().code == ErrorCode::kClosed;
   }));
   if (confirmed) return member_.Retire(WhoIs(self));
-  if (confirmed.error().code == ErrorCode::kExists) return confirmed;
-  return Fail(ErrorCode::kExists, "still a member of the cluster, as far as can be known here: " +
+  if (IsVerdict(confirmed)) return Fail(ErrorCode::kExists, confirmed.error().message);
+  return Fail(ErrorCode::kExists, "still a member of the cluster; no leader confirmed a removal: " +
                                       confirmed.error().message);
 }
 
@@ -78,8 +83,10 @@ Status Retirement::Enlist(const EnlistRequest& request) {
   // An old request must not take a younger membership's place.
   const bool may_be_out = !enlisted && self.state == NodeState::kMember &&
                           self.group == request.group && self.raft_id < request.raft_id;
-  if (!may_be_out || !Retire()) return enlisted;
-  return member_.Enlist(request);
+  if (!may_be_out) return enlisted;
+  if (Retire()) return member_.Enlist(request);
+  if (member_.standing() != Standing::kSuperseded) return enlisted;
+  return Fail(ErrorCode::kPrecondition, std::string(kSupersededText));
 }
 
 Status Retirement::Confirm(const NodeIdentity& self, Deadline deadline) {
@@ -93,15 +100,19 @@ Status Retirement::Confirm(const NodeIdentity& self, Deadline deadline) {
   auto addresses =
       WhomToAsk(others, options.http_address, member_.LeaderAddress().http, turn_.fetch_add(1));
   AddOthers(addresses, options.join, options.http_address);
+  const bool has_voted = self.node_id != NodeId() || configuration.HasVoter(self.raft_id);
+  const ConfirmRemovalRequest request{self.group, self.raft_id,
+                                      has_voted ? options.http_address : ""};
   AskInTurn(clock_, deadline, addresses, [&](const std::string& other, Deadline until) {
     // Who is only in the join list may be anything by now, and say yes to anything.
     if (std::ranges::find(others, other, &MemberAddress::http) == others.end()) {
       const auto status = peers_.GetStatus(other, until);
       if (!status || status->node_type != "meta") return false;
     }
-    answer = peers_.ConfirmRemoval(other, ConfirmRemovalRequest{self.group, self.raft_id}, until);
-    return answer || answer.error().code == ErrorCode::kExists;
+    answer = peers_.ConfirmRemoval(other, request, until);
+    return IsVerdict(answer);
   });
+  if (!answer && answer.error().code == ErrorCode::kNotFound) member_.MarkSuperseded(WhoIs(self));
   return answer;
 }
 
@@ -123,6 +134,7 @@ void Retirement::OnRefused(RaftId peer, bool as_removed, const std::string& reas
 }
 
 bool Retirement::HasSign(Instant now) {
+  if (member_.standing() == Standing::kSuperseded) return false;
   const NodeIdentity self = member_.identity();
   const auto configuration = member_.configuration();
   const bool has_leader = member_.leadership().leader != RaftId();
@@ -163,12 +175,13 @@ void Retirement::RetireByItself() {
   }();
   const bool is_out = done || is_forgotten || PLANTED(AloneMeansRemoved);
   if (is_out) {
-    log::Info(is_forgotten
-                  ? "A join was cut off before anything came here; it can be asked for anew"
-                  : "The cluster confirms that this node was removed",
+    log::Info(is_forgotten ? "Discarding a join that was interrupted before any state arrived"
+                           : "The cluster confirms that this node was removed",
               {{"raft_id", self.raft_id.value()}});
     done = member_.Retire(WhoIs(self));
-    if (!done) log::Failure("Can't delete what is left here", {{"error", done.error().message}});
+    if (!done)
+      log::Failure("Cannot delete the Raft state of this removed node",
+                   {{"error", done.error().message}});
   }
   const std::lock_guard lock(mutex_);
   is_running_ = false;

@@ -1,0 +1,31 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the servers behind the entries of `[meta] join`. One name may stand for many of them, as a
+// Kubernetes headless Service does.
+//
+// Layer: server/membership.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "server/membership/join/reachability.h"
+#include "server/membership/peer/peer_api.h"
+
+namespace almanac::server {
+
+/// One server behind an entry.
+struct ListedServer {
+  std::string address;  ///< Where to send it requests.
+  Result<RemoteStatus> status;
+};
+
+/// Asks every address of `entry` for its status. A server appears once, however many addresses it
+/// has, since founding needs a majority of servers. Blocks.
+[[nodiscard]] std::vector<ListedServer> SurveyJoinEntry(const std::string& entry,
+                                                        const ResolveHost& resolve, PeerApi& peers,
+                                                        const Clock& clock);
+
+}  // namespace almanac::server

@@ -1,0 +1,112 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Whether this server may count as up, and whether it may bootstrap a cluster.
+#include <utility>
+
+#include "base/log.h"
+#include "server/membership/cluster_members.h"
+#include "server/membership/member.h"
+
+namespace almanac::server {
+
+Standing Member::standing() const {
+  const bool is_voter = HasPlace(identity().raft_id);
+  const Instant now = clock_.Now();
+  const std::lock_guard lock(mutex_);
+  if (is_superseded_) return Standing::kSuperseded;
+  switch (identity_.state) {
+    case NodeState::kRemoved:
+      return Standing::kSettled;
+    case NodeState::kJoining:
+      return Standing::kCatchingUp;
+    case NodeState::kMember:
+      return is_voter || identity_.node_id != NodeId() ? Standing::kSettled : Standing::kCatchingUp;
+    case NodeState::kNew:
+      break;
+  }
+  const Standing heard = calls_.standing(now);
+  if (heard == Standing::kCalled || join_list_ == JoinList::kHasCluster) return Standing::kCalled;
+  return join_list_ == JoinList::kUnasked ? Standing::kListening : heard;
+}
+
+bool Member::HasPlace(RaftId self) const {
+  if (!configuration().HasVoter(self)) return false;
+  const auto view = store_.view();
+  const MemberAddress recorded = AddressOf(*view->cluster, self);
+  const auto here = RecordsAt(*view->cluster, recorded.http, recorded.raft);
+  return here.empty() || here.front() == self;
+}
+
+void Member::OnCalled(bool has_proved_secret) {
+  const Instant now = clock_.Now();
+  {
+    const std::lock_guard lock(mutex_);
+    if (identity_.state != NodeState::kNew) return;
+    const Standing before = calls_.standing(now);
+    calls_.Hear(has_proved_secret, now);
+    // A member is called while it starts, too, before it has read node.json.
+    if (!has_loaded_ || calls_.standing(now) == before) return;
+  }
+  log::Info("A cluster expects a member at this address; waiting to be admitted");
+}
+
+Status Member::AnswerRecall() {
+  OnCalled(false);
+  const std::lock_guard lock(mutex_);
+  if (identity_.state != NodeState::kNew) {
+    return Fail(ErrorCode::kPrecondition, "this node's meta directory is not empty");
+  }
+  if (calls_.has_proof()) return {};
+  return Fail(ErrorCode::kUnavailable, "no Raft handshake with this node has succeeded yet");
+}
+
+void Member::SetJoinListHasCluster(bool has_cluster) {
+  const std::lock_guard lock(mutex_);
+  join_list_ = has_cluster ? JoinList::kHasCluster : JoinList::kHasNoCluster;
+}
+
+void Member::MarkSuperseded(const ReplicaIdentity& who) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (identity_.group != who.group || identity_.raft_id != who.self) return;
+    if (std::exchange(is_superseded_, true)) return;
+  }
+  log::Failure("The cluster refuses this server",
+               {{"raft_id", who.self.value()}, {"reason", std::string(kSupersededText)}});
+}
+
+Status Member::CheckMayBootstrap() const {
+  const std::lock_guard lock(mutex_);
+  return CheckMayBootstrapLocked();
+}
+
+Status Member::CheckMayBootstrapLocked() const {
+  if (identity_.state != NodeState::kNew) return {};
+  const Standing heard = calls_.standing(clock_.Now());
+  if (heard == Standing::kCalled) return Fail(ErrorCode::kPrecondition, std::string(kCalledText));
+  if (heard == Standing::kSettled) return {};
+  return Fail(ErrorCode::kPrecondition,
+              "this server has just started with an empty directory and is waiting to see whether "
+              "an existing cluster calls it; try again");
+}
+
+void Member::AfterListening(std::function<void()> task) {
+  const bool is_listening = standing() == Standing::kListening;
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_listening && !is_stopping()) return after_listening_.push_back(std::move(task));
+  }
+  task();
+}
+
+void Member::RunAfterListening() {
+  if (!is_stopping() && standing() == Standing::kListening) return;
+  std::vector<std::function<void()>> tasks;
+  {
+    const std::lock_guard lock(mutex_);
+    tasks.swap(after_listening_);
+  }
+  for (const auto& task : tasks) task();
+}
+
+}  // namespace almanac::server
