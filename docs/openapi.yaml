@@ -129,6 +129,10 @@ paths:
       security: [{}, *credentials, *basic, *query]
       parameters:
         - {name: all, in: query, description: "Anything: asks all meta nodes.", schema: {type: string}}
+        - name: Almanac-Ping
+          in: header
+          description: Without it, an empty server holds the request at first, and responds with 503 until it has been re-admitted.
+          schema: {enum: [alive]}
       responses:
         "200":
           description: The leader's Raft address; empty where none is known.
@@ -326,7 +330,16 @@ paths:
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/RemovalQuestion"}}}
-      responses: *done
+      responses:
+        "204": {description: It is out., headers: *answered}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "409": {$ref: "#/components/responses/Error"}
+        "410": {$ref: "#/components/responses/Error"}
+        "500": {$ref: "#/components/responses/Error"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /announce:
     post:
       operationId: announce
@@ -772,7 +785,8 @@ components:
         group_id: {$ref: "#/components/schemas/GroupId"}
         raft_id: {type: integer, minimum: 1}
         members: {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/Member"}}
-        step: {enum: [reserve, promise, release, learner, member], default: learner}
+        step: {enum: [reserve, promise, release, learner, member, listed, recall], default: learner}
+        node_id: {type: integer, description: For the step listed.}
     Readdressing:
       type: object
       required: [group_id, raft_id, http, raft]
@@ -784,7 +798,10 @@ components:
     RemovalQuestion:
       type: object
       required: [group_id, raft_id]
-      properties: {group_id: {$ref: "#/components/schemas/GroupId"}, raft_id: {type: integer, minimum: 1}}
+      properties:
+        group_id: {$ref: "#/components/schemas/GroupId"}
+        raft_id: {type: integer, minimum: 1}
+        voter_address: {type: string, description: The HTTP address of a caller that has been a voter.}
     Leader:
       type: object
       required: [id, addr]
