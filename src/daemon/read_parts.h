@@ -40,7 +40,7 @@ class ReadParts {
   [[nodiscard]] const server::WatchHub& hub() const { return hub_; }
   [[nodiscard]] server::FirstReads& first_reads() { return first_reads_; }
   [[nodiscard]] server::GroupIndex& group_index() { return group_index_; }
-  [[nodiscard]] const server::Failover& failover() const { return failover_; }
+  [[nodiscard]] server::Failover& failover() { return failover_; }
   [[nodiscard]] server::EncodedView& encoded() { return encoded_; }
   [[nodiscard]] server::EncodedView& encoded_for_users() { return encoded_for_users_; }
 

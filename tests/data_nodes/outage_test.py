@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Data nodes recover from a long time without a leader, and from a frozen first meta server."""
+"""Data nodes recover from a long time without a leader, a missed reorder, and a frozen first meta server."""
 import time
 import unittest
 
@@ -36,6 +36,21 @@ class Outage(unittest.TestCase):
 
     def test_queries_resume_while_the_first_server_stays_down(self):
         self.check_leaderless(stopped=(0, 1), restarted=1)
+
+    def test_a_node_that_was_down_during_the_reorder_adopts_it_at_its_start(self):
+        with scenario.Cluster() as cluster:
+            (node,) = cluster.form().join_data(1)
+            kit.prepare(cluster)
+            first, second, _ = cluster.nodes
+            node.kill()
+            first.kill()
+            pc.wait_for("another server is first", lambda: kit.order_at(second)[0] != first.http, 20, 0.1)
+            index = second.state()["index"]
+            node.start()
+            kit.await_new_first(cluster, time.monotonic(), "restarted")
+            self.assertEqual(second.state()["index"], index, "no change of the metadata has helped")
+            with self.assertRaises(TimeoutError, msg="later polls are held as usual"):
+                pc.request(second.http, "GET", f"/?index={index}", headers=kit.AS_DATA_NODE, timeout=0.5)
 
     def test_a_frozen_first_server_loses_its_place_and_releases_the_nodes_when_it_is_killed(self):
         with scenario.Cluster() as cluster:

@@ -55,7 +55,7 @@ struct ReadServices {
   const DepartedHosts& departed;
   EncodedView& encoded;
   EncodedView& encoded_for_users;  ///< Without hashes.
-  const Failover& failover;
+  Failover& failover;
 };
 
 /// Who may do what.

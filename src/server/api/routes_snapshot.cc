@@ -61,6 +61,12 @@ bool RefuseToHoldDataNode(const CallPtr& call) {
   return !following;
 }
 
+/// Returns true for the first poll of a data node after its start, if it may have missed a reorder.
+bool NeedsTheOrder(const CallPtr& call) {
+  return IsDataNode(call->request()) &&
+         call->context().reads.failover.starting_nodes().Take(call->request().remote_address);
+}
+
 /// Parks the call on its loop until `when` holds; then `go_on` has it.
 void Hold(const CallPtr& call, WakeWhen when, MetaIndex seen,
           std::function<void(const store::View&)> go_on) {
@@ -152,6 +158,9 @@ void AnswerWhenReadable(const CallPtr& call, MetaIndex seen) {
       call->SetHeader("Almanac-Stale", "true");
       [[fallthrough]];
     case Member::Readability::kFresh:
+      if (IsDataNode(call->request()) && !view->cluster->private_state().meta_node_order.empty()) {
+        context.reads.failover.starting_nodes().Add(call->request().remote_address);
+      }
       Answer(call, *view);
       return;
     case Member::Readability::kNotYet:
@@ -187,6 +196,7 @@ void AnswerFrom(const CallPtr& call, MetaIndex seen, Read read) {
       Answer(call, *view);
     }
   } else if (seen == have) {
+    if (NeedsTheOrder(call)) return Answer(call, *view);
     Hold(call, WakeWhen::kIndexAbove, seen);
   } else if (call->context().member.IsUnjoined()) {
     KnowsLess(call);

@@ -18,6 +18,7 @@
 #include "base/error.h"
 #include "server/failover/follow_check.h"
 #include "server/failover/order_check.h"
+#include "server/failover/starting_nodes.h"
 #include "server/watch/watch_hub.h"
 #include "store/store.h"
 
@@ -46,6 +47,7 @@ class Failover {
   [[nodiscard]] Status CheckFollowing() const;
   /// Keep the result for as long as a data node's poll is held.
   [[nodiscard]] std::shared_ptr<const void> NoteHeldPoll() const { return held_polls_; }
+  [[nodiscard]] StartingNodes& starting_nodes() { return starting_nodes_; }
 
  private:
   void CheckSelf(const model::Cluster& cluster, const consensus::MemberStatus& raft);
@@ -56,6 +58,7 @@ class Failover {
   /// Every held poll owns a copy, so the use count tells whether there are any.
   const std::shared_ptr<const void> held_polls_ = std::make_shared<char>();
   std::atomic<Following> following_{Following::kYes};
+  StartingNodes starting_nodes_;
   OrderCheck order_check_;  ///< Confined to the thread of Tick().
 
   std::mutex mutex_;  ///< Leaf; guards the fields below.
