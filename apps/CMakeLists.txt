@@ -18,7 +18,8 @@ string(REPLACE "aarch64" "arm64" ALMANAC_PLATFORM "${ALMANAC_PLATFORM}")
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/gen/apps/version.h @ONLY)
 include_directories(${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/gen)
 
-almanac_library(influxd_meta SOURCES influxd_meta/command_line.cc influxd_meta/usage.cc DEPS almanac_daemon)
+almanac_library(influxd_meta SOURCES influxd_meta/command_line.cc influxd_meta/import_command.cc influxd_meta/usage.cc
+  DEPS almanac_daemon PRIVATE_DEPS almanac_credentials)
 almanac_program(influxd-meta SOURCES influxd_meta/main.cc DEPS almanac_influxd_meta)
 if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its own.
   target_link_libraries(influxd-meta PRIVATE mimalloc)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "apps/influxd_meta/command_line.h"
 
+#include <algorithm>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/go/go_flags.h"
+#include "http/url.h"
 
 namespace almanac::apps {
 namespace {
@@ -62,7 +64,38 @@ Result<std::string> ReadText(const std::string& path) {
 /// Random characters that nobody tries all of.
 constexpr std::size_t kSecretBytesMin = 16;
 
+void DeclareImportFlags(GoFlags& parser, ImportFlags& flags, bool& uses_tls) {
+  parser.String("file", &flags.file)
+      .String("from", &flags.from)
+      .Bool("dry-run", &flags.is_dry_run)
+      .Bool("force", &flags.is_forced)
+      .Bool("from-tls", &uses_tls)
+      .Bool("k", &flags.skips_verification)
+      .String("ca-file", &flags.ca_file)
+      .String("secret-file", &flags.secret_file)
+      .String("user", &flags.user)
+      .String("pwd-file", &flags.password_file);
+}
+
 }  // namespace
+
+Status CheckImportFlags(const ImportFlags& flags) {
+  if (flags.file.empty() == flags.from.empty()) {
+    return Fail(ErrorCode::kInvalid, "name one source: -from <host:port> or -file <path>");
+  }
+  if (!flags.from.empty() && !http::ParseHostPort(flags.from)) {
+    return Fail(ErrorCode::kInvalid, "invalid -from \"" + flags.from +
+                                         "\": use host:port, such as meta1:8091; for HTTPS, add "
+                                         "-from-tls");
+  }
+  if (flags.user.empty() != flags.password_file.empty()) {
+    return Fail(ErrorCode::kInvalid, "-user and -pwd-file must be used together");
+  }
+  if (!flags.user.empty() && !flags.secret_file.empty()) {
+    return Fail(ErrorCode::kInvalid, "use either -user or -secret-file, not both");
+  }
+  return {};
+}
 
 Result<ServerFlags> ParseServerFlags(const std::vector<std::string>& arguments) {
   ServerFlags flags;
@@ -102,8 +135,13 @@ Result<ServerFlags> ParseServerFlags(const std::vector<std::string>& arguments) 
     parser.String("cpuprofile", &flags.profile).String("memprofile", &flags.profile);
   }
   if (flags.command == ServerCommand::kRecover) parser.Bool("y", &flags.is_confirmed);
-  if (flags.command == ServerCommand::kImport) parser.String("file", &flags.import_file);
-  const Status parsed = parser.Parse(arguments, &at);
+  bool uses_tls = false;
+  if (flags.command == ServerCommand::kImport) {
+    DeclareImportFlags(parser, flags.import_flags, uses_tls);
+  }
+  std::vector<std::string> named;
+  const Status parsed = parser.Parse(arguments, &at, &named);
+  if (std::ranges::find(named, "from-tls") != named.end()) flags.import_flags.uses_tls = uses_tls;
   if (!parsed && parsed.error().code == ErrorCode::kNotFound) {
     flags.wants_usage = true;
     return flags;
@@ -141,8 +179,8 @@ Result<LoadedConfig> LoadConfig(const ServerFlags& flags, const server::Environm
   if (!secret.empty() && secret.size() < kSecretBytesMin) {
     loaded.warnings.push_back(
         std::string(has_own ? "raft-shared-secret" : "internal-shared-secret") +
-        " is short: whoever reaches the Raft port can try all of that length without asking; "
-        "make a longer one: openssl rand -hex 32");
+        " is short: a client that reaches the Raft port can guess it by brute force; generate a "
+        "longer one with: openssl rand -hex 32");
   }
   if (!flags.profile.empty()) {
     loaded.warnings.emplace_back("-cpuprofile and -memprofile are ignored; use perf");

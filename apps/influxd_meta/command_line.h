@@ -19,12 +19,28 @@ namespace almanac::apps {
 
 enum class ServerCommand { kRun, kConfig, kImport, kRecover, kVersion, kManual, kHelp };
 
+struct ImportFlags {
+  std::string file;  ///< Exactly one of `file` and `from` is set.
+  std::string from;
+  bool is_dry_run = false;
+  bool is_forced = false;
+  std::optional<bool> uses_tls;  ///< Unset: as https-enabled.
+  bool skips_verification = false;
+  std::string ca_file;
+  std::string secret_file;
+  std::string user;
+  std::string password_file;
+};
+
+/// Checks that the flags name one source, and that they fit together.
+[[nodiscard]] Status CheckImportFlags(const ImportFlags& flags);
+
 struct ServerFlags {
   ServerCommand command = ServerCommand::kRun;
   std::string config_path;
   std::string hostname;
   std::string pid_file;
-  std::string import_file;
+  ImportFlags import_flags;
   std::string profile;  ///< Where the original writes Go's profiles; for its service units.
   bool single_server = false;
   bool is_confirmed = false;  ///< -y of recover: asks nobody.

@@ -33,5 +33,22 @@ TEST(LoadConfig, AFileThatIsNotThereIsNamed) {
   EXPECT_NE(loaded.error().message.find(flags.config_path), std::string::npos);
 }
 
+TEST(ImportFlags, MalformedSourcesAreRefusedBeforeAnyConnection) {
+  ImportFlags flags;
+  EXPECT_FALSE(CheckImportFlags(flags));
+  for (const char* from : {"12", "meta1", "http://meta1:8091", "meta1:8091/x", "a@meta1:8091"}) {
+    flags.from = from;
+    EXPECT_FALSE(CheckImportFlags(flags)) << from;
+  }
+  flags.from = "meta1:8091";
+  EXPECT_TRUE(CheckImportFlags(flags));
+  flags.user = "ann";
+  EXPECT_FALSE(CheckImportFlags(flags));
+  flags.password_file = "password";
+  EXPECT_TRUE(CheckImportFlags(flags));
+  flags.file = "backup";
+  EXPECT_FALSE(CheckImportFlags(flags));
+}
+
 }  // namespace
 }  // namespace almanac::apps

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "apps/influxd_meta/command_line.h"
+#include "apps/influxd_meta/import_command.h"
 #include "apps/influxd_meta/usage.h"
 #include "apps/version.h"
 #include "base/clock.h"
@@ -30,7 +31,6 @@
 #include "daemon/tick_pace.h"
 #include "daemon/watchdog.h"
 #include "http/client/environment.h"
-#include "offline/import.h"
 #include "offline/recover.h"
 
 namespace {
@@ -49,8 +49,19 @@ std::optional<std::string> FromEnvironment(const std::string& name) {
 
 std::string Variable(const char* name) { return FromEnvironment(name).value_or(""); }
 
+/// Messages quote names from files and servers, which must not reach a terminal as control codes.
+std::string WithoutControlCodes(std::string text) {
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    const bool is_c1 = byte == 0xc2 && (static_cast<unsigned char>(text[at + 1]) & 0xe0) == 0x80;
+    if (is_c1) text[at + 1] = '?';
+    if (is_c1 || byte == 0x7f || (byte < 0x20 && byte != '\n')) text[at] = '?';
+  }
+  return text;
+}
+
 int Complain(const std::string& text) {
-  log::WriteToStderr(text + "\n");
+  log::WriteToStderr(WithoutControlCodes(text) + "\n");
   return 1;
 }
 
@@ -216,7 +227,9 @@ int PrintConfig(const apps::ServerFlags& flags) {
 class TerminalOperator final : public apps::Operator {
  public:
   explicit TerminalOperator(bool is_confirmed) : is_confirmed_(is_confirmed) {}
-  void Tell(const std::string& line) override { std::printf("%s\n", line.c_str()); }
+  void Tell(const std::string& line) override {
+    std::printf("%s\n", WithoutControlCodes(line).c_str());
+  }
   [[nodiscard]] std::optional<bool> Confirm(const std::string& question) override {
     if (is_confirmed_) return true;
     if (::isatty(STDIN_FILENO) == 0) return std::nullopt;
@@ -256,11 +269,12 @@ int RunRecover(const apps::ServerFlags& flags) {
 }
 
 int RunImport(const apps::ServerFlags& flags) {
-  if (flags.import_file.empty()) return Complain("import: say what: -file <path>");
+  if (const Status valid = apps::CheckImportFlags(flags.import_flags); !valid) {
+    return Complain("import: " + valid.error().message);
+  }
+  http::AdoptEnvironment(Variable);
   return RunOffline("import", flags, [&](const auto& config, const auto& environment) {
-    return apps::Import({config.meta.dir, flags.import_file, config.AdvertisedHttpAddress(),
-                         config.AdvertisedRaftAddress()},
-                        environment);
+    return apps::RunImportCommand(flags.import_flags, config, environment);
   });
 }
 

@@ -50,22 +50,35 @@ const std::vector<ServerCommandHelp>& ServerCommands() {
       {ServerCommand::kHelp, "help", "print this help text", ""},
       {ServerCommand::kImport,
        "import",
-       "found a cluster with the metadata of another one",
-       "Founds a cluster of one server that begins with metadata from elsewhere: of a cluster\n"
-       "with other metadata servers, or of one that is lost. The meta directory must be empty.",
-       {{"config", "path", "the configuration file of the server"},
-        {"file", "path",
-         "what influxd-ctl backup has saved, or what GET /?index=0 of the old server\n"
-         "answered to the cluster's own token: others get no passwords"}}},
-      {ServerCommand::kManual, "manual", "print the manual page, for man", ""},
+       "bootstrap a cluster from the metadata of another one",
+       "Bootstraps a one-member cluster from the metadata of another cluster, or from a backup.\n"
+       "The meta directory must be empty. Credentials and TLS settings for -from default to\n"
+       "those in the configuration.",
+       {{"config", "path", "the server's configuration file"},
+        {"from", "host:port", "the HTTP address of the old cluster's leader"},
+        {"file", "path", "a file from influxd-ctl backup, instead of -from"},
+        {"dry-run", "",
+         "check the configuration, the directory and the source, and change\nnothing; the old "
+         "servers can still run"},
+        {"force", "",
+         "import although the old cluster can still accept writes; later\nwrites are lost"},
+        {"from-tls", "", "use HTTPS for -from; -from-tls=false uses HTTP"},
+        {"ca-file", "path", "also trust these certificate authorities for -from"},
+        {"k", "", "do not verify the source's certificate"},
+        {"secret-file", "path", "a file with the old cluster's internal-shared-secret"},
+        {"user", "name",
+         "authenticate as this user; only the reference sends password\nhashes to a user"},
+        {"pwd-file", "path", "a file with the password of -user"}}},
+      {ServerCommand::kManual, "manual", "print the manual page in roff format", ""},
       {ServerCommand::kRecover,
        "recover",
-       "make this node a cluster of one after a quorum was lost for good",
-       "Makes the state of this node a cluster of its own. For when most members are lost for\n"
-       "good: with a majority left, remove the lost ones instead, with\n"
-       "influxd-ctl remove-meta -force -tcpAddr.\n"
-       "The server must not be running. Copy the meta directory before.",
-       {{"config", "path", "the configuration file of the server"}, {"y", "", "don't ask"}}},
+       "turn this node into a one-member cluster after a permanent loss of quorum",
+       "Turns this node into a one-member cluster. Use it only when a majority of the members is\n"
+       "permanently lost. If a majority remains, remove the lost members instead, with\n"
+       "influxd-ctl remove-meta -force.\n"
+       "Stop the server and copy its meta directory first.",
+       {{"config", "path", "the server's configuration file"},
+        {"y", "", "do not ask for confirmation"}}},
       {ServerCommand::kRun,
        "run",
        "run the server (the default)",
@@ -74,11 +87,10 @@ const std::vector<ServerCommandHelp>& ServerCommands() {
          "the configuration file; default: $INFLUXDB_META_CONFIG_PATH,\n"
          "~/.influxdb/influxdb-meta.conf or /etc/influxdb/influxdb-meta.conf"},
         {"single-server", "",
-         "found a group of one at start, without add-meta; not on a server that was\nremoved from "
-         "one. Take it out once others are added: with it, a server that\nlost its directory "
-         "founds an empty cluster"},
-        {"hostname", "name",
-         "the host that others reach this node by; overrides the configuration"},
+         "bootstrap a one-member cluster without add-meta, unless this server\nwas removed from a "
+         "cluster. Remove the flag after adding members: with\nit, a server that loses its "
+         "directory bootstraps an empty cluster"},
+        {"hostname", "name", "the name by which other hosts reach this node; overrides hostname"},
         {"pidfile", "path", "write the process id to this file"}}},
       {ServerCommand::kVersion, "version", "print the version", ""},
   };
@@ -102,9 +114,9 @@ std::string ManualText() {
   std::string out =
       ".TH INFLUXD\\-META 8\n.SH NAME\ninfluxd\\-meta \\- metadata server of a clustered "
       "InfluxDB 1.x\n.SH SYNOPSIS\n.B influxd\\-meta\n[\\fIcommand\\fR] [\\fIflags\\fR]\n"
-      ".SH DESCRIPTION\nHolds, with others like it, the metadata of a cluster: databases, "
-      "retention policies, shard groups, users and nodes. The servers agree by Raft; a majority "
-      "of them must be up. influxd\\-ctl(1) forms a cluster and operates it.\n.SH COMMANDS\n";
+      ".SH DESCRIPTION\nStores and replicates the metadata of a cluster: databases, "
+      "retention policies, shard groups, users and nodes. The servers use Raft, so a majority "
+      "of them must be running. influxd\\-ctl(1) forms a cluster and operates it.\n.SH COMMANDS\n";
   for (const ServerCommandHelp& command : ServerCommands()) {
     out += ".SS " + RoffText(command.name) + "\n" +
            RoffText(OneLine(command.about.empty() ? command.summary : command.about)) + "\n";
@@ -115,8 +127,8 @@ std::string ManualText() {
     }
   }
   return out +
-         ".SH SIGNALS\nTERM and INT stop the server; a leader hands leadership over first. HUP "
-         "reads the certificates again.\n.SH ENVIRONMENT\n.TP\n.B INFLUXDB_META_CONFIG_PATH\nthe "
+         ".SH SIGNALS\nTERM and INT stop the server; a leader first transfers leadership. HUP "
+         "reloads the certificates.\n.SH ENVIRONMENT\n.TP\n.B INFLUXDB_META_CONFIG_PATH\nthe "
          "configuration file\n.TP\n.B INFLUXDB_<SECTION>_<KEY>\noverrides a key of the "
          "configuration, as in INFLUXDB_META_HTTP_BIND_ADDRESS\n.SH FILES\n.TP\n"
          ".I /etc/influxdb/influxdb\\-meta.conf\nthe configuration; influxd\\-ctl "

@@ -1,29 +1,44 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// `influxd-meta import`: founds a cluster that begins with metadata from elsewhere: of another
-// implementation's servers, or of a cluster that is lost.
+// `influxd-meta import`: bootstraps a cluster from the metadata of another one.
 //
-// Layer: apps. Offline, so that no data node ever sees the new cluster without what it knew: it
-// would take the emptiness for its cluster's state.
+// Layer: offline. No server runs meanwhile, so a data node never sees the new cluster empty. It
+// would accept the empty state and forget its databases.
 #pragma once
 
+#include <cstddef>
 #include <string>
 
 #include "base/error.h"
+#include "base/limits.h"
+#include "model/cluster.h"
 #include "offline/offline.h"
 
 namespace almanac::apps {
 
-struct ImportOptions {
+inline constexpr std::size_t kImportBytesMax = 1024 * limits::kMiB;
+
+/// The server that receives the metadata.
+struct ImportTarget {
   std::string meta_directory;
-  std::string file;          ///< The body of a `GET /?index=0`.
-  std::string http_address;  ///< This server, as others reach it.
+  std::string http_address;  ///< As other hosts reach it.
   std::string raft_address;
 };
 
-/// kPrecondition, with nothing changed, where this server belongs to a cluster already or the file
-/// lacks something. Cut off, it leaves a server without a cluster, and may be run again.
-[[nodiscard]] Status Import(const ImportOptions& options, const OfflineEnvironment& environment);
+/// Reads a backup file, and checks that a cluster can run on it.
+[[nodiscard]] Result<model::PublicState> ReadBackupFile(FileSystem& files, const std::string& path);
+
+/// Makes the checks of Import() on the directory and the clock, and writes nothing.
+[[nodiscard]] Status CheckImportTarget(const ImportTarget& target,
+                                       const OfflineEnvironment& environment);
+
+/// kPrecondition if the server already belongs to a cluster. An interrupted import leaves a server
+/// without a cluster, and can be run again.
+[[nodiscard]] Status Import(model::PublicState state, const ImportTarget& target,
+                            const OfflineEnvironment& environment);
+
+/// "2 databases, 10 shards, 1 users, 3 data nodes"
+[[nodiscard]] std::string SummarizeMetadata(const model::PublicState& state);
 
 }  // namespace almanac::apps

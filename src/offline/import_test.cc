@@ -50,8 +50,15 @@ class ImportTest : public OfflineTest {
   }
 
   [[nodiscard]] Status Run(FileSystem& files) {
-    return Import({kMeta, kFile, "n1:8091", "n1:8089"},
+    auto state = ReadBackupFile(files, kFile);
+    if (!state) return tl::unexpected(state.error());
+    if (Status checked = Check(files); !checked) return checked;
+    return Import(std::move(*state), {kMeta, "n1:8091", "n1:8089"},
                   OfflineEnvironment{files, clock_, random_, caller_, kSegmentBytes});
+  }
+  [[nodiscard]] Status Check(FileSystem& files) {
+    return CheckImportTarget({kMeta, "n1:8091", "n1:8089"},
+                             OfflineEnvironment{files, clock_, random_, caller_, kSegmentBytes});
   }
   std::string WhyNot(FileSystem& files) {
     const Status refused = Run(files);
@@ -120,11 +127,11 @@ TEST_F(ImportTest, RefusesWhatNoClusterCanBeginWith) {
   FaultyFileSystem files;
   EXPECT_THAT(WhyNot(files), HasSubstr(kFile));
   files.SetContents(kFile, "<html>");
-  EXPECT_THAT(WhyNot(files), HasSubstr("is not the answer to GET /?index=0"));
+  EXPECT_THAT(WhyNot(files), HasSubstr("does not contain cluster metadata"));
   files.SetContents(kFile, wire::EncodeData(*model::EmptyCluster()));
   EXPECT_THAT(WhyNot(files), HasSubstr("holds no database, user or data node"));
   files.SetContents(kFile, Saved(""));
-  EXPECT_THAT(WhyNot(files), HasSubstr("has no password of user \"ann\""));
+  EXPECT_THAT(WhyNot(files), HasSubstr("has no password hash for user \"ann\""));
   EXPECT_EQ(files.Stat(kMeta)->kind, FileKind::kNone) << "nothing was made";
   files.SetContents(kFile, Saved());
   EXPECT_TRUE(Run(files));
@@ -138,10 +145,23 @@ TEST_F(ImportTest, RefusesAFileThatWasCutOffWhereverThatLosesSomething) {
     FaultyFileSystem files;
     files.SetContents(kFile, whole.substr(0, length));
     if (wire::DecodeData(whole.substr(0, length))) ++between_records;
-    ASSERT_THAT(WhyNot(files), HasSubstr("Nothing has been changed")) << length;
+    ASSERT_THAT(WhyNot(files), HasSubstr("is truncated")) << length;
     EXPECT_EQ(files.Stat(kMeta)->kind, FileKind::kNone) << "nothing was made";
   }
   EXPECT_EQ(between_records, 1 + state.data_nodes->nodes.size()) << "readable, and yet not whole";
+}
+
+TEST_F(ImportTest, TheCheckWritesNothingAndRefusesTheDirectoryOfTheReference) {
+  FaultyFileSystem files;
+  EXPECT_TRUE(Check(files));
+  EXPECT_EQ(files.Stat(kMeta)->kind, FileKind::kNone);
+  ASSERT_TRUE(files.MakeDirectory(kMeta));
+  EXPECT_TRUE(Check(files));
+  EXPECT_TRUE(files.List(kMeta)->empty());
+  files.SetContents("/meta/raft.db", "x");
+  const Status refused = Check(files);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("raft.db"));
 }
 
 TEST_F(ImportTest, TakesTheMetadataOfInfluxDbWithoutACluster) {

@@ -8,9 +8,9 @@ Error BelongsToAnother(const std::string& directory, std::string_view command) {
   return {
       ErrorCode::kPrecondition,
       directory +
-          " belongs to another user, who could not read what is made here; run this as the user "
-          "of the server: runuser -u influxdb -- influxd-meta " +
-          std::string(command) + " .. Nothing has been changed"};
+          " belongs to another user, who could not read the files created now; run the command as "
+          "the server's user: runuser -u influxdb -- influxd-meta " +
+          std::string(command) + " [flags]"};
 }
 
 Result<std::unique_ptr<store::MetaDirectory>> OpenOffline(FileSystem& files,
@@ -21,8 +21,7 @@ Result<std::unique_ptr<store::MetaDirectory>> OpenOffline(FileSystem& files,
   }
   auto directory = store::MetaDirectory::Open(files, meta_directory);
   if (!directory && directory.error().code == ErrorCode::kUnavailable) {
-    return Fail(ErrorCode::kUnavailable,
-                directory.error().message + "; stop it first. Nothing has been changed");
+    return Fail(ErrorCode::kUnavailable, directory.error().message + "; stop it first");
   }
   return directory;
 }

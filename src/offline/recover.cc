@@ -49,12 +49,12 @@ class RecoverRun {
     view_ = store_.view();
     if (*begun && state->snapshot.index == (*begun)->index &&
         state->snapshot.term == (*begun)->term) {
-      Tell("A recovery was begun here before, and goes on.");
+      Tell("Continuing an interrupted recovery.");
       return Finish(identity, **begun);
     }
     if (Status fit = CheckState(identity, *state); !fit) return fit;
     if (IsAlone(identity, *state)) {
-      Tell("This node is the only member of its cluster already: there is nothing to recover.");
+      Tell("This node is already the only member of its cluster; there is nothing to recover.");
       return *begun ? recovery_file_.Remove() : Status{};
     }
     Describe(identity, *state);
@@ -88,7 +88,7 @@ class RecoverRun {
       is_on_record = is_on_record || member.raft_id == identity.raft_id;
     if (state.snapshot.index != LogIndex() && is_on_record) return {};
     return Fail(ErrorCode::kPrecondition,
-                "this node had not received the cluster's state yet, so it has nothing to recover; "
+                "this node never received the cluster's state, so it has nothing to recover; "
                 "run the command on another member. Nothing has been changed");
   }
 
@@ -100,56 +100,56 @@ class RecoverRun {
 
   void Describe(const NodeIdentity& identity, const raft::StoppedMember& state) {
     const auto number = [](auto id) { return std::to_string(id.value()); };
-    Tell("This makes the state in " + directory_.path() + " a cluster of its own.");
+    Tell("Recovery turns the state in " + directory_.path() + " into a one-member cluster.");
     Tell("  this node:  raft id " + number(identity.raft_id) + ", http " + identity.http +
          ", raft " + identity.raft);
     Tell("  its state:  Index " + number(cluster().index()) + ", log entry " +
          number(state.last_index) + " of term " + number(state.last_term));
-    Tell("Dropped from the cluster:");
+    Tell("Members to be removed:");
     for (const model::Member& member : store::OtherMembers(cluster(), identity.raft_id)) {
       Tell("  raft id " + number(member.raft_id) + ", http " + member.http_address + ", raft " +
            member.raft_address);
     }
-    Tell("What may be lost or changed by it:");
+    Tell("Consequences:");
     if (!state.has_log) {
       Tell(
-          "  - its log is gone: what came here after that entry is lost, unless a copy of the meta "
-          "directory is left");
+          "  - its log is gone: later entries are lost, unless you have a copy of the meta "
+          "directory");
     }
-    Tell("  - what the others acknowledged after log entry " + number(state.last_index) +
-         " never came here and is lost; if another member with a newer state can be saved, run "
-         "this there instead (compare \"its state\")");
+    Tell("  - changes that the other members acknowledged after log entry " +
+         number(state.last_index) +
+         " are lost; if another member has a newer state (compare \"its state\"), recover from "
+         "that member instead");
     if (state.last_index > state.known_commit) {
-      Tell("  - the log entries " + number(state.known_commit.Next()) + " to " +
+      Tell("  - log entries " + number(state.known_commit.Next()) + " to " +
            number(state.last_index) +
-           " are not known to be committed; they are kept, so commands whose callers never got an "
-           "answer may take effect");
+           " are not known to be committed; they are kept, so commands that were never "
+           "acknowledged may take effect");
     }
-    Tell("  - the Index and the ids of new nodes, shard groups and shards go on " +
+    Tell("  - the Index and the ids of new nodes, shard groups and shards increase by " +
          std::to_string(store::kRecoveryGap) +
-         " higher, beyond whatever the others may have given out");
+         ", to skip any that the other members may have assigned");
     Tell(
-        "  - the dropped members must never run again with their old state: together they might "
-        "still be a majority of the old cluster. This node refuses them. Empty their meta "
-        "directories, start them, and add them again with `influxd-ctl -bind <this node> "
-        "add-meta`");
+        "  - the removed members must never start with their old state, because they could form "
+        "a second cluster. Empty their meta directories, start them, and add them with "
+        "`influxd-ctl -bind <this node> add-meta`");
   }
 
   /// `is_begun`: one was begun before, and has changed nothing of the state yet.
   [[nodiscard]] Status Ask(bool is_begun) {
-    const auto answer = environment_.caller.Confirm("Go on? [y/N] ");
+    const auto answer = environment_.caller.Confirm("Continue? [y/N] ");
     if (!answer) {
-      return Fail(ErrorCode::kPrecondition,
-                  "there is no terminal to ask on; add -y to go on without a question. Nothing has "
-                  "been changed");
+      return Fail(
+          ErrorCode::kPrecondition,
+          "standard input is not a terminal; add -y to continue without confirmation. Nothing has "
+          "been changed");
     }
     if (*answer) return {};
     if (!is_begun) return Fail(ErrorCode::kPrecondition, "Nothing has been changed");
     if (Status removed = recovery_file_.Remove(); !removed) return removed;
-    return Fail(
-        ErrorCode::kPrecondition,
-        "The recovery that was begun here before is called off: this node can be started as "
-        "the member that it was");
+    return Fail(ErrorCode::kPrecondition,
+                "the interrupted recovery is cancelled; this node can start as a member of its old "
+                "cluster");
   }
 
   [[nodiscard]] Status Begin(const NodeIdentity& identity, const raft::StoppedMember& state) {
@@ -179,8 +179,10 @@ class RecoverRun {
     identity.group = recovery.group;
     if (Status saved = node_file_.Save(identity); !saved) return saved;
     if (Status removed = recovery_file_.Remove(); !removed) return removed;
-    Tell("Recovered: this node is a cluster of one. Start it, look at it with `influxd-ctl -bind " +
-         identity.http + " show`, then add the others again, each with an empty meta directory.");
+    Tell(
+        "Recovered: this node is now a one-member cluster. Start it, check it with `influxd-ctl "
+        "-bind " +
+        identity.http + " show`, then add the others again, each with an empty meta directory.");
     return {};
   }
 

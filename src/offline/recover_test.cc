@@ -120,7 +120,7 @@ TEST_F(RecoverTest, MakesAClusterOfOne) {
   Answers yes(true);
   Must(Run(files, yes));
   EXPECT_THAT(yes.told, HasSubstr("n2:8091"));
-  EXPECT_THAT(yes.told, HasSubstr("ids of new nodes, shard groups and shards go on 1000000"));
+  EXPECT_THAT(yes.told, HasSubstr("ids of new nodes, shard groups and shards increase by 1000000"));
   EXPECT_THAT(yes.told, HasSubstr("log entries 2 to 2 are not known to be committed"));
   ExpectRecovered(files);
   Answers again(true);
@@ -185,7 +185,7 @@ TEST_F(RecoverTest, ACutOffRecoveryIsCalledOffByANo) {
       continue;
     }
     ASSERT_FALSE(second);
-    called_off += second.error().message.find("called off") != std::string::npos ? 1 : 0;
+    called_off += second.error().message.find("is cancelled") != std::string::npos ? 1 : 0;
     const Found found = Look(files);
     EXPECT_EQ(found.cluster->group_id(), kOldGroup) << n;
     const Status starts =

@@ -3,7 +3,7 @@
 almanac_library(wire
   SOURCES protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
           data_reader.cc entry_codec.cc protobuf/field_reader.cc protobuf/layout.cc response_codec.cc
-          snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc
+          snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc backup_codec.cc
   DEPS almanac_base almanac_model)
 
 # Code that protoc makes of proto/almanac. The tables of the codecs do without it: it is the second opinion that the

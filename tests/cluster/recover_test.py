@@ -60,7 +60,7 @@ class Recovering(unittest.TestCase):
             done = recover(left, "-y")
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn(dead.http, done.stdout)
-            self.assertIn("never came here and is lost", done.stdout)
+            self.assertIn("changes that the other members acknowledged after log entry", done.stdout)
             again = recover(left, "-y")
             self.assertEqual(again.returncode, 0, again.stderr)
             self.assertIn("nothing to recover", again.stdout)

@@ -1,0 +1,147 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "apps/influxd_meta/import_command.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include <unistd.h>
+
+#include "base/text/base64.h"
+#include "credentials/token.h"
+#include "daemon/tls_parts.h"
+#include "offline/import.h"
+#include "offline/import_source.h"
+
+namespace almanac::apps {
+namespace {
+
+/// The content of a file without its final line end.
+Result<std::string> ReadCredential(FileSystem& files, const std::string& path) {
+  auto text = ReadFile(files, path, 64 * limits::kKiB);
+  if (text && text->ends_with('\n')) text->pop_back();
+  if (text && text->ends_with('\r')) text->pop_back();
+  return text;
+}
+
+Result<std::string> SourceAuthorization(const ImportFlags& flags, const server::MetaConfig& meta,
+                                        const OfflineEnvironment& environment) {
+  if (!flags.user.empty()) {
+    const auto password = ReadCredential(environment.files, flags.password_file);
+    if (!password) return Annotate(password.error(), "-pwd-file");
+    return "Basic " + Base64Encode(flags.user + ":" + *password, Base64::kStandard);
+  }
+  Result<std::string> secret = meta.internal_shared_secret;
+  if (!flags.secret_file.empty()) secret = ReadCredential(environment.files, flags.secret_file);
+  if (!secret) return Annotate(secret.error(), "-secret-file");
+  if (secret->empty()) return std::string();
+  return credentials::InternalAuthorization(*secret, environment.clock.WallNow());
+}
+
+Status TellNextStep(ImportSource& source, const model::PublicState& state, Operator& caller) {
+  const auto leader = source.Leader(*state.meta_nodes);
+  if (!leader) return tl::unexpected(leader.error());
+  if (leader->empty()) {
+    caller.Tell("The source knows no leader. Import from the server that was the leader last.");
+  } else if (state.meta_nodes->nodes.size() == 1) {
+    caller.Tell(
+        "The old cluster has one meta server, which always accepts writes. Stop the data "
+        "nodes, then import with -force.");
+  } else {
+    caller.Tell("The old cluster still accepts writes. Its leader is " + *leader +
+                ". Stop its other meta servers, then import -from " + *leader + ".");
+  }
+  return {};
+}
+
+Result<model::PublicState> ReadFromServer(const ImportFlags& flags, const server::MetaConfig& meta,
+                                          const OfflineEnvironment& environment) {
+  auto authorization = SourceAuthorization(flags, meta, environment);
+  if (!authorization) return tl::unexpected(authorization.error());
+  const bool uses_tls = flags.uses_tls.value_or(meta.https_enabled);
+  http::ClientOptions options;
+  if (uses_tls) {
+    options.tls.insecure = flags.skips_verification || meta.https_insecure_tls;
+    options.tls.ca_file = flags.ca_file.empty() ? meta.https_ca_certificate : flags.ca_file;
+  }
+  const auto client = http::Client::Create(environment.clock, options);
+  if (!client) return tl::unexpected(client.error());
+  ImportSource source({flags.from, uses_tls, std::move(*authorization)}, **client,
+                      environment.clock);
+  if (!flags.is_dry_run) return flags.is_forced ? source.Read() : source.ReadFinal();
+  auto state = source.Read();
+  if (!state) return state;
+  if (const Status told = TellNextStep(source, *state, environment.caller); !told) {
+    return tl::unexpected(told.error());
+  }
+  return state;
+}
+
+/// Checks the meta directory or, if it is missing, the directory in which it would be created.
+Status CheckWritable(const std::string& meta_directory, const OfflineEnvironment& environment) {
+  std::error_code ignored;
+  std::filesystem::path path = std::filesystem::absolute(meta_directory, ignored);
+  while (!std::filesystem::exists(path, ignored) && path.has_relative_path()) {
+    path = path.parent_path();
+  }
+  if (::access(path.c_str(), W_OK | X_OK) != 0) {
+    return Fail(ErrorCode::kDenied, "this user cannot write to " + path.string() + "; create " +
+                                        meta_directory + " and give it to the server's user");
+  }
+  const auto status = environment.files.Stat(path.string());
+  if (::geteuid() == 0 && status && !status->owned_by_self) {
+    environment.caller.Tell("warning: " + meta_directory +
+                            " will belong to root; if the server runs as another user, run the "
+                            "import as that user");
+  }
+  return {};
+}
+
+/// The checks that the server makes on its configuration when it starts.
+Status CheckServerCanStart(const server::Config& config, const Clock& clock) {
+  if (const auto tls = LoadTls(config, clock); !tls) return tl::unexpected(tls.error());
+  return server::CheckExposure(config);
+}
+
+void WarnIfAddressIsNew(const model::PublicState& state, const ImportTarget& target,
+                        Operator& caller) {
+  const auto& servers = state.meta_nodes->nodes;
+  const auto same = std::ranges::find(servers, target.http_address, &model::Node::http_address);
+  if (servers.empty() || same != servers.end()) return;
+  caller.Tell("warning: this server advertises " + target.http_address +
+              ", but the data nodes know the meta servers by addresses such as " +
+              servers.front().http_address + "; check hostname and http-bind-address");
+}
+
+/// Everything that precedes the first write.
+Result<model::PublicState> PrepareImport(const ImportFlags& flags, const server::Config& config,
+                                         const ImportTarget& target,
+                                         const OfflineEnvironment& environment) {
+  Status checked = CheckImportTarget(target, environment);
+  if (checked) checked = CheckWritable(target.meta_directory, environment);
+  // A real import may lack variables that the service manager gives to the server.
+  if (checked && flags.is_dry_run) checked = CheckServerCanStart(config, environment.clock);
+  if (!checked) return tl::unexpected(checked.error());
+  return flags.from.empty() ? ReadBackupFile(environment.files, flags.file)
+                            : ReadFromServer(flags, config.meta, environment);
+}
+
+}  // namespace
+
+Status RunImportCommand(const ImportFlags& flags, const server::Config& config,
+                        const OfflineEnvironment& environment) {
+  const ImportTarget target{config.meta.dir, config.AdvertisedHttpAddress(),
+                            config.AdvertisedRaftAddress()};
+  auto state = PrepareImport(flags, config, target, environment);
+  if (!state) return Fail(state.error().code, state.error().message + ". Nothing has been changed");
+  WarnIfAddressIsNew(*state, target, environment.caller);
+  if (!flags.is_dry_run) return Import(std::move(*state), target, environment);
+  environment.caller.Tell("Dry run passed: would import " + SummarizeMetadata(*state) + " into " +
+                          target.meta_directory + ". Nothing has been changed.");
+  return {};
+}
+
+}  // namespace almanac::apps
