@@ -22,7 +22,7 @@ const FlagSpec<CommandFlags> kWaitFlag = {
 
 constexpr std::array kOurCommands = {"backup",          "check-config", "completion", "config",
                                      "health",          "leases",       "manual",     "raft",
-                                     "transfer-leader", "watch"};
+                                     "transfer-leader", "watch",        "restore"};
 
 constexpr std::array kCommandsWithAdmin = {"check-config", "completion", "config", "manual",
                                            "remove-meta",  "show",       "token"};
@@ -98,6 +98,14 @@ std::vector<Command> MakeCommands() {
        {{"force", "", "delete it even if it is the only copy", &CommandFlags::force}},
        RemoveShard,
        &kRemoveShardChange},
+      {"restore",
+       "<file>",
+       "replace the metadata of a running cluster with a backup",
+       {{"meta-only-overwrite-force", "", "overwrite the metadata and restore no points; required",
+         &CommandFlags::force},
+        {"dry-run", "", "list what would be dropped, and change nothing", &CommandFlags::dry_run},
+        {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+       Restore},
       {"show", "", "show the nodes of the cluster", {}, Show},
       {"show-shards",
        "",

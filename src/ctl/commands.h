@@ -144,6 +144,8 @@ CommandResult RemoveMeta(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments);
 CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments);
+CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
+                      const Arguments& arguments);
 CommandResult Show(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
 CommandResult ShowConfig(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments);

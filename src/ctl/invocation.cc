@@ -95,7 +95,8 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question,
   request.url = std::string(Scheme(question)) + "://" + address + path;
   request.headers.Set("User-Agent", "InfluxDB Cluster Client");
   if (question.method == "POST") {
-    request.headers.Set("Content-Type", "application/x-www-form-urlencoded");
+    request.headers.Set("Content-Type", question.body.empty() ? "application/x-www-form-urlencoded"
+                                                              : "application/octet-stream");
   }
   if (!question.is_anonymous) Authorize(request.headers);
   request.body = body;
@@ -178,7 +179,7 @@ tl::expected<http::ClientResponse, Refusal> Invocation::Attempt(const Question& 
                                                                 Deadline deadline) {
   std::string address = question.address;
   std::string path = question.path;
-  const std::string body = Encode(question.form);
+  const std::string body = question.body.empty() ? Encode(question.form) : question.body;
   for (int redirects = 0; redirects <= kRedirectsMax; ++redirects) {
     auto response = SendOnce(question, address, path, body, deadline);
     const Destination to{environment_.clock, address, WantedAt(question, address)};

@@ -96,6 +96,8 @@ struct Question {
   bool has_other_scheme = false;
   /// One shard takes some 500 bytes in /show-shards, and clusters have millions.
   std::size_t max_response_bytes = 1024 * limits::kMiB;
+  /// A binary request body, sent instead of `form`.
+  std::string body = {};
 };
 
 /// What a server answered that is no success.

@@ -143,10 +143,10 @@ TEST(CtlArguments, OfWhatTheOriginalLacksEndWith2) {
   EXPECT_EQ(complaint({"health", "x"}), "health: unexpected extra arguments: [x]\n");
   EXPECT_EQ(complaint({"raft", "x"}), "raft: unexpected extra arguments: [x]\n");
   EXPECT_EQ(complaint({"transfer-leader", "a", "b"}), "transfer-leader: unknown argument: b\n");
-  EXPECT_EQ(complaint({"backup"}), "backup: the directory to save to is needed\n");
+  EXPECT_EQ(complaint({"backup"}), "backup: the destination directory is required\n");
   EXPECT_EQ(complaint({"backup", "-strategy", "full", "a"}),
-            "backup: only the metadata can be saved here, and not the points\nsay -strategy "
-            "only-meta, and save the points on the data nodes: influxd backup\n");
+            "backup: only the metadata can be backed up, not the points\nadd -strategy only-meta, "
+            "and back up the points with file system snapshots of the data nodes\n");
   EXPECT_EQ(complaint({"-timeout", "-1s", "show"}), "invalid -timeout: must not be negative\n");
   const Ran nobody = Call("influxd-ctl", {"-bind", kNobody, "health"});
   EXPECT_EQ(nobody.status, 1);
@@ -169,7 +169,8 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
     // What asks nobody, and what looks for nodes at this machine's own ports.
     const bool asks = name != "manual" && name != "completion" && name != "token" &&
                       name != "config" && name != "check-config";
-    if (!asks || name == "leave") continue;
+    // restore reads its file first; tests/cluster/restore_test.py covers its errors.
+    if (!asks || name == "leave" || name == "restore") continue;
     std::vector<std::string> line = {"-bind", kNobody, name, "-o", "json"};
     if (name == "remove-meta") line.emplace_back("-y");
     if (const auto more = arguments.find(name); more != arguments.end()) {

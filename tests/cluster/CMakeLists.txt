@@ -38,6 +38,8 @@ set_tests_properties(cluster_rollout_30_test PROPERTIES LABELS "cluster;long" TI
                      ENVIRONMENT ALMANAC_ROLLOUTS=30)
 almanac_cluster_test(address_test 180)
 almanac_cluster_test(recover_test 240)
+almanac_cluster_test(import_test 120)
+almanac_cluster_test(restore_test 120)
 almanac_cluster_test(input_test 120)
 almanac_cluster_test(auth_test 240)
 almanac_cluster_test(exactly_once_test 240)

@@ -1,14 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// influxd-ctl backup: saves the metadata of the whole cluster to a file that influxd-meta import
-// takes. Text and file name are those of InfluxDB Enterprise; the open original has no backup.
+// influxd-ctl backup: saves the metadata of the whole cluster to a file for influxd-meta import and
+// influxd-ctl restore. Text and file name are those of InfluxDB Enterprise; the open original has
+// no backup.
 #include <ostream>
 
 #include "base/check.h"
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
-#include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
+#include "ctl/current_metadata.h"
+#include "wire/backup_codec.h"
 
 namespace almanac::ctl {
 namespace {
@@ -16,13 +18,15 @@ namespace {
 constexpr std::string_view kOnlyMeta = "only-meta";
 
 CommandResult CheckBackup(const CommandFlags& flags, const Arguments& arguments) {
-  if (auto taken = TakeArguments(arguments, {"the directory to save to is needed"}); !taken) {
+  if (auto taken = TakeArguments(arguments, {"the destination directory is required"}); !taken) {
     return taken;
   }
   if (flags.strategy == kOnlyMeta) return {};
   // Whoever expects the points as well must not find out after a loss.
-  CommandError error{true, "only the metadata can be saved here, and not the points", ""};
-  error.next = "say -strategy only-meta, and save the points on the data nodes: influxd backup";
+  CommandError error{true, "only the metadata can be backed up, not the points", ""};
+  error.next =
+      "add -strategy only-meta, and back up the points with file system snapshots of the data "
+      "nodes";
   return tl::unexpected(std::move(error));
 }
 
@@ -34,29 +38,20 @@ std::string FileName(WallTime now) {
   return name + ".meta";
 }
 
-/// What the leader has after a read barrier; an error where passwords are missing in it.
-tl::expected<http::ClientResponse, CommandError> FetchMetadata(Invocation& invocation,
-                                                               MetaIndex* index) {
-  Question question;
-  question.address = invocation.flags().bind;
-  question.path = "/?index=0&consistent=true";
-  question.max_response_bytes = client::kSnapshotBytesMax;
-  auto response = invocation.Send(question);
-  if (!response) return Failed(invocation, response.error());
-  const auto answer = client::ParseSnapshot(*response);
-  if (!answer) return OperationError(question.address + ": " + answer.error().message);
-  *index = answer->cluster->index();
-  std::string without_hash;
-  answer->cluster->public_state().users.ForEach([&](const model::User& user) {
-    if (user.hash.empty()) without_hash = user.name;
-  });
-  if (without_hash.empty()) return std::move(*response);
-  CommandError error{false,
-                     question.address + " shows no password of user \"" + without_hash + "\"", ""};
-  error.next =
-      "servers show them to the cluster's own token alone: -auth-type jwt, -secret "
-      "<internal-shared-secret>, and no -user; if that was given, set this user's password anew";
-  return tl::unexpected(std::move(error));
+/// An error if password hashes are missing.
+tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
+  auto current = ReadCurrentMetadata(invocation);
+  if (!current) return current;
+  if (const auto user = wire::FindUserWithoutHash(current->state)) {
+    return tl::unexpected(CommandError{
+        false, current->server + " sent no password hash for user \"" + *user + "\"",
+        "authenticate with -auth-type jwt -secret <internal-shared-secret> and without -user; if "
+        "you did, set this user's password again"});
+  }
+  if (!current->is_confirmed) {
+    invocation.Warn(current->server + " knows no leader, so its metadata may be out of date");
+  }
+  return current;
 }
 
 }  // namespace
@@ -69,16 +64,15 @@ CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
   FileSystem& files = *environment.files;
   const Instant began = environment.clock.Now();
   const std::string& directory = arguments[0];
-  MetaIndex index;
-  const auto fetched = FetchMetadata(invocation, &index);
+  const auto fetched = FetchMetadata(invocation);
   if (!fetched) return NewError(fetched.error());
-  const std::string bytes = std::to_string(fetched->body.size());
+  const std::string bytes = std::to_string(fetched->bytes.size());
   invocation.out() << "Backing up meta data... Done. " << bytes << " bytes transferred\n";
   const Status made = files.MakeDirectory(directory);
   const std::string name = FileName(environment.clock.WallNow());
   // With the dot it may be a link to a directory.
   const Status saved = made || made.error().code == ErrorCode::kExists
-                           ? ReplaceFile(files, directory + "/.", name, fetched->body)
+                           ? ReplaceFile(files, directory + "/.", name, fetched->bytes)
                            : made;
   if (!saved) return NewError(OperationError(saved.error().message).value());
   invocation.out() << "Backed up to " << directory << " in "
@@ -86,8 +80,8 @@ CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
                    << " bytes\n";
   invocation.SetAnswer(JsonObject()
                            .Text("path", JoinPath(directory, name))
-                           .Number("bytes", fetched->body.size())
-                           .Number("index", index.value())
+                           .Number("bytes", fetched->bytes.size())
+                           .Number("index", fetched->state.index.value())
                            .ToString());
   return {};
 }

@@ -1,0 +1,230 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// influxd-ctl restore: replaces the metadata of a running cluster with a backup. It uses only
+// requests that both Almanac and the reference serve.
+#include <functional>
+
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <set>
+#include <utility>
+
+#include "base/check.h"
+#include "base/os/await.h"
+#include "client/cache/snapshot_answer.h"
+#include "ctl/commands.h"
+#include "ctl/current_metadata.h"
+#include "ctl/dry_run/restore_plan.h"
+#include "ctl/output/table.h"
+#include "http/url.h"
+#include "model/commands.h"
+#include "wire/backup_codec.h"
+#include "wire/command_codec.h"
+#include "wire/response_codec.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// For an election after the servers have started, and for followers to apply the restore.
+constexpr std::chrono::seconds kRestoreWait{30};
+constexpr std::chrono::milliseconds kRestorePollInterval{100};
+constexpr std::chrono::seconds kRestoreProbeTimeout{3};
+
+tl::unexpected<CommandError> NotRestored(const std::string& reason, std::string next = "") {
+  return tl::unexpected(CommandError{false, reason + "; nothing was restored", std::move(next)});
+}
+
+/// One run of the command, from the first read of the cluster on.
+class RestoreRun {
+ public:
+  RestoreRun(Invocation& invocation, const CommandFlags& flags, model::PublicState backup)
+      : invocation_(invocation), flags_(flags), backup_(std::move(backup)) {}
+
+  CommandResult Run() {
+    if (auto read = ReadLive(); !read) return read;
+    static_cast<void>(ListNewLosses());
+    if (losses_.empty()) invocation_.out() << "Would drop nothing from the running cluster\n";
+    if (flags_.dry_run) {
+      invocation_.out() << "Dry run: nothing was restored\n";
+      invocation_.SetAnswer(JsonObject()
+                                .Text("command", "restore")
+                                .Flag("dry_run", true)
+                                .Texts("would", losses_)
+                                .Texts("against", {})
+                                .ToString());
+      return {};
+    }
+    if (!flags_.yes &&
+        !invocation_.Confirm("Overwrite the metadata of the cluster at " + live_.server + "?")) {
+      return NotRestored("not confirmed");
+    }
+    if (auto read = ReadLiveAgain(); !read) return read;
+    if (ListNewLosses() && !flags_.yes) {
+      return NotRestored("the metadata changed after the listing",
+                         "run the command again, and review the new list");
+    }
+    return Write();
+  }
+
+ private:
+  [[nodiscard]] bool Poll(const std::function<bool()>& is_done) {
+    const Clock& clock = invocation_.environment().clock;
+    const Duration timeout = invocation_.flags().timeout;
+    return PollUntil(clock, clock.Now() + (timeout > Duration::zero() ? timeout : kRestoreWait),
+                     kRestorePollInterval, is_done);
+  }
+
+  /// Waits for a leader. Until it has one, Almanac responds with 503, and the reference with 400
+  /// if it requires authentication, because it has not loaded its users yet.
+  CommandResult ReadLive() {
+    tl::expected<CurrentMetadata, CommandError> read;
+    static_cast<void>(Poll([&] {
+      read = ReadCurrentMetadata(invocation_);
+      return read ? read->is_confirmed : read.error().status != 503 && read.error().status != 400;
+    }));
+    if (!read) return tl::unexpected(read.error());
+    if (!read->is_confirmed) {
+      return NotRestored(read->server + " knows no leader",
+                         "start a majority of the meta servers, or form the cluster with add-meta");
+    }
+    live_ = std::move(*read);
+    return {};
+  }
+
+  /// The reference has no read barrier. A command that changes nothing takes its place: when it
+  /// returns, the leader has replayed its log, and the next command gets the next Index.
+  CommandResult ReadLiveAgain() {
+    if (!live_.is_almanac) {
+      if (const auto passed = Execute(model::UpdateNode{}); !passed) {
+        return NotRestored(passed.error().message, passed.error().next);
+      }
+    }
+    return ReadLive();
+  }
+
+  /// Prints the losses that were not printed before, and returns whether there are any.
+  [[nodiscard]] bool ListNewLosses() {
+    const std::set<std::string> listed(losses_.begin(), losses_.end());
+    losses_ = RestoreLosses(live_.state, backup_);
+    // The list must precede the prompt, which -o json writes to standard error.
+    const bool prompts_on_stderr =
+        invocation_.output() == Output::kJson && !flags_.yes && !flags_.dry_run;
+    std::ostream& out = prompts_on_stderr ? invocation_.environment().err : invocation_.out();
+    bool has_new = false;
+    for (const std::string& loss : losses_) {
+      if (listed.contains(loss)) continue;
+      out << "Would " << PrintableText(loss) << "\n";
+      has_new = true;
+    }
+    return has_new;
+  }
+
+  /// The Index after the command.
+  tl::expected<MetaIndex, CommandError> Execute(const model::Command& command) {
+    Question question;
+    question.method = "POST";
+    question.address = live_.server;
+    question.path = "/execute";
+    question.body = wire::EncodeCommand(command);
+    const std::string check = "the command may have been applied; run the restore again";
+    const auto body = invocation_.Ask(question);
+    if (!body) {
+      const bool is_unknown = body.error().status == 0 || body.error().status >= 500;
+      return Failed(invocation_, body.error(), is_unknown ? check : "");
+    }
+    const auto response = wire::DecodeResponse(*body);
+    if (response && !response->error && response->index) return *response->index;
+    const std::string cause =
+        response ? response->error.value_or("the response has no Index") : response.error().message;
+    return tl::unexpected(CommandError{false, live_.server + ": " + cause, check});
+  }
+
+  CommandResult Write() {
+    const auto index = Execute(model::SetData{
+        std::make_shared<const model::PublicState>(RestoredState(live_.state, backup_))});
+    if (!index) return tl::unexpected(index.error());
+    invocation_.Report("Restored the metadata at Index " + std::to_string(index->value()),
+                       JsonObject().Number("index", index->value()).Texts("changes", losses_));
+    if (*index > live_.state.index.Next()) {
+      invocation_.Warn(
+          "other clients sent commands during the restore; their changes may be overwritten, "
+          "although they are not listed");
+    }
+    if (backup_.index > *index) {
+      invocation_.Warn("the backup has a higher Index (" + std::to_string(backup_.index.value()) +
+                       "); restart every data node that has run since the backup was taken");
+    }
+    return AwaitFollowers(*index);
+  }
+
+  /// Nothing if the server does not respond.
+  std::optional<MetaIndex> IndexAt(const std::string& server) {
+    if (!http::ParseHostPort(server)) return std::nullopt;
+    // The restore may have changed the caller's password. Both servers name their Index anyway.
+    Question question;
+    question.address = server;
+    question.path = "/status";
+    question.is_probe = true;
+    question.patience = kRestoreProbeTimeout;
+    question.or_expected = backup_.users.summary().admin_count > 0 ? 401 : 400;
+    const auto response = invocation_.Send(question);
+    if (response) return client::IndexOf(*response).value_or(MetaIndex());
+    return response.error().status == 0 ? std::nullopt : std::optional(MetaIndex());
+  }
+
+  /// A data node that starts reads from any meta server, so each must have the restored metadata.
+  CommandResult AwaitFollowers(MetaIndex index) {
+    std::set<std::string> behind;
+    for (const model::Node& node : live_.state.meta_nodes->nodes) behind.insert(node.http_address);
+    const bool have_applied = Poll([&] {
+      std::erase_if(behind, [&](const std::string& server) {
+        const std::optional<MetaIndex> applied = IndexAt(server);
+        if (applied) return *applied >= index;
+        invocation_.Warn(server +
+                         " does not respond; keep data nodes away from it until it has caught up");
+        return true;
+      });
+      return behind.empty();
+    });
+    if (have_applied) return {};
+    return tl::unexpected(CommandError{
+        false, "the metadata was restored, but " + *behind.begin() + " has not applied it yet",
+        "keep data nodes away from that server until it has caught up"});
+  }
+
+  Invocation& invocation_;
+  const CommandFlags& flags_;
+  const model::PublicState backup_;
+  CurrentMetadata live_;
+  std::vector<std::string> losses_;
+};
+
+CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
+                             const Arguments& arguments) {
+  if (auto taken = TakeArguments(arguments, {"the backup file is required"}); !taken) return taken;
+  if (!flags.force) {
+    return tl::unexpected(CommandError{true, "only the metadata can be restored, not the points",
+                                       "add -meta-only-overwrite-force before the file name"});
+  }
+  CHECK(invocation.environment().files != nullptr);
+  const std::string& path = arguments[0];
+  const auto bytes = ReadFile(*invocation.environment().files, path, client::kSnapshotBytesMax);
+  if (!bytes) {
+    return NotRestored(bytes.error().message, "name a .meta file that influxd-ctl backup wrote");
+  }
+  auto backup = wire::DecodeBackup(*bytes, path);
+  if (!backup) return NotRestored(backup.error().message);
+  return RestoreRun(invocation, flags, std::move(*backup)).Run();
+}
+
+}  // namespace
+
+CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
+                      const Arguments& arguments) {
+  const CommandResult done = ReadAndRestore(invocation, flags, arguments);
+  return done ? done : CommandResult(NewError(done.error()));
+}
+
+}  // namespace almanac::ctl

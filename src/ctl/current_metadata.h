@@ -1,0 +1,30 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads the newest metadata of a running cluster, Almanac's or the reference's.
+//
+// Layer: ctl.
+#pragma once
+
+#include <string>
+
+#include "ctl/commands.h"
+#include "model/cluster.h"
+
+namespace almanac::ctl {
+
+struct CurrentMetadata {
+  std::string bytes;  ///< As the server sent them.
+  model::PublicState state;
+  std::string server;  ///< The address to send changes to.
+  bool is_almanac = false;
+  /// False if the server is the reference's and knows no leader.
+  bool is_confirmed = false;
+};
+
+/// Almanac responds after a read barrier. The reference has none and serves each server's own copy,
+/// so its leader is asked.
+[[nodiscard]] tl::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(
+    Invocation& invocation);
+
+}  // namespace almanac::ctl
