@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # What is installed where, and the Debian packages: almanac-meta (server), almanac-ctl (tool), libalmanac-dev (client).
-# `cmake --build build/release --target packages` puts the packages into build/release/packages/.
+# `./dev install` installs below a prefix, and `./dev package` puts the packages into build/release/packages/.
 
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
@@ -39,6 +39,18 @@ add_custom_command(
   COMMENT "Bundling libalmanac.a")
 add_custom_target(almanac_bundle ALL DEPENDS ${CMAKE_BINARY_DIR}/bundle/libalmanac.a)
 
+set(crate_licences ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
+add_custom_command(
+  OUTPUT ${crate_licences}
+  COMMAND ${CMAKE_COMMAND} -E env CARGO=${ALMANAC_CARGO} ${CMAKE_SOURCE_DIR}/scripts/engine_notices --texts ${crate_licences}
+  DEPENDS ${CMAKE_SOURCE_DIR}/scripts/engine_notices ${CMAKE_SOURCE_DIR}/engine/Cargo.lock almanac_engine_build
+  COMMENT "Collecting the licence texts of the Rust crates"
+  VERBATIM)
+add_custom_target(almanac_notices ALL DEPENDS ${crate_licences})
+# Everything that an installation needs, and no test or benchmark.
+add_custom_target(almanac_installable)
+add_dependencies(almanac_installable influxd-meta influxd-ctl almanac_bundle almanac_notices)
+
 set(ALMANAC_INCLUDE_DIR ${CMAKE_INSTALL_INCLUDEDIR})
 set(ALMANAC_LIBRARY_DIR ${CMAKE_INSTALL_LIBDIR})
 configure_package_config_file(
@@ -54,20 +66,16 @@ configure_file(${CMAKE_SOURCE_DIR}/packaging/almanac.pc.in ${CMAKE_BINARY_DIR}/b
 
 install(TARGETS influxd-meta RUNTIME COMPONENT server)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-meta.8.gz DESTINATION share/man/man8 COMPONENT server)
-# One that is there is the operator's. CPack learns from the list that the file lies outside the prefix.
-install(CODE "
-  set(configuration /etc/influxdb/influxdb-meta.conf)
-  list(APPEND CMAKE_ABSOLUTE_DESTINATION_FILES \${configuration})
-  if(EXISTS \"\$ENV{DESTDIR}\${configuration}\")
-    message(STATUS \"Kept: \$ENV{DESTDIR}\${configuration}\")
-  else()
-    file(INSTALL \"${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf\" DESTINATION /etc/influxdb RENAME influxdb-meta.conf
-         PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ)
-  endif()" COMPONENT server)
-install(FILES ${CMAKE_SOURCE_DIR}/packaging/influxd-meta.service DESTINATION lib/systemd/system COMPONENT server)
-foreach(page install cluster migrate security monitoring backup troubleshooting configuration http_api)
-  install(FILES ${CMAKE_SOURCE_DIR}/docs/${page}.md DESTINATION share/doc/almanac-meta COMPONENT server)
-endforeach()
+# The reference's package owns /etc/influxdb/influxdb-meta.conf, so ours ships a sample that postinst copies.
+install(FILES ${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf DESTINATION share/almanac RENAME influxdb-meta.conf
+        COMPONENT server)
+configure_file(${CMAKE_SOURCE_DIR}/packaging/install_service.cmake.in ${CMAKE_BINARY_DIR}/bundle/install_service.cmake @ONLY)
+install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_service.cmake COMPONENT server)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/proto DESTINATION share/almanac COMPONENT server)
+install(FILES ${CMAKE_SOURCE_DIR}/docs/openapi.yaml ${CMAKE_SOURCE_DIR}/docs/openapi_admin.yaml
+        DESTINATION share/almanac COMPONENT server)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/almanac-meta COMPONENT server)
+install(FILES ${crate_licences} DESTINATION share/doc/almanac-meta COMPONENT server)
 
 install(TARGETS influxd-ctl RUNTIME COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)
@@ -89,8 +97,8 @@ foreach(pair server:almanac-meta tool:almanac-ctl client:libalmanac-dev)
   list(GET pair 0 component)
   list(GET pair 1 package)
   install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/${package} RENAME copyright COMPONENT ${component})
-  install(FILES ${CMAKE_SOURCE_DIR}/NOTICE ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/${package}
-          COMPONENT ${component})
+  install(FILES ${CMAKE_SOURCE_DIR}/NOTICE ${CMAKE_SOURCE_DIR}/THIRD_PARTY.md ${CMAKE_SOURCE_DIR}/CHANGELOG.md
+          DESTINATION share/doc/${package} COMPONENT ${component})
   string(TOUPPER ${component} upper)
   set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${package})
 endforeach()
@@ -108,20 +116,21 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
-set(CPACK_COMPONENT_SERVER_DESCRIPTION "Metadata server of a clustered InfluxDB 1.x\n Agrees by Raft on databases, retention policies, shard groups, users and nodes.")
+set(CPACK_COMPONENT_SERVER_DESCRIPTION "Metadata server of a clustered InfluxDB 1.x\n Replicates databases, retention policies, shard groups, users and nodes with Raft.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS passwd)
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS almanac-ctl)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONFLICTS influxdb-meta)
 set(debian ${CMAKE_SOURCE_DIR}/packaging/debian)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
-    "${debian}/postinst;${debian}/prerm;${debian}/postrm;${debian}/conffiles")
+    ${debian}/meta/preinst ${debian}/meta/postinst ${debian}/meta/prerm ${debian}/meta/postrm)
 
-set(CPACK_COMPONENT_TOOL_DESCRIPTION "Operator's tool for the metadata servers of a clustered InfluxDB 1.x\n As influxd-ctl and as influxd_ctl.")
+set(CPACK_COMPONENT_TOOL_DESCRIPTION "Operator's tool for the metadata servers of a clustered InfluxDB 1.x\n Installed as influxd-ctl and as influxd_ctl.")
 set(CPACK_DEBIAN_TOOL_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_TOOL_PACKAGE_CONFLICTS influxdb-meta)
+set(CPACK_DEBIAN_TOOL_PACKAGE_CONTROL_EXTRA ${debian}/ctl/preinst ${debian}/ctl/postrm)
 
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION "Client library of the metadata plane of a clustered InfluxDB 1.x\n Headers, a static library, CMake and pkg-config files.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)
@@ -130,7 +139,7 @@ include(CPack)
 
 add_custom_target(packages
   COMMAND ${CMAKE_CPACK_COMMAND} --config ${CMAKE_BINARY_DIR}/CPackConfig.cmake
-  DEPENDS influxd-meta influxd-ctl almanac_bundle
+  DEPENDS almanac_installable
   WORKING_DIRECTORY ${CMAKE_BINARY_DIR}
   COMMENT "Packing"
   VERBATIM)

@@ -8,7 +8,8 @@ add_library(almanac STATIC
   api/meta_client_servers.cc api/meta_client_shards.cc api/meta_client_users.cc api/metadata.cc
   api/metadata_views.cc cache/poller.cc rpc/router.cc
   cache/saved_state.cc rpc/server_list.cc rpc/session.cc rpc/shared_connections.cc cache/snapshot_answer.cc cache/snapshot_cell.cc)
-target_include_directories(almanac PUBLIC ${CMAKE_SOURCE_DIR}/include PRIVATE ${CMAKE_SOURCE_DIR}/src)
+target_include_directories(almanac PUBLIC ${PROJECT_SOURCE_DIR}/include PRIVATE ${PROJECT_SOURCE_DIR}/src)
+add_library(almanac::almanac ALIAS almanac)
 target_compile_options(almanac PRIVATE ${ALMANAC_WARNINGS})
 almanac_precompile(almanac almanac_common_headers)
 almanac_keep_planted_sources_apart()

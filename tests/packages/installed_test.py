@@ -66,9 +66,11 @@ class Installed(unittest.TestCase):
                      "share/bash-completion/completions/influxd_ctl",
                      lib + "/libalmanac.a", lib + "/pkgconfig/almanac.pc", lib + "/cmake/almanac/almanac-config.cmake",
                      lib + "/cmake/almanac/almanac-config-version.cmake", "include/almanac/meta_client.h",
-                     "share/doc/libalmanac-dev/main.cc", "share/doc/almanac-meta/copyright"):
+                     "share/doc/libalmanac-dev/main.cc", "share/doc/almanac-meta/copyright",
+                     "share/doc/almanac-meta/migrate.md", "share/doc/almanac-meta/THIRD_PARTY_CRATES.txt",
+                     "share/almanac/proto/almanac/command.proto", "share/almanac/openapi.yaml"):
             self.assertTrue(os.path.getsize(self.path(path)) > 0, path)
-        configuration = os.path.join(self.root, "etc/influxdb/influxdb-meta.conf")
+        configuration = self.path("etc/influxdb/influxdb-meta.conf")
         self.assertEqual(stat.S_IMODE(os.stat(configuration).st_mode), 0o640)
         with open(os.path.join(harness.ROOT, "conf", "influxd-meta.conf"), encoding="utf-8") as ours, \
                 open(configuration, encoding="utf-8") as theirs:
@@ -78,14 +80,24 @@ class Installed(unittest.TestCase):
                 self.assertIn(".TH", f.read())
         self.assertIn("Usage: influxd_ctl ", run(self.path("bin/influxd_ctl"), "--help"))
 
+    def test_nothing_is_outside_the_prefix_and_the_unit_points_into_it(self):
+        for prefix in ("/opt/there", "/usr"):
+            with tempfile.TemporaryDirectory(dir=self.root) as root:
+                run(SETTINGS["cmake"], "--install", SETTINGS["build"], "--prefix", prefix, env={**os.environ, "DESTDIR": root})
+                files = [os.path.join(folder, name) for folder, _, names in os.walk(root) for name in names]
+                self.assertEqual([path for path in files if not path.startswith(root + prefix + "/")], [])
+        with open(self.path("lib/systemd/system/influxd-meta.service"), encoding="utf-8") as f:
+            self.assertIn('ExecStart="/opt/there/bin/influxd-meta" run -config "/opt/there/etc/influxdb/influxdb-meta.conf"', f.read())
+
     def test_a_configuration_that_is_there_stays(self):
         with tempfile.TemporaryDirectory(dir=self.root) as root:
-            configuration = os.path.join(root, "etc/influxdb/influxdb-meta.conf")
+            configuration = os.path.join(root, "opt/etc/influxdb/influxdb-meta.conf")
             os.makedirs(os.path.dirname(configuration))
             with open(configuration, "w", encoding="utf-8") as f:
                 f.write('hostname = "the-operator-s"\n')
             os.utime(configuration, (0, 0))
-            run(SETTINGS["cmake"], "--install", SETTINGS["build"], "--component", "server", env={**os.environ, "DESTDIR": root})
+            run(SETTINGS["cmake"], "--install", SETTINGS["build"], "--component", "server", "--prefix", "/opt",
+                env={**os.environ, "DESTDIR": root})
             with open(configuration, encoding="utf-8") as f:
                 self.assertEqual(f.read(), 'hostname = "the-operator-s"\n')
 

@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The Debian packages, alone and beside a stand-in for the reference's package, which owns three of the same paths."""
+import os
+import stat
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+
+import harness  # noqa: E402
+import process_cluster as pc  # noqa: E402
+import scratch_root  # noqa: E402
+from scratch_root import CONFIG  # noqa: E402
+
+SHARED = ("usr/bin/influxd-meta", "usr/bin/influxd-ctl", CONFIG)
+DATA_NODE = ("usr/bin/influxd", "etc/influxdb/influxdb.conf")
+OURS = ("almanac-meta", "almanac-ctl")
+
+
+def reference_files(version):
+    return {path: f"# {path} of the reference {version}\n" for path in SHARED + DATA_NODE}
+
+
+def encoded(files):
+    return {path: text.encode() for path, text in files.items()}
+
+
+class Packages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="almanac-debian-")))
+        cls.ours = scratch_root.build_almanac(harness.BIN, cls.folder)
+        cls.reference = {version: scratch_root.build_stand_in(cls.folder, reference_files(version), version=version)
+                         for version in ("1", "2")}
+
+    def setUp(self):
+        self.root = scratch_root.Root(self.folder / self.id())
+
+    def assert_both_are_installed(self, version):
+        files = self.root.files()
+        for path in DATA_NODE:
+            self.assertEqual(files[path].decode(), reference_files(version)[path])
+        self.assertIn("C++20", scratch_root.run(self.root.path / "usr/bin/influxd-meta", "version"))
+        self.assertIn("restore", scratch_root.run(self.root.path / "usr/bin/influxd-ctl", "help"))
+        self.assertEqual(self.root.dpkg("--get-selections").split(),
+                         ["almanac-ctl", "install", "almanac-meta", "install", "influxdb-cluster", "install"])
+
+    def test_alone_they_ship_everything_and_run_a_cluster(self):
+        self.root.dpkg("-i", *self.ours)
+        path = self.root.path
+        self.assertRegex((path / "etc/passwd").read_text(), "^influxdb:")
+        self.assertEqual(stat.S_IMODE((path / CONFIG).stat().st_mode), 0o640)
+        source = Path(harness.ROOT)
+        for page in source.glob("docs/*.md"):
+            self.assertTrue((path / "usr/share/doc/almanac-meta" / page.name).is_file(), page)
+        for proto in source.glob("proto/almanac/*.proto"):
+            self.assertTrue((path / "usr/share/almanac/proto/almanac" / proto.name).is_file(), proto)
+        self.assertIn("openapi:", (path / "usr/share/almanac/openapi_admin.yaml").read_text())
+        self.assertRegex((path / "usr/share/doc/almanac-meta/THIRD_PARTY_CRATES.txt").read_text(),
+                         r"(?s)==== bytes .*Permission is hereby granted.*==== raft ")
+        with pc.Cluster(os.fspath(path / "usr/bin"), root=os.fspath(path / "cluster")) as cluster:
+            cluster.form()
+            pc.Writer(cluster.nodes).write(harness.create("packaged"))
+            self.assertIn("packaged", harness.names_in(harness.state_of(cluster.leader())))
+        (path / "var/lib/influxdb/meta/node.json").write_text("state")
+        self.root.dpkg("--purge", *OURS)
+        self.assertEqual((path / "var/lib/influxdb/meta/node.json").read_text(), "state")
+        self.assertEqual((path / "var/lib/dpkg/diversions").read_text(), "")
+
+    def test_after_the_reference(self):
+        self.root.dpkg("-i", self.reference["1"])
+        (self.root.path / CONFIG).write_text("# edited by the operator\n")
+        before = self.root.files()
+        for _ in ("install", "upgrade"):
+            self.root.dpkg("-i", *self.ours)
+            self.assert_both_are_installed("1")
+            self.assertEqual(self.root.files()[CONFIG], before[CONFIG])
+        (self.root.path / CONFIG).write_text("# edited for Almanac\n")
+        self.root.dpkg("--remove", *OURS)
+        self.assertEqual(self.root.files(), {**before, CONFIG + ".almanac": b"# edited for Almanac\n"})
+        self.root.dpkg("--purge", *OURS)
+        self.assertEqual(self.root.files(), before)
+
+    def test_before_the_reference_and_its_upgrade(self):
+        self.root.dpkg("-i", *self.ours)
+        configuration = self.root.files()[CONFIG]
+        for version in ("1", "2"):
+            self.root.dpkg("-i", self.reference[version])
+            self.assert_both_are_installed(version)
+            self.assertEqual(self.root.files()[CONFIG], configuration)
+        self.root.dpkg("--purge", *OURS)
+        self.assertEqual(self.root.files(), encoded(reference_files("2")))
+
+    def test_purging_the_reference_keeps_our_configuration(self):
+        self.root.dpkg("-i", self.reference["1"])
+        self.root.dpkg("-i", *self.ours)
+        before = self.root.files()
+        self.root.dpkg("--purge", "influxdb-cluster")
+        for path in SHARED:
+            self.assertEqual(self.root.files()[path], before[path])
+
+    def test_an_upgrade_from_the_package_that_owned_the_configuration(self):
+        old = {"usr/bin/influxd-meta": "# old\n", CONFIG: "# old\n"}
+        self.root.dpkg("-i", scratch_root.build_stand_in(self.folder, old, "almanac-meta", "0.0.1"))
+        (self.root.path / CONFIG).write_text("# edited by the operator\n")
+        self.root.dpkg("-i", *self.ours)
+        self.assertEqual([path for path in self.root.files() if path.endswith(".reference")], [])
+        self.root.dpkg("-i", self.reference["1"])
+        self.assert_both_are_installed("1")
+        self.assertEqual(self.root.files()[CONFIG], b"# edited by the operator\n")
+
+
+if __name__ == "__main__":
+    harness.main()

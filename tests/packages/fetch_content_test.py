@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A project outside the checkout gets the client library with FetchContent from a local git URL."""
+import json
+import shutil
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+
+import harness  # noqa: E402
+import process_cluster as pc  # noqa: E402
+from scratch_root import run  # noqa: E402
+
+CONSUMER = """cmake_minimum_required(VERSION 3.25)
+project(consumer CXX)
+list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR})
+include(FetchContent)
+FetchContent_Declare(almanac GIT_REPOSITORY %s GIT_TAG main)
+FetchContent_MakeAvailable(almanac)
+add_executable(consumer main.cc)
+target_link_libraries(consumer PRIVATE almanac::almanac)
+add_library(unrelated OBJECT unrelated.cc)
+"""
+SERVER_LIBRARIES = ("ZLIB", "tomlplusplus", "prometheus-cpp", "mimalloc", "Protobuf", "GTest", "rapidcheck")
+
+
+def configure(folder):
+    """Commits a copy of the working tree, so that uncommitted changes are tested too. Returns the build directory."""
+    repository, consumer = folder / "almanac", folder / "consumer"
+    shutil.copytree(harness.ROOT, repository, ignore=shutil.ignore_patterns(".*", "build", "target", "conformance"))
+    git = ("git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@localhost")
+    for command in (("init", "-b", "main"), ("add", "."), ("commit", "-m", "copy")):
+        run(*git, *command)
+    consumer.mkdir()
+    (consumer / "CMakeLists.txt").write_text(CONSUMER % repository.as_uri())
+    (consumer / "dependencies.cmake").write_text('message(FATAL_ERROR "the parent\'s module was included")')
+    (consumer / "unrelated.cc").touch()
+    shutil.copy(repository / "apps/almanac_example/main.cc", consumer)
+    run("cmake", "-S", consumer, "-B", folder / "build", "-G", "Ninja", "-DCMAKE_CXX_FLAGS=-O0",
+        "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON",
+        *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_LIBRARIES))
+    return folder / "build"
+
+
+class Configure(unittest.TestCase):
+    def test_only_the_library_is_added_and_the_parent_keeps_its_flags(self):
+        build = configure(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-fetch-"))))
+        rules = (build / "build.ninja").read_text()
+        for unwanted in ("cargo build", "-Werror", "_test", "influxd-meta", "almanac_server", "almanac_http_server"):
+            self.assertFalse(unwanted in rules, unwanted)
+        self.assertNotIn("CARGO", (build / "CMakeCache.txt").read_text())
+        commands = [entry["command"].split() for entry in json.loads((build / "compile_commands.json").read_text())]
+        (unrelated,) = [command for command in commands if "unrelated.dir" in command[-1]]
+        self.assertEqual(unrelated[1:unrelated.index("-o")], ["-O0"])
+        (consumer,) = [command for command in commands if "consumer.dir" in command[-1]]
+        self.assertIn("-std=gnu++20", consumer)
+        run("cmake", "--install", build, "--prefix", build / "installed")
+        self.assertFalse((build / "installed").exists())
+
+
+class Build(unittest.TestCase):
+    def test_the_example_builds_and_creates_a_database(self):
+        build = configure(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-fetch-"))))
+        run("cmake", "--build", build, "-j", "2")
+        with harness.Cluster(1) as cluster:
+            node = cluster.nodes[0].start(args=("-single-server",), wait=False)
+            pc.wait_for("it is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200)
+            run(build / "consumer", "-servers", node.http, "create", "fetched")
+            self.assertIn("fetched", harness.names_in(harness.state_of(node)))
+
+
+if __name__ == "__main__":
+    harness.main()
