@@ -22,7 +22,9 @@ class Faults:
 
     def __init__(self, cluster, network, random):
         self.cluster, self.network, self.random = cluster, network, random
-        self.refilled = []   # nodes whose log has begun again
+        # Refilling a server leaves it and the leader with a snapshot, and the judges need one server that has none.
+        # An empty volume is therefore the only refill of its run.
+        self.refills = set()
 
     def names(self):
         out = ["kill one", "kill leader", "kill all", "stop leader", "pause one", "pause leader", "slow disk",
@@ -152,17 +154,12 @@ class Faults:
         return lambda: None
 
     # -- members
-    def one_to_refill(self):
-        """Never the last node with the whole log, which the judges read."""
-        node = self.leader() if self.random.random() < 0.5 else self.one()
-        if len({*self.refilled, node}) == len(self.cluster.nodes):
-            return self.refilled[0]
-        self.refilled.append(node)
-        return node
-
     def do_empty_volume(self):
-        """One is killed and comes back with an empty directory. Half the time the leader dies soon after."""
-        node = self.one_to_refill()
+        """One is killed and comes back with an empty directory. Half the time it dies again while it is re-admitted."""
+        if self.refills:
+            return None
+        self.refills.add("empty volume")
+        node = self.leader() if self.random.random() < 0.5 else self.one()
         node.kill()
         shutil.rmtree(node.dir)
 
@@ -170,14 +167,17 @@ class Faults:
             node.start()
             if self.random.random() < 0.5:
                 time.sleep(self.random.uniform(0, 0.6))
-                self.do_kill_leader()()
+                self.kill([node])()
             pc.wait_for("%s is re-admitted" % node.name, lambda: pc.request(node.http, "GET", "/ping")[0] == 200, 40)
         return mend
 
     def do_replace_member(self):
         """One is removed under load, and added again while it goes on."""
+        if "empty volume" in self.refills:
+            return None
+        self.refills.add("replace member")
         nodes = self.cluster.nodes
-        node = self.one_to_refill()
+        node = self.leader() if self.random.random() < 0.5 else self.one()
         others = [n for n in nodes if n is not node]
 
         def ask(*words):
