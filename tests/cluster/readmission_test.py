@@ -86,6 +86,16 @@ class Rules(unittest.TestCase):
             rollout.roll([victim])
             cluster.check_whole()
 
+    def test_a_restart_before_the_state_arrives_does_not_stall_it(self):
+        with harness.Cluster(settings=rollout.SETTINGS) as cluster:
+            _, victim = follower_of(cluster.form())
+            rollout.restart_empty(victim)
+            pc.wait_for("it is enlisted", lambda: os.path.exists(os.path.join(victim.dir, "node.json")), 20, 0.001)
+            victim.kill()
+            victim.start()
+            pc.wait_for("it is re-admitted", lambda: rollout.ping(victim) == 200, 20)
+            cluster.check_whole()
+
     def test_a_removed_server_is_not_readmitted(self):
         with harness.Cluster(settings=rollout.SETTINGS) as cluster:
             leader, victim = follower_of(cluster.form())

@@ -171,7 +171,7 @@ class Member {
   /// `self` votes, and the identity that it replaced, if any, is off the record.
   [[nodiscard]] bool HasPlace(RaftId self) const;
   void RunAfterListening();
-  [[nodiscard]] Status AnswerRecall();
+  [[nodiscard]] Status AnswerRecall(const EnlistRequest& request);
   [[nodiscard]] Status NoteListedLocked(const EnlistRequest& request);
   [[nodiscard]] Status StartReplicaLocked(const NodeIdentity& identity,
                                           std::map<RaftId, std::string> peers);

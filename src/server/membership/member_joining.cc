@@ -36,7 +36,7 @@ Status Member::Enlist(const EnlistRequest& request) {
     case EnlistStep::kListed:
       return NoteListedLocked(request);
     case EnlistStep::kRecall:
-      return AnswerRecall();
+      return AnswerRecall(request);
   }
   return Fail(ErrorCode::kInvalid, "unknown join step");
 }

@@ -1,6 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Whether this server may count as up, and whether it may bootstrap a cluster.
+#include <map>
+#include <string>
 #include <utility>
 
 #include "base/log.h"
@@ -50,7 +52,18 @@ void Member::OnCalled(bool has_proved_secret) {
   log::Info("A cluster expects a member at this address; waiting to be admitted");
 }
 
-Status Member::AnswerRecall() {
+Status Member::AnswerRecall(const EnlistRequest& request) {
+  const NodeIdentity self = identity();
+  if (self.state == NodeState::kJoining && self.group == request.group &&
+      self.raft_id == request.raft_id) {
+    // After a restart, a learner without state knows no address at which to answer the leader.
+    if (replica_ == nullptr || !roster_.KnownMembers().empty()) return {};
+    roster_.SetEnlistedBy(request.members);
+    std::map<RaftId, std::string> addresses;
+    for (const MemberAddress& member : request.members) addresses.emplace(member.id, member.raft);
+    replica_->consensus()->SetPeerAddresses(std::move(addresses));
+    return {};
+  }
   OnCalled(false);
   const std::lock_guard lock(mutex_);
   if (identity_.state != NodeState::kNew) {

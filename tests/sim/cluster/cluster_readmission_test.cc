@@ -52,7 +52,7 @@ TEST(ClusterReadmission, InterruptedRolloutsLoseNothing) {
       if (seed % 3 != 0) Disturb(servers, server);
       // As an orchestrator does, go on as soon as /ping would succeed.
       EXPECT_TRUE(servers.RunUntil([&] { return server.standing() == server::Standing::kSettled; },
-                                   std::chrono::minutes(2)));
+                                   std::chrono::seconds(30)));
       EXPECT_TRUE(IsReadmitted(server)) << servers.Describe();
     }
     const auto newest = servers.cluster().history.newest();

@@ -141,6 +141,10 @@ Sighting Readmission::Probe(const AdvertisedNode& place, bool is_requested) {
     const auto id = env_.peers.WhoIsAt(place.http, deadline);
     seen.occupant = id ? Occupant::kMember : Occupant::kNone;
     seen.id = id.value_or(RaftId());
+    if (ids.size() > 1 && seen.id == ids.back()) {
+      // Needed only by a successor that restarted before any state arrived; others may refuse.
+      static_cast<void>(Tell(place, EnlistStep::kRecall, seen.id));
+    }
   }
   return seen;
 }

@@ -57,7 +57,7 @@ enum class EnlistStep {
   kListed,
   /// Outside that order: this group has `raft_id` on record at your addresses. Fails with
   /// kPrecondition unless your directory is empty, and with kUnavailable until a member's Raft
-  /// handshake with you has succeeded.
+  /// handshake with you has succeeded. A learner with that id takes `members` if it knows none.
   kRecall,
 };
 
