@@ -80,8 +80,14 @@ Removals::Removals(const RemovalEnvironment& environment)
 Result<RemovalReport> Removals::Remove(const RemovalRequest& request) {
   const RemovalRequest named = AsAskedNow(request);
   if (!AwaitLeader()) return Fail(ErrorCode::kUnavailable, "no leader");
-  if (!member_.leadership().is_serving)
+  if (!member_.leadership().is_serving) {
+    // A redirect would lose has_others. If the leader is the only member by the time the caller
+    // gets there, the request would then delete all metadata.
+    if (!request.has_others && request.http_address == member_.LeaderAddress().http) {
+      return Follow(named);
+    }
     return Fail(ErrorCode::kNotLeader, "this node is not the leader");
+  }
   auto progress = RemoveAsLeader(named);
   if (progress && *progress) return **std::move(progress);
   // Where leadership went while it waited, a redirect would lose what is known of the request.

@@ -167,6 +167,22 @@ TEST_F(RemovalTest, M21_TheLeaderHandsOverAndPassesTheAnswerOn) {
   EXPECT_TRUE(IsAnythingUnderWay()) << "recorded, for the new leader";
 }
 
+TEST_F(RemovalTest, AFollowerForwardsTheRemovalOfTheLeaderAndRedirectsOthers) {
+  raft().SetSuccessor(RaftId(2));
+  raft().TransferLeadership(RaftId(2), [](const Status&) {});
+  std::vector<bool> has_others;
+  peers.on_remove = [&](const std::string&, const RemovalRequest& request) -> Status {
+    has_others.push_back(request.has_others);
+    return {};
+  };
+  EXPECT_TRUE(removals->Remove({"n2:8091", false, ""}));
+  EXPECT_EQ(has_others, std::vector<bool>{true});
+
+  const auto other = removals->Remove({"n3:8091", false, ""});
+  ASSERT_FALSE(other);
+  EXPECT_EQ(other.error().code, ErrorCode::kNotLeader);
+}
+
 TEST_F(RemovalTest, ARecordedRemovalThatFindsNoLeaderHasAnUnknownOutcome) {
   raft().SetSuccessor(RaftId(2));
   peers.on_remove = [](const std::string&, const RemovalRequest&) -> Status {
