@@ -126,13 +126,13 @@ Status Transfer::Prepare(const ClientOptions& options, Duration remaining, OpenS
   std::string url = request_.url;
   if (const std::size_t at = url.find("://:"); at != std::string::npos)
     url.insert(at + 3, "localhost");
+  // Both are set, so that libcurl does not read the environment by its own rules.
+  Set(handle, CURLOPT_PROXY, ProxyFor(url).c_str());
+  Set(handle, CURLOPT_NOPROXY, "");
   SetUrl(std::move(url));
   Set(handle, CURLOPT_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
   Set(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  // Both are set, so that libcurl does not read the environment by its own rules.
-  Set(handle, CURLOPT_PROXY, ProxyFor(url).c_str());
-  Set(handle, CURLOPT_NOPROXY, "");
   // Each new connection resolves the name again: a restarted container has a new address.
   Set(handle, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
   Set(handle, CURLOPT_NOSIGNAL, 1L);
