@@ -93,7 +93,7 @@ class TheCheckItself(unittest.TestCase):
         body = {"nodeType": "meta", "leader": "", "httpAddr": "h:1", "raftAddr": "h:2", "peers": None, **more}
         body = {k: v for k, v in body.items() if v != "left out"}
         headers = {"Content-Type": "application/json", "X-Request-Id": "r", "Request-Id": "r",
-                   "Influxdb-Metaindex": "2", "X-Influxdb-Version": "1"}
+                   "Influxdb-Metaindex": "2", "X-Influxdb-Version": "1", "Almanac-Feature-Level": "1"}
         return document.faults(document.tree["paths"]["/status"]["get"], status, headers, json.dumps(body).encode())
 
     def test_an_answer_that_is_not_documented(self):
