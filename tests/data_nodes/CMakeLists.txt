@@ -6,8 +6,8 @@ if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET almanac-fake-
   return()
 endif()
 
-# almanac_data_node_test(NAME TIMEOUT [LABEL...]) registers NAME.py twice: fake_nodes_NAME with the label `cluster`
-# and the given labels, and real_nodes_NAME with the label `real-nodes`, which is skipped without ALMANAC_DATA_NODE.
+# almanac_data_node_test(NAME TIMEOUT [LABEL...]) registers NAME.py twice: fake_nodes_NAME with the label `cluster`,
+# and real_nodes_NAME with the label `real-nodes`, which is skipped without ALMANAC_DATA_NODE. Both get the given labels.
 function(almanac_data_node_test name timeout)
   foreach(kind fake real)
     add_test(NAME ${kind}_nodes_${name}
@@ -16,9 +16,8 @@ function(almanac_data_node_test name timeout)
                      $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
     set_tests_properties(${kind}_nodes_${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
   endforeach()
-  set(labels cluster ${ARGN})
-  set_tests_properties(fake_nodes_${name} PROPERTIES LABELS "${labels}")
-  set_tests_properties(real_nodes_${name} PROPERTIES LABELS real-nodes)
+  set_property(TEST fake_nodes_${name} PROPERTY LABELS cluster ${ARGN})
+  set_property(TEST real_nodes_${name} PROPERTY LABELS real-nodes ${ARGN})
 endfunction()
 
 almanac_data_node_test(join_test 180)
