@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,11 @@ std::string HostName() {
 std::string Variable(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
+}
+
+std::optional<std::string> FindVariable(const std::string& name) {
+  const char* value = std::getenv(name.c_str());
+  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
 /// Every line is flushed as it is printed, so that nothing is lost.
@@ -66,6 +72,7 @@ int main(int argc, char** argv) {
       .files = &files,
       .has_reader = ::isatty(STDERR_FILENO) != 0,
       .end_on_interrupt = EndOnInterrupt,
+      .variable = FindVariable,
   };
   return almanac::ctl::Run(std::vector<std::string>(argv + (argc > 0 ? 1 : 0), argv + argc),
                            environment);

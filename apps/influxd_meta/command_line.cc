@@ -107,6 +107,10 @@ Result<ServerFlags> ParseServerFlags(const std::vector<std::string>& arguments) 
     return flags;
   }
   if (!arguments.empty() && !arguments[0].starts_with("-")) name = arguments[at++];
+  if (name == "help" && at < arguments.size() && !arguments[at].starts_with("-")) {
+    name = arguments[at];
+    flags.wants_usage = true;
+  }
   if (name == "run" || name.empty()) {  // As in the original: a variable may be empty.
     flags.command = ServerCommand::kRun;
   } else if (name == "config") {
@@ -126,6 +130,7 @@ Result<ServerFlags> ParseServerFlags(const std::vector<std::string>& arguments) 
     return Fail(ErrorCode::kInvalid, "unknown command \"" + std::string(name) +
                                          "\"\nRun 'influxd-meta help' for usage\n\n");
   }
+  if (flags.wants_usage) return flags;
   GoFlags parser;
   parser.String("config", &flags.config_path)
       .String("hostname", &flags.hostname)

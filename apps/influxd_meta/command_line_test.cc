@@ -33,6 +33,14 @@ TEST(LoadConfig, AFileThatIsNotThereIsNamed) {
   EXPECT_NE(loaded.error().message.find(flags.config_path), std::string::npos);
 }
 
+TEST(ServerFlags, HelpTakesTheNameOfACommand) {
+  const auto flags = ParseServerFlags({"help", "import"});
+  ASSERT_TRUE(flags);
+  EXPECT_EQ(flags->command, ServerCommand::kImport);
+  EXPECT_TRUE(flags->wants_usage);
+  EXPECT_FALSE(ParseServerFlags({"help", "nosuch"}));
+}
+
 TEST(ImportFlags, MalformedSourcesAreRefusedBeforeAnyConnection) {
   ImportFlags flags;
   EXPECT_FALSE(CheckImportFlags(flags));

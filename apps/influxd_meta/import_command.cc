@@ -41,22 +41,6 @@ Result<std::string> SourceAuthorization(const ImportFlags& flags, const server::
   return credentials::InternalAuthorization(*secret, environment.clock.WallNow());
 }
 
-Status TellNextStep(ImportSource& source, const model::PublicState& state, Operator& caller) {
-  const auto leader = source.Leader(*state.meta_nodes);
-  if (!leader) return tl::unexpected(leader.error());
-  if (leader->empty()) {
-    caller.Tell("The source knows no leader. Import from the server that was the leader last.");
-  } else if (state.meta_nodes->nodes.size() == 1) {
-    caller.Tell(
-        "The old cluster has one meta server, which always accepts writes. Stop the data "
-        "nodes, then import with -force.");
-  } else {
-    caller.Tell("The old cluster still accepts writes. Its leader is " + *leader +
-                ". Stop its other meta servers, then import -from " + *leader + ".");
-  }
-  return {};
-}
-
 Result<model::PublicState> ReadFromServer(const ImportFlags& flags, const server::MetaConfig& meta,
                                           const OfflineEnvironment& environment) {
   auto authorization = SourceAuthorization(flags, meta, environment);
@@ -71,13 +55,11 @@ Result<model::PublicState> ReadFromServer(const ImportFlags& flags, const server
   if (!client) return tl::unexpected(client.error());
   ImportSource source({flags.from, uses_tls, std::move(*authorization)}, **client,
                       environment.clock);
-  if (!flags.is_dry_run) return flags.is_forced ? source.Read() : source.ReadFinal();
-  auto state = source.Read();
-  if (!state) return state;
-  if (const Status told = TellNextStep(source, *state, environment.caller); !told) {
-    return tl::unexpected(told.error());
-  }
-  return state;
+  if (flags.is_forced && !flags.is_dry_run) return source.Read();
+  auto reading = flags.is_dry_run ? source.Preview() : source.ReadFinal();
+  if (!reading) return tl::unexpected(reading.error());
+  if (!reading->advice.empty()) environment.caller.Tell(reading->advice);
+  return std::move(reading->state);
 }
 
 /// Checks the meta directory or, if it is missing, the directory in which it would be created.

@@ -285,9 +285,6 @@ int main(int argc, char** argv) {
   const auto flags = apps::ParseServerFlags(std::vector<std::string>(argv + 1, argv + argc));
   if (!flags) return Complain(flags.error().message);
   const std::string usage = apps::UsageText(flags->command);
-  if (flags->wants_usage && flags->command == apps::ServerCommand::kRun) {
-    return Complain(usage + "run: flag: help requested");
-  }
   if (flags->wants_usage || flags->command == apps::ServerCommand::kHelp) {
     std::printf("%s", usage.c_str());
     return 0;

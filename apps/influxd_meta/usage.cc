@@ -47,7 +47,7 @@ const std::vector<ServerCommandHelp>& ServerCommands() {
        "Prints the effective configuration as TOML.",
        {{"config", "path", "the configuration file to merge with the defaults"},
         {"hostname", "name", "overrides the configuration's hostname"}}},
-      {ServerCommand::kHelp, "help", "print this help text", ""},
+      {ServerCommand::kHelp, "help", "print this help, or the help for one command", ""},
       {ServerCommand::kImport,
        "import",
        "bootstrap a cluster from the metadata of another one",
@@ -61,7 +61,8 @@ const std::vector<ServerCommandHelp>& ServerCommands() {
          "check the configuration, the directory and the source, and change\nnothing; the old "
          "servers can still run"},
         {"force", "",
-         "import although the old cluster can still accept writes; later\nwrites are lost"},
+         "import although the old cluster can still accept writes, or the\nsource is not its last "
+         "leader; changes can be lost"},
         {"from-tls", "", "use HTTPS for -from; -from-tls=false uses HTTP"},
         {"ca-file", "path", "also trust these certificate authorities for -from"},
         {"k", "", "do not verify the source's certificate"},

@@ -38,7 +38,7 @@ std::vector<Command> MakeCommands() {
       {"add-meta", "<httpAddr>", "add a meta node to the cluster", {}, AddMeta, &kAddMetaChange},
       {"backup",
        "<directory>",
-       "save the metadata of the cluster to a file, for influxd-meta import",
+       "save the metadata to a file, for restore or influxd-meta import",
        {{"strategy", "only-meta", "required; saves the metadata, not the points",
          &CommandFlags::strategy}},
        Backup},

@@ -10,7 +10,9 @@ namespace almanac::ctl {
 namespace {
 
 /// Refusals whose texts are the original's, and the last word there.
-bool IsRecorded(const Refusal& refusal) {
+bool IsRecorded(const Invocation& invocation, const Refusal& refusal) {
+  // This refusal is recorded only for a user with a password.
+  if (refusal.kind == http::ErrorKind::kNoAdminUser) return invocation.auth() == AuthType::kBasic;
   switch (refusal.status) {
     case 0:    // Nobody answered: the text is the system's.
     case 403:  // Ours: the original lets every user do everything.
@@ -113,7 +115,7 @@ tl::unexpected<CommandError> Failed(const Invocation& invocation, const Refusal&
                                     std::string next) {
   CommandError error{false, refusal.message, std::move(next)};
   if (error.next.empty()) error.next = NextStep(invocation, refusal);
-  error.is_next_quiet = IsRecorded(refusal);
+  error.is_next_quiet = IsRecorded(invocation, refusal);
   error.node = refusal.node;
   error.status = refusal.status;
   error.names_node = refusal.is_wrong_port || refusal.kind == http::ErrorKind::kStarting;

@@ -236,16 +236,12 @@ void Invocation::Extend(const JsonObject& fields) {
   answer_.replace(answer_.size() - 1, 1, "," + fields.ToString().substr(1));
 }
 
-std::string Invocation::Given(std::span<const std::string_view> names) const {
-  return environment_.has_reader || output_ == Output::kJson ? Spell(names) : "";
-}
-
 std::string Invocation::Repeat(std::string_view command) const {
-  return environment_.program + Spell(kPlaceFlags) + Spell(kTlsFlags) + Spell(kUserFlags) + " " +
+  return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + Given(kUserFlags) + " " +
          std::string(command);
 }
 
-std::string Invocation::Spell(std::span<const std::string_view> names) const {
+std::string Invocation::Given(std::span<const std::string_view> names) const {
   std::string out;
   for (const FlagSpec<GlobalFlags>& flag : GlobalFlagTable()) {
     const auto has = [&flag](const auto& list) {
@@ -256,8 +252,12 @@ std::string Invocation::Spell(std::span<const std::string_view> names) const {
     if (const auto* is_on = std::get_if<bool GlobalFlags::*>(&flag.target)) {
       if (flags_.**is_on) out += name;
     } else if (const auto* text = std::get_if<std::string GlobalFlags::*>(&flag.target)) {
-      const bool is_secret = flag.name == "pwd" || flag.name == "secret";
-      out += name + " " + (is_secret ? ".." : flags_.**text);
+      out += name + " ";
+      if (flag.name == "pwd") {
+        out += "<password>";
+      } else {
+        out += flag.name == "secret" ? "<secret>" : flags_.**text;
+      }
     }
   }
   return out;

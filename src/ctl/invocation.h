@@ -70,6 +70,8 @@ struct Environment {
   bool has_reader = false;
   /// From then on an interrupt is how the command ends, and no failure; null: nothing to be done.
   void (*end_on_interrupt)() = nullptr;
+  /// Reads an environment variable, for check-config; null: none is set.
+  std::optional<std::string> (*variable)(const std::string& name) = nullptr;
 };
 
 using FormFields = std::vector<std::pair<std::string, std::string>>;
@@ -184,7 +186,7 @@ class Invocation {
   [[nodiscard]] Status MayAuthorize(const std::string& trusted, const std::string& address);
 
   /// " -bind-tls -user ann": those of `names` that were given, as they were; a password or secret
-  /// as "..". Empty where no person reads: scripts may compare the texts.
+  /// as a placeholder.
   [[nodiscard]] std::string Given(std::span<const std::string_view> names) const;
   /// "influxd-ctl -bind host:8091 health", or -admin where `address` is the admin service; asked in
   /// the same way, by the same user.
@@ -197,10 +199,8 @@ class Invocation {
   [[nodiscard]] std::string Repeat(std::string_view command) const;
   /// With other flags to say who asks: " -user ann".
   [[nodiscard]] std::string RunHereAs(std::string_view user, std::string_view command) const {
-    // Without -admin, influxd-ctl would take the command to a meta node.
-    const bool needs_place = uses_admin() && environment_.program != "influxd_ctl";
-    return environment_.program + (needs_place ? Spell(kPlaceFlags) : Given(kPlaceFlags)) +
-           Given(kTlsFlags) + std::string(user) + " " + std::string(command);
+    return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + std::string(user) + " " +
+           std::string(command);
   }
 
   /// Asks on stdout, or where -o json goes there on stderr, and reads one line; true for y or Y.
@@ -222,7 +222,6 @@ class Invocation {
   [[nodiscard]] Status CheckListed(const std::string& by, const std::string& address,
                                    Deadline deadline);
   void Authorize(http::Headers& headers) const;
-  [[nodiscard]] std::string Spell(std::span<const std::string_view> names) const;
   [[nodiscard]] std::string_view Scheme(const Question& question) const {
     return flags_.bind_tls != question.has_other_scheme ? "https" : "http";
   }

@@ -48,7 +48,7 @@ Integer Number(const json::object& object, std::string_view key) {
 ShownNode Node(const json::object& object) {
   ShownNode node;
   node.id = Number<std::uint64_t>(object, "id");
-  node.address = Text(object, "addr");
+  node.address = Text(object, object.contains("addr") ? "addr" : "httpAddr");
   node.tcp_address = Text(object, "tcpAddr");
   node.version = Text(object, "version");
   return node;

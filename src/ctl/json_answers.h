@@ -18,7 +18,7 @@ namespace almanac::ctl {
 /// A node of GET /show-cluster, or of what /join answers.
 struct ShownNode {
   std::uint64_t id = 0;
-  std::string address;  ///< Meta: the HTTP address.
+  std::string address;  ///< The HTTP address.
   std::string tcp_address;
   std::string version;
 };

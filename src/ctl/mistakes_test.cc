@@ -175,7 +175,7 @@ TEST(CtlCredentials, ImplyTheAuthTypeUnlessItIsGiven) {
   };
   EXPECT_EQ(auth_type({"-user", "ann", "-pwd", "p"}), "basic");
   EXPECT_EQ(auth_type({"-user", "ann"}, {"p", ""}), "basic");
-  EXPECT_EQ(auth_type({"-user", "ann"}, {"", "s"}), "jwt");
+  EXPECT_EQ(auth_type({"-user", "ann"}, {"", "s"}), "basic");
   EXPECT_EQ(auth_type({"-secret", "s"}), "jwt");
   EXPECT_EQ(auth_type({"-auth-type", "none", "-user", "ann", "-pwd", "p"}), "none");
   EXPECT_EQ(auth_type({}, {"p", "s"}), "none");

@@ -42,16 +42,17 @@ TEST_F(CtlNextStep, KeepsTheFlagsThatWereGiven) {
   const std::vector<std::string> line = {"-bind", node_.address(), "-auth-type", "basic", "-user",
                                          "ann",   "-pwd",          "hidden",     "show"};
   Refuse("/show-cluster", 500, "no");
-  EXPECT_EQ(
-      NextOf(CallAsPerson("influxd-ctl", line)),
-      "to list the nodes, run: influxd-ctl" + at_ + " -auth-type basic -user ann -pwd .. show\n");
+  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", line)),
+            "to list the nodes, run: influxd-ctl" + at_ +
+                " -auth-type basic -user ann -pwd <password> show\n");
   Refuse("/show-cluster", 401, "no");
   EXPECT_EQ(
       NextOf(CallAsPerson("influxd-ctl", line)),
       "authenticate: influxd-ctl" + at_ + " -auth-type basic -user <name> -pwd-file <path> show\n");
   Refuse("/show-cluster", 503, "busy");
-  EXPECT_EQ(NextOf(Call("influxd-ctl", line)), "to see why, run: influxd-ctl" + at_ + " health\n")
-      << "scripts may compare it";
+  EXPECT_EQ(NextOf(Call("influxd-ctl", line)),
+            "to see why, run: influxd-ctl" + at_ +
+                " -auth-type basic -user ann -pwd <password> health\n");
 }
 
 TEST_F(CtlNextStep, NamesTheAdminServiceByItsOwnFlag) {
@@ -93,6 +94,51 @@ TEST_F(CtlNextStep, SaysWhichPortANodeIsAddedBy) {
             "add-meta: operation exited with error: " + target.address() +
                 " is not a meta node: it is the TCP port of a data node; use the HTTP port of a "
                 "meta node (default 8091)\n");
+}
+
+TEST_F(CtlNextStep, TheClusterTokenIsSuggestedWithoutATerminal) {
+  const std::string by_token = at_ + " -auth-type jwt -secret-file <";
+  Refuse("/join", 400, "must create admin user first");
+  EXPECT_NE(
+      NextOf(Call("influxd-ctl", {"-bind", node_.address(), "add-meta", kNobody})).find(by_token),
+      std::string::npos);
+  Refuse("/", 401, "no");
+  EXPECT_NE(NextOf(Call("influxd-ctl",
+                        {"-bind", node_.address(), "backup", "-strategy", "only-meta", "unused"}))
+                .find(by_token),
+            std::string::npos);
+}
+
+TEST_F(CtlNextStep, AMajorityWithoutALeaderIsInAnElection) {
+  node_.Set("/show-cluster", 200, "{}");
+  node_.Set("/ping", 200);
+  node_.Set("/debug/state", 200,
+            R"({"state":"member","members":[{"voter":true,"http":")" + node_.address() + R"("}]})");
+  const Ran ran = Call("influxd-ctl", {"-bind", node_.address(), "show"});
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_NE(ran.err.find("an election is in progress"), std::string::npos) << ran.err;
+}
+
+TEST(CtlHelp, NamesAnUnknownCommandAtATerminal) {
+  EXPECT_EQ(CallAsPerson("influxd-ctl", {"help", "nosuch"}).err, "unknown command \"nosuch\"\n");
+  EXPECT_NE(Call("influxd-ctl", {"help"}).out.find("-o json"), std::string::npos);
+}
+
+TEST_F(CtlNextStep, NamesTheRegisteredAddressOfAHost) {
+  node_.Set("/show-cluster", 200,
+            R"({"data":[{"id":2,"tcpAddr":"a:8088","httpAddr":"a:8086"}],)"
+            R"("meta":[{"id":1,"addr":"a:8091","tcpAddr":"a:8089"}]})");
+  Refuse("/remove-shard", 400, "no");
+  EXPECT_EQ(NextOf(Call("influxd-ctl", {"-bind", node_.address(), "remove-shard", "a:8086", "1"})),
+            "this host is registered as a:8088\n");
+  EXPECT_TRUE(
+      NextOf(CallAsPerson("influxd-ctl", {"-bind", node_.address(), "remove-shard", "a:7", "1"}))
+          .starts_with("this host is registered as a:8088; "));
+  node_.Set("/show", 200, R"({"meta":[{"id":1,"addr":"a:8091","tcpAddr":"a:8089"}]})");
+  Refuse("/remove-meta", 404, "no");
+  EXPECT_EQ(
+      NextOf(Call("influxd_ctl", {"-admin", node_.address(), "remove-meta", "-force", "a:8089"})),
+      "this host is registered as a:8091\n");
 }
 
 TEST_F(CtlNextStep, AnUnknownOutcomeIsToBeCheckedBeforeARetry) {

@@ -14,6 +14,7 @@
 #include "ctl/flag_order.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
+#include "ctl/survey.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {
@@ -47,6 +48,7 @@ void PrintUsage(const Environment& environment) {
   PrintHelpLine("help [command]", "print this help, or the help for one command", out);
   out << "\nThe flags are:\n\n";
   PrintFlags(GlobalFlagTable(), out);
+  out << "\nMost commands also take -o json; \"help <command>\" lists the flags of a command.\n";
 }
 
 void PrintCommandUsage(const Command& command, const Environment& environment, std::ostream& out) {
@@ -106,11 +108,40 @@ std::string WhomToAsk(const Command& command, const CommandFlags& flags, const A
   return invocation.flags().bind;
 }
 
+/// Adds the registered address to the error of a command that named a known host with a wrong port.
+void HintAtRegisteredAddress(const Command& command, const Arguments& arguments,
+                             Invocation& invocation, CommandError* error) {
+  const bool is_meta = command.name == "remove-meta";
+  const bool is_copy = command.name == "copy-shard";
+  const bool is_data_removal = command.name == "remove-data";
+  if (!is_meta && !is_copy && !is_data_removal && command.name != "remove-shard" &&
+      command.name != "update-data") {
+    return;
+  }
+  const auto survey = Look(invocation, invocation.flags().bind);
+  if (!survey) return;
+  for (std::size_t i = 0; i < (is_copy ? 2U : 1U); ++i) {
+    std::string hint = survey->HintAtPort(arguments[i], is_meta);
+    if (!hint.empty()) {
+      error->next = std::move(hint);
+      error->is_next_quiet = false;
+      return;
+    }
+    // A removal that failed with 500 or later may have taken the node off the list.
+    if ((is_meta || is_data_removal) && error->status >= 500) return;
+    hint = survey->HintAtHost(arguments[i], is_meta);
+    if (!hint.empty()) error->next = hint + (error->next.empty() ? "" : "; " + error->next);
+  }
+}
+
 /// What it says where it fails for want of a leader may blame a node that is well: so this is told,
 /// to whoever reads more than what is recorded.
 CommandResult RunChange(const Command& command, const CommandFlags& flags,
                         const Arguments& arguments, Invocation& invocation) {
   CommandResult done = command.run(invocation, flags, arguments);
+  if (!done && done.error().status != 0) {
+    HintAtRegisteredAddress(command, arguments, invocation, &done.error());
+  }
   const bool is_answered = !done && done.error().status != 0 && !invocation.uses_admin();
   const bool is_read = invocation.environment().has_reader || invocation.output() == Output::kJson;
   if (!is_answered || !is_read) return done;
@@ -221,8 +252,7 @@ std::string ImpliedAuthType(const GlobalFlags& flags) {
   if (is_given("auth-type")) return flags.auth_type;
   if (is_given("pwd") || is_given("pwd-file")) return "basic";
   if (is_given("secret") || is_given("secret-file")) return "jwt";
-  if (!is_given("user")) return flags.auth_type;
-  return flags.password.empty() && !flags.secret.empty() ? "jwt" : "basic";
+  return is_given("user") ? "basic" : flags.auth_type;
 }
 
 /// Checks -bind and -admin, and says on stderr what is wrong.
@@ -250,6 +280,11 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
   const bool is_help = at == arguments.size() || IsNoName(arguments[at]);
   if (is_help && !IsHelpAboutOne(arguments, at)) {
     PrintUsage(environment);
+    // The reference prints nothing more and exits with 0, so only a terminal gets this line.
+    if (environment.has_reader && at + 2 == arguments.size() && arguments[at] == "help" &&
+        !IsNoName(arguments[at + 1])) {
+      environment.err << "unknown command \"" << PrintableText(arguments[at + 1]) << "\"\n";
+    }
     return 0;
   }
   const std::string& name = arguments[is_help ? at + 1 : at];

@@ -49,10 +49,16 @@ tl::expected<ShownStatus, std::string> Probe(Invocation& invocation, const std::
                                              std::string_view type) {
   const auto body = AskStatus(invocation, address, type, kProbePatience);
   if (!body && body.error().is_wrong_port) return tl::unexpected(body.error().message);
+  const auto wanted = type == "data" ? http::Service::kDataTcp : http::Service::kMeta;
+  if (!body && body.error().code != ErrorCode::kTimeout) {
+    const http::Service found = http::Identify(invocation.environment().clock, address).service;
+    if (http::IsWrongPort(found, wanted)) {
+      return tl::unexpected(http::DescribeWrongPort(address, found, wanted));
+    }
+  }
   if (!body) return tl::unexpected(address + " is unreachable: " + body.error().message);
   auto status = ParseStatus(*body);
   if (!status || status->node_type != type) {
-    const auto wanted = type == "data" ? http::Service::kDataTcp : http::Service::kMeta;
     return tl::unexpected(
         http::DescribeWrongPort(address, http::ServiceOf({200, {}, *body}), wanted));
   }
@@ -67,6 +73,27 @@ const ShownNode* Survey::FindMeta(const std::string& http_address) const {
 const ShownNode* Survey::FindData(const std::string& tcp_address) const {
   const auto found = std::ranges::find(cluster.data, tcp_address, &ShownNode::tcp_address);
   return found == cluster.data.end() ? nullptr : &*found;
+}
+
+std::string Survey::HintAtPort(const std::string& address, bool is_meta) const {
+  for (const ShownNode& node : is_meta ? cluster.meta : cluster.data) {
+    const std::string& registered = is_meta ? node.address : node.tcp_address;
+    const std::string& other = is_meta ? node.tcp_address : node.address;
+    if (other == address && registered != address)
+      return "this host is registered as " + registered;
+  }
+  return "";
+}
+
+std::string Survey::HintAtHost(const std::string& address, bool is_meta) const {
+  if ((is_meta ? FindMeta(address) : FindData(address)) != nullptr) return "";
+  const std::string host = address.substr(0, address.rfind(':') + 1);
+  std::vector<std::string> on_host;
+  for (const ShownNode& node : is_meta ? cluster.meta : cluster.data) {
+    const std::string& registered = is_meta ? node.address : node.tcp_address;
+    if (registered.starts_with(host)) on_host.push_back(registered);
+  }
+  return on_host.size() == 1 ? "this host is registered as " + on_host[0] : "";
 }
 
 const ShownMember* Survey::Leader() const {
@@ -154,6 +181,10 @@ std::string ListOf(const std::vector<std::uint64_t>& ids) {
   return out + (ids.size() > kShown ? ", .." : "");
 }
 
+std::string NameShards(const std::vector<std::uint64_t>& ids) {
+  return (ids.size() == 1 ? "shard " : "shards ") + ListOf(ids);
+}
+
 CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& meta,
                                    const std::string& address, std::uint64_t shard) {
   Question question;
@@ -181,7 +212,7 @@ CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& me
   }
   if (ids.empty()) return {};
   return tl::unexpected(
-      CommandError{false, address + " holds the only copy of shards " + ListOf(ids),
+      CommandError{false, address + " holds the only copy of " + NameShards(ids),
                    "list the owners: " + invocation.Run(meta, "show-shards") +
                        "; copy the shards with copy-shard first, or discard them with -force"});
 }

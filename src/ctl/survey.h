@@ -46,6 +46,11 @@ struct Survey {
 
   [[nodiscard]] const ShownNode* FindMeta(const std::string& http_address) const;
   [[nodiscard]] const ShownNode* FindData(const std::string& tcp_address) const;
+  /// "this host is registered as h:8088" if `address` is another port of a node, such as the HTTP
+  /// port of a data node or the Raft port of a meta node; else empty.
+  [[nodiscard]] std::string HintAtPort(const std::string& address, bool is_meta) const;
+  /// The same for any address that is not registered, on a host with exactly one such node.
+  [[nodiscard]] std::string HintAtHost(const std::string& address, bool is_meta) const;
   /// The member that leads, as `asked` knows it; null: none.
   [[nodiscard]] const ShownMember* Leader() const;
   /// Belongs to a cluster and knows no leader: nothing can be changed.
@@ -75,6 +80,8 @@ inline constexpr std::string_view kIsLastOne =
 /// lost with it. The owners must have been asked.
 [[nodiscard]] std::vector<std::uint64_t> OnlyCopiesOn(const std::vector<ShownShard>& shards,
                                                       const std::string& address);
+/// "shard 1", "shards 1, 2"
+[[nodiscard]] std::string NameShards(const std::vector<std::uint64_t>& ids);
 /// "1, 2, 3", and ".." where there are more than fit.
 [[nodiscard]] std::string ListOf(const std::vector<std::uint64_t>& ids);
 

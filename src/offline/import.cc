@@ -99,9 +99,12 @@ std::string SummarizeMetadata(const model::PublicState& state) {
           [&](const model::Ref<model::ShardGroup>& group) { shards += group->shards.size(); });
     });
   });
-  return std::to_string(state.databases.size()) + " databases, " + std::to_string(shards) +
-         " shards, " + std::to_string(state.users.size()) + " users, " +
-         std::to_string(state.data_nodes->nodes.size()) + " data nodes";
+  const auto count = [](std::size_t number, const std::string& noun) {
+    return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
+  };
+  return count(state.databases.size(), "database") + ", " + count(shards, "shard") + ", " +
+         count(state.users.size(), "user") + ", " +
+         count(state.data_nodes->nodes.size(), "data node");
 }
 
 Result<model::PublicState> ReadBackupFile(FileSystem& files, const std::string& path) {
@@ -113,6 +116,14 @@ Result<model::PublicState> ReadBackupFile(FileSystem& files, const std::string& 
 Status CheckImportTarget(const ImportTarget& target, const OfflineEnvironment& environment) {
   if (Status is_set = CheckClockIsSet(environment.clock); !is_set) return is_set;
   ReadOnlyFiles files(environment.files);
+  for (const std::string name : {"raft.db", "meta.db"}) {
+    const auto found = files.Stat(JoinPath(target.meta_directory, name));
+    if (!found || found->kind == FileKind::kNone) continue;
+    return Fail(ErrorCode::kPrecondition,
+                target.meta_directory + " holds the state of another meta server (" + name +
+                    "); keep it for the way back, and set dir in [meta], or INFLUXDB_META_DIR, to "
+                    "an empty directory");
+  }
   const auto directory = OpenOffline(files, target.meta_directory, "import");
   const Status checked =
       directory ? CheckIsNew(files, **directory) : Status(tl::unexpected(directory.error()));
@@ -141,7 +152,8 @@ Status Import(model::PublicState state, const ImportTarget& target,
   environment.caller.Tell(
       "Imported " + SummarizeMetadata(cluster->public_state()) +
       ". This server is now a one-member cluster. Stop any old meta server "
-      "that still runs, start this one, then add the others: influxd-ctl -bind " +
+      "that still runs, start this one, then start the others. Those with join = [\"" +
+      target.http_address + "\"] join by themselves; add any other with: influxd-ctl -bind " +
       target.http_address + " add-meta HOST:8091");
   return {};
 }

@@ -38,7 +38,7 @@ struct ImportTarget {
 [[nodiscard]] Status Import(model::PublicState state, const ImportTarget& target,
                             const OfflineEnvironment& environment);
 
-/// "2 databases, 10 shards, 1 users, 3 data nodes"
+/// "2 databases, 10 shards, 1 user, 3 data nodes"
 [[nodiscard]] std::string SummarizeMetadata(const model::PublicState& state);
 
 }  // namespace almanac::apps

@@ -33,21 +33,39 @@ class ImportSource {
   /// The metadata that the server holds now, checked like a backup file.
   [[nodiscard]] Result<model::PublicState> Read();
 
-  /// The HTTP address of the leader among `servers`, or its Raft address if it is not listed.
-  /// Empty if the server knows no leader.
-  [[nodiscard]] Result<std::string> Leader(const model::NodeList& servers);
+  struct Reading {
+    model::PublicState state;
+    std::string advice;  ///< For the operator; may be empty.
+  };
+
+  /// The metadata, with the state of the old cluster and the next step of the migration.
+  [[nodiscard]] Result<Reading> Preview();
 
   /// The metadata after the old cluster has lost its quorum. kPrecondition if the cluster can still
-  /// accept writes, or if another of its servers has newer metadata.
-  [[nodiscard]] Result<model::PublicState> ReadFinal();
+  /// accept writes, or if the source is known not to be its last leader. A server without a quorum
+  /// forgets its leader, so `advice` warns if the source may have been a follower.
+  [[nodiscard]] Result<Reading> ReadFinal();
 
  private:
+  /// Raft addresses from GET /status.
+  struct Role {
+    std::string self;
+    std::string leader;  ///< Empty if the server knows none.
+  };
   struct Survey {
+    model::PublicState state;
+    Role role;
     std::size_t running = 0;
+    std::string other_leader;  ///< The HTTP address of a named leader that is not the source.
     MetaIndex newest_index;
     std::string newest_server;
   };
-  [[nodiscard]] Survey Probe(const model::NodeList& servers);
+  [[nodiscard]] Result<Role> ReadRole();
+  [[nodiscard]] Result<Survey> Probe();
+  /// kPrecondition if the survey shows that the source can lack acknowledged changes.
+  [[nodiscard]] Status CheckIsNewest(const Survey& survey) const;
+  /// Adds what listens at the source's address to the message of a failed request.
+  [[nodiscard]] std::string Explain(const std::string& failure) const;
   [[nodiscard]] Result<http::ClientResponse> Send(const std::string& address,
                                                   const std::string& path, Duration timeout);
   /// The body of the source's 200 response.

@@ -99,7 +99,7 @@ TEST_F(ImportTest, FoundsAClusterWithWhatAnotherOneHad) {
   files.SetContents(kFile, Saved());
   const Status done = Run(files);
   ASSERT_TRUE(done) << done.error().message;
-  EXPECT_THAT(caller_.told, HasSubstr("1 databases, 2 shards, 1 users, 2 data nodes"));
+  EXPECT_THAT(caller_.told, HasSubstr("1 database, 2 shards, 1 user, 2 data nodes"));
   ExpectImported(files);
   EXPECT_THAT(WhyNot(files), HasSubstr("belongs to a cluster already"));
   ExpectImported(files);
@@ -130,6 +130,8 @@ TEST_F(ImportTest, RefusesWhatNoClusterCanBeginWith) {
   EXPECT_THAT(WhyNot(files), HasSubstr("does not contain cluster metadata"));
   files.SetContents(kFile, wire::EncodeData(*model::EmptyCluster()));
   EXPECT_THAT(WhyNot(files), HasSubstr("holds no database, user or data node"));
+  files.SetContents(kFile, Saved() + Saved());
+  EXPECT_THAT(WhyNot(files), HasSubstr("lists database \"db\" twice"));
   files.SetContents(kFile, Saved(""));
   EXPECT_THAT(WhyNot(files), HasSubstr("has no password hash for user \"ann\""));
   EXPECT_EQ(files.Stat(kMeta)->kind, FileKind::kNone) << "nothing was made";
@@ -162,6 +164,7 @@ TEST_F(ImportTest, TheCheckWritesNothingAndRefusesTheDirectoryOfTheReference) {
   const Status refused = Check(files);
   ASSERT_FALSE(refused);
   EXPECT_THAT(refused.error().message, HasSubstr("raft.db"));
+  EXPECT_THAT(refused.error().message, HasSubstr("INFLUXDB_META_DIR"));
 }
 
 TEST_F(ImportTest, TakesTheMetadataOfInfluxDbWithoutACluster) {

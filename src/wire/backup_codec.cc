@@ -2,9 +2,43 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "wire/backup_codec.h"
 
+#include <set>
+
 #include "wire/data_codec.h"
 
 namespace almanac::wire {
+namespace {
+
+/// The first id or name that occurs twice, such as "data node 4"; empty if there is none. Protocol
+/// Buffers decode concatenated files as one message with the lists of both.
+std::string FindDuplicateInBackup(const model::PublicState& state) {
+  std::set<std::string> seen;
+  std::string duplicate;
+  const auto note = [&](const std::string& object) {
+    if (!seen.insert(object).second && duplicate.empty()) duplicate = object;
+  };
+  state.databases.ForEach([&](const model::Database& database) {
+    note("database \"" + database.name + "\"");
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        note("shard group " + std::to_string(group->id.value()));
+        for (const model::Shard& shard : group->shards) {
+          note("shard " + std::to_string(shard.id.value()));
+        }
+      });
+    });
+  });
+  state.users.ForEach([&](const model::User& user) { note("user \"" + user.name + "\""); });
+  for (const model::Node& node : state.data_nodes->nodes) {
+    note("data node " + std::to_string(node.id.value()));
+  }
+  for (const model::Node& node : state.meta_nodes->nodes) {
+    note("meta node " + std::to_string(node.id.value()));
+  }
+  return duplicate;
+}
+
+}  // namespace
 
 std::optional<std::string> FindUserWithoutHash(const model::PublicState& state) {
   std::optional<std::string> name;
@@ -29,6 +63,11 @@ Result<model::PublicState> DecodeBackup(std::string_view bytes, const std::strin
     return Fail(ErrorCode::kInvalid, origin +
                                          " is truncated: it ends before the list of meta nodes; "
                                          "copy it again, or use another backup");
+  }
+  if (const std::string duplicate = FindDuplicateInBackup(*state); !duplicate.empty()) {
+    return Fail(ErrorCode::kInvalid, origin + " lists " + duplicate +
+                                         " twice, so it is corrupt or several backups joined "
+                                         "together; use a single, unchanged backup");
   }
   if (const auto user = FindUserWithoutHash(*state)) {
     return Fail(ErrorCode::kPrecondition,

@@ -20,7 +20,8 @@ namespace almanac::wire {
 [[nodiscard]] std::optional<std::string> FindUserWithoutHash(const model::PublicState& state);
 
 /// Decodes a backup and checks that a cluster can run on it. `origin` names the file or server in
-/// errors. kInvalid: not metadata, or truncated. kPrecondition: empty, or without password hashes.
+/// errors. kInvalid: not metadata, truncated, or with a duplicate id or name. kPrecondition: empty,
+/// or without password hashes.
 [[nodiscard]] Result<model::PublicState> DecodeBackup(std::string_view bytes,
                                                       const std::string& origin);
 

@@ -57,7 +57,7 @@ class DryRun(unittest.TestCase):
             self.assertIn(NOBODY + " is unreachable: ", against[0])
             self.assertEqual(self.plan(cluster, ask, "add-data", first.tcp)[0], 0, "attached again")
             self.assertEqual(self.plan(cluster, ask, "remove-data", owner.tcp)[2],
-                             ["the node has the only copy of 1 shard: " + shard])
+                             ["the node has the only copy of shard " + shard])
             self.assertEqual(self.plan(cluster, ask, "remove-data", other.tcp)[1][0],
                              "remove data node %d at %s, an owner of 1 shard" % (other.node_id(), other.tcp))
             self.assertEqual(self.plan(cluster, ask, "remove-data", spare.tcp)[2],
@@ -187,7 +187,8 @@ class Authenticated(unittest.TestCase):
                 done = subprocess.run([*as_joe, command], env=environment, capture_output=True, text=True, timeout=60)
                 self.assertEqual((done.returncode, done.stdout), (1, ""))
                 self.assertEqual(done.stderr, '%s: %suser "joe" may not do this; it needs an admin user\nthis needs an admin user: '
-                                 "influxd-ctl -auth-type basic -user <name> -pwd-file <path> %s\n" % (command, wrapped, command))
+                                 "influxd-ctl -bind %s -auth-type basic -user <name> -pwd-file <path> %s\n"
+                                 % (command, wrapped, cluster.nodes[0].http, command))
             with subprocess.Popen([*as_joe, "watch"], env=environment, stdout=subprocess.PIPE, text=True) as watch:
                 self.assertIn(" watched\n", watch.stdout.readline())
                 node.execute(wire.encode_command(wire.command("CreateUser", Name="bob", Hash=GO_HASH, Admin=True)))

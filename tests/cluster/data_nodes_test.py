@@ -325,7 +325,7 @@ class DataNodes(unittest.TestCase):
             for command in (["remove-data", holders[0].tcp], ["remove-shard", holders[0].tcp, str(shard)]):
                 refused = cluster.ctl(*command, bind=bind)
                 self.assertEqual(refused.returncode, 1, command)
-                self.assertRegex(refused.stderr, "(only copy of shards|last copy of shard) %d" % shard)
+                self.assertRegex(refused.stderr, "(only|last) copy of shard %d" % shard)
                 self.assertEqual(cluster.ctl(command[0], "-dry-run", *command[1:], bind=bind).returncode, 1, command)
             self.assertEqual(holders[0].shards(), [shard])
             holders[1].start()

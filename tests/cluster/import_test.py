@@ -2,6 +2,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """influxd-meta import -from: the dry run, credentials, TLS, and the refusal of a source that accepts writes."""
+import json
 import os
 import ssl
 import subprocess
@@ -48,6 +49,42 @@ class ImportFrom(unittest.TestCase):
             target.start()
             self.assertEqual(harness.names_in(harness.state_of(target)), {"d-1", "d-last"})
 
+    def test_a_follower_is_refused_and_an_unknown_role_is_a_warning(self):
+        with harness.Cluster(3) as old, harness.Cluster(1) as new:
+            old.form().write_one("d-1")
+            old.wait_equal()
+            leader, (target,) = old.leader(), new.nodes
+            follower = next(node for node in old.nodes if node is not leader)
+            status, metadata = follower.status(), pc.request(follower.http, "GET", "/?index=0")[2]
+            for node in old.nodes:
+                node.kill()
+
+            class CutOff(harness.Answering):
+                def do_GET(self):
+                    self.answer(200, json.dumps(status).encode() if self.path == "/status" else metadata)
+
+            with harness.serving(CutOff) as source:
+                for flags in ((), ("-dry-run",)):
+                    self.assert_refused(run_import(target, source, *flags), target,
+                                        f"last known leader is {leader.http}")
+                status["leader"] = ""
+                self.assertIn("has no quorum", run_import(target, source, "-dry-run").stdout)
+                done = run_import(target, source)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn(f"warning: cannot confirm that {source} was the last leader", done.stdout)
+
+    def test_a_wrong_port_or_scheme_is_named(self):
+        class DataNode(harness.Answering):
+            def do_GET(self):
+                self.answer(200, b'{"nodeType":"data"}' if self.path == "/status" else b"")
+
+        with harness.Cluster(1) as old, harness.Cluster(1) as new, harness.serving(DataNode) as data_node:
+            (source,), (target,) = old.form().nodes, new.nodes
+            for flags in ((), ("-force",)):
+                self.assert_refused(run_import(target, data_node, *flags), target, "it is the TCP port of a data node")
+            self.assert_refused(run_import(target, source.raft), target, "the Raft port")
+            self.assert_refused(run_import(target, source.http, "-from-tls"), target, "add -from-tls=false")
+
     def test_the_dry_run_checks_configuration_and_directory(self):
         with harness.Cluster(1) as old, harness.Cluster(1) as new:
             old.form().write_one("d-1")
@@ -87,7 +124,16 @@ class ImportFrom(unittest.TestCase):
             target.settings = source.settings
             done = run_import(target, source.http, "-force")
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("1 users", done.stdout)
+            self.assertIn("1 user,", done.stdout)
+
+    def test_check_config_applies_the_variables_of_a_migrated_server(self):
+        with harness.Cluster(1) as cluster:
+            command = [os.path.join(harness.BIN, "influxd-ctl"), "check-config", cluster.nodes[0].write_config()]
+            for allowed, status in (("false", 1), ("true", 0)):
+                variables = {"INFLUXDB_META_HTTP_BIND_ADDRESS": ":8091", "INFLUXDB_META_ALLOW_INSECURE": allowed}
+                done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False,
+                                      env={**os.environ, **variables})
+                self.assertEqual(done.returncode, status, done.stdout)
 
 
 if __name__ == "__main__":

@@ -106,6 +106,8 @@ class Restore(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn("restart every data node", json.loads(done.stderr)["warning"])
             after = state(new)
+            self.assertIn(f"another cluster: its ClusterID is {saved['ClusterID']}",
+                          json.loads(done.stdout)["changes"][0])
             self.assertEqual(json.loads(done.stdout)["index"], after["Index"])
             self.assertEqual((after["ClusterID"], after["MetaNodes"], after["Databases"]),
                              (before["ClusterID"], before["MetaNodes"], saved["Databases"]))
@@ -145,7 +147,7 @@ class Restore(unittest.TestCase):
             with harness.serving(Proxy) as proxy:
                 done = cluster.ctl(*RESTORE, "-y", backup, bind=proxy)
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("Would drop shard group 2", done.stdout)
+            self.assertIn("Will drop shard group 2", done.stdout)
             self.assertIn("other clients sent commands during the restore", done.stderr)
             self.assertGreater(state(cluster)["MaxShardGroupID"], 3)
 
@@ -166,6 +168,8 @@ class Restore(unittest.TestCase):
                 done = cluster.ctl(*RESTORE, "-y", backup)
                 self.assertEqual(done.returncode, 1, length)
                 self.assertIn("is truncated", done.stderr)
+            Path(backup).write_bytes(whole * 2)
+            self.assertIn('lists database "db" twice', cluster.ctl(*RESTORE, "-y", backup).stderr)
             self.assertEqual(state(cluster), before)
 
     def test_with_authentication(self):
@@ -184,7 +188,7 @@ class Restore(unittest.TestCase):
             self.assertEqual(cluster.ctl(*RESTORE, "-y", backup).returncode, 1)
             done = cluster.ctl("-auth-type", "basic", "-user", "joe", "-pwd", password, *RESTORE, "-y", backup)
             self.assertEqual((done.returncode, done.stderr), (0, ""))
-            self.assertIn("Would drop nothing", done.stdout)
+            self.assertIn("Will drop nothing", done.stdout)
             self.assertEqual(state(cluster)["Users"][0]["Hash"], auth_test.GO_HASH)
 
 

@@ -9,6 +9,8 @@ import unittest
 import scenario
 from scenario import data_node, pc
 
+import wire  # isort: skip
+
 
 def make_certificate(directory):
     certificate, key = os.path.join(directory, "data.crt"), os.path.join(directory, "data.key")
@@ -53,6 +55,39 @@ class Mistakes(unittest.TestCase):
                 files = None if use_tls else make_certificate(cluster.root)
                 node = cluster.new_data(data_node.Settings(tcp_tls=files)).start()
                 self.assert_refused(cluster.ctl("add-data", node.tcp), f"set data-use-tls = {json.dumps(not use_tls)}")
+
+    def test_a_known_host_with_its_http_port_gets_the_registered_address(self):
+        with scenario.Cluster(size=1) as cluster:
+            first, second = cluster.form().join_data(2)
+            cluster.create_database("db", copies=2)
+            first.write("db", data_node.points(8, scenario.START), consistency="all")
+            (shard,) = (str(shard["id"]) for shard in json.loads(cluster.must("-o", "json", "show-shards")))
+            for words in (["remove-data", first.http], ["remove-data", "-force", first.http],
+                          ["remove-shard", first.http, shard], ["copy-shard", second.tcp, first.http, shard]):
+                done = cluster.ctl(*words)
+                self.assert_refused(done, f"this host is registered as {first.tcp}")
+                self.assertNotIn("was removed", done.stderr)
+            self.assertIn("it is the HTTP port of a data node",
+                          cluster.ctl("-o", "json", "add-data", "-dry-run", first.http).stdout)
+
+    def test_a_node_that_differs_in_tls_is_named_by_the_dry_run_and_by_copy_shard(self):
+        with scenario.Cluster(size=1) as cluster:
+            cluster.form()
+            secure = cluster.new_data(data_node.Settings(tcp_tls=make_certificate(cluster.root))).start()
+            self.assertIn("Would fail unless data-use-tls = true",
+                          cluster.must("-k", "add-data", "-dry-run", secure.tcp))
+            (plain,) = cluster.join_data(1)
+            planned = cluster.ctl("-k", "add-data", "-dry-run", secure.tcp)
+            self.assertEqual(planned.returncode, 1)
+            self.assertIn(f"{secure.tcp} uses TLS, unlike data node {plain.tcp}", planned.stdout)
+            cluster.create_database("db", copies=1)
+            plain.write("db", data_node.points(8, scenario.START))
+            (shard,) = json.loads(cluster.must("-o", "json", "show-shards"))
+            # As if the node had turned on TLS after it joined.
+            pc.Writer(cluster.nodes).write(wire.encode_command(
+                wire.command("CreateDataNode", HTTPAddr=secure.http, TCPAddr=secure.tcp)))
+            self.assert_refused(cluster.ctl("copy-shard", plain.tcp, secure.tcp, str(shard["id"])),
+                                f"{secure.tcp} uses TLS, but {plain.tcp} does not", "data-use-tls")
 
     def test_a_dead_node_is_unreachable_and_its_removal_is_reported(self):
         with scenario.Cluster(size=1) as cluster:

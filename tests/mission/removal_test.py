@@ -58,7 +58,7 @@ class M18(Case):
             self.assertEqual((code, out), (1, ""))
             lines = err.splitlines()
             self.assertEqual(lines[0], "remove-meta: Meta node %s could not be connected" % target.http)
-            self.assertIn("influxd_ctl remove-meta -force " + target.http, lines[-1])
+            self.assertIn(f"influxd_ctl -admin {asked.admin} remove-meta -force {target.http}", lines[-1])
             self.assert_in(cluster, target)
 
     def test_whoever_hangs_is_as_good_as_dead(self):
@@ -111,7 +111,8 @@ class M19(Case):
             self.assertEqual((status, answer["error"]), (404, text))
             code, _, err = remove_by(node, stranger.http)
             self.assertEqual(code, 1)
-            self.assertEqual(err.splitlines(), ["remove-meta: " + text, "to list the nodes, run: influxd_ctl show"])
+            self.assertEqual(err.splitlines(), ["remove-meta: " + text,
+                                                f"to list the nodes, run: influxd_ctl -admin {node.admin} show"])
             dead = "127.0.0.1:%d" % pc.free_port()
             self.assertEqual(ask(node.admin, "GET", query(dead, "true"))[0], 404)
             self.assertEqual(len(voters(node)), 2)

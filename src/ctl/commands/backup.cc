@@ -41,12 +41,20 @@ std::string FileName(WallTime now) {
 /// An error if password hashes are missing.
 tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
   auto current = ReadCurrentMetadata(invocation);
-  if (!current) return current;
+  const std::string as_cluster =
+      "a backup needs the cluster token: " +
+      invocation.RunHereAs(" -auth-type jwt -secret-file <a file with internal-shared-secret>",
+                           invocation.command_line());
+  if (!current) {
+    if (current.error().status == 401 || current.error().status == 403) {
+      current.error().next = as_cluster;
+    }
+    return current;
+  }
   if (const auto user = wire::FindUserWithoutHash(current->state)) {
-    return tl::unexpected(CommandError{
-        false, current->server + " sent no password hash for user \"" + *user + "\"",
-        "authenticate with -auth-type jwt -secret <internal-shared-secret> and without -user; if "
-        "you did, set this user's password again"});
+    return tl::unexpected(
+        CommandError{false, current->server + " sent no password hash for user \"" + *user + "\"",
+                     as_cluster + "; if you used it, set this user's password again"});
   }
   if (!current->is_confirmed) {
     invocation.Warn(current->server + " knows no leader, so its metadata may be out of date");

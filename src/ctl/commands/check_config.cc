@@ -34,18 +34,23 @@ Status CheckCertificates(const server::Config& config, const Clock& clock) {
 }
 
 /// Everything that can be found at once. What can't be read as a value is judged by its default.
-std::vector<std::string> ProblemsOf(std::string_view text, const Clock& clock) {
+std::vector<std::string> ProblemsOf(std::string_view text, const Environment& environment) {
   server::Config config;
   auto found = server::FindTomlProblems(text, &config);
   if (!found) return {found.error().message};
   std::vector<std::string> problems = std::move(*found);
+  if (environment.variable != nullptr) {
+    server::Warnings ignored;
+    const Status applied = server::ApplyEnvironment(environment.variable, &config, &ignored);
+    if (!applied) problems.push_back(applied.error().message);
+  }
   if (const Status valid = server::Validate(config); !valid) {
     problems.push_back(valid.error().message);
   }
   if (const Status safe = server::CheckExposure(config); !safe) {
     problems.push_back(safe.error().message);
   }
-  if (const Status loaded = CheckCertificates(config, clock); !loaded) {
+  if (const Status loaded = CheckCertificates(config, environment.clock); !loaded) {
     problems.push_back(loaded.error().message);
   }
   return problems;
@@ -64,7 +69,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   const std::string& path = arguments[0];
   const auto text = ReadFile(*environment.files, path, kConfigBytesMax);
   if (!text) return NewError(OperationError(text.error().message).value());
-  const std::vector<std::string> problems = ProblemsOf(*text, environment.clock);
+  const std::vector<std::string> problems = ProblemsOf(*text, environment);
   invocation.SetAnswer(JsonObject().Text("file", path).Texts("problems", problems).ToString());
   for (const std::string& problem : problems) invocation.out() << path << ": " << problem << "\n";
   if (problems.empty()) {

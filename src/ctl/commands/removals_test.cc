@@ -57,7 +57,7 @@ TEST(CtlRemoveShard, AsksForForceWhereItIsTheOnlyCopy) {
   EXPECT_EQ(refused.out, "");
   EXPECT_TRUE(
       refused.err.starts_with("remove-shard: operation exited with error: a:8088 holds the "
-                              "only copy of shards 1\n"))
+                              "only copy of shard 1\n"))
       << refused.err;
   EXPECT_EQ(meta.posted(), Posted{});
 
@@ -221,7 +221,7 @@ TEST_F(CtlLeave, StopsAtADataNodeWhoseDataWouldBeLost) {
   const Ran ran = Leave();
   EXPECT_EQ(ran.status, 1);
   EXPECT_EQ(ran.out.find("Successfully"), std::string::npos) << ran.out;
-  EXPECT_NE(ran.err.find("holds the only copy of shards 1\n"), std::string::npos) << ran.err;
+  EXPECT_NE(ran.err.find("holds the only copy of shard 1\n"), std::string::npos) << ran.err;
   EXPECT_EQ(meta_.posted(), Posted{});
 }
 
@@ -246,7 +246,7 @@ TEST_F(CtlLeave, ADryRunKnowsOfOnlyCopies) {
       R"([{"id":1,"owners":[{"id":4,"state":"hot","tcpAddr":")" + data_.address() + R"("}]}])");
   const Ran held = Call("influxd-ctl", dry, {}, kHost);
   EXPECT_EQ(held.status, 1);
-  EXPECT_NE(held.out.find("holds the only copy of shards 1"), std::string::npos) << held.out;
+  EXPECT_NE(held.out.find("holds the only copy of shard 1"), std::string::npos) << held.out;
 }
 
 // It may be out of the metadata, and has not heard of it: the last meta node must not go as well.

@@ -45,7 +45,7 @@ class RestoreRun {
   CommandResult Run() {
     if (auto read = ReadLive(); !read) return read;
     static_cast<void>(ListNewLosses());
-    if (losses_.empty()) invocation_.out() << "Would drop nothing from the running cluster\n";
+    if (losses_.empty()) invocation_.out() << Verb() << "drop nothing from the running cluster\n";
     if (flags_.dry_run) {
       invocation_.out() << "Dry run: nothing was restored\n";
       invocation_.SetAnswer(JsonObject()
@@ -69,6 +69,11 @@ class RestoreRun {
   }
 
  private:
+  /// With -y the listed changes follow without a prompt.
+  [[nodiscard]] const char* Verb() const {
+    return flags_.yes && !flags_.dry_run ? "Will " : "Would ";
+  }
+
   [[nodiscard]] bool Poll(const std::function<bool()>& is_done) {
     const Clock& clock = invocation_.environment().clock;
     const Duration timeout = invocation_.flags().timeout;
@@ -115,7 +120,7 @@ class RestoreRun {
     bool has_new = false;
     for (const std::string& loss : losses_) {
       if (listed.contains(loss)) continue;
-      out << "Would " << PrintableText(loss) << "\n";
+      out << Verb() << PrintableText(loss) << "\n";
       has_new = true;
     }
     return has_new;
@@ -135,7 +140,9 @@ class RestoreRun {
       return Failed(invocation_, body.error(), is_unknown ? check : "");
     }
     const auto response = wire::DecodeResponse(*body);
-    if (response && !response->error && response->index) return *response->index;
+    const std::optional<MetaIndex> index =
+        response && !response->error ? response->index : std::nullopt;
+    if (index) return *index;
     const std::string cause =
         response ? response->error.value_or("the response has no Index") : response.error().message;
     return tl::unexpected(CommandError{false, live_.server + ": " + cause, check});

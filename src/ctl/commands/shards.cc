@@ -22,6 +22,21 @@ CommandResult PostChange(Invocation& invocation, std::string path, FormFields fo
   return {};
 }
 
+/// Names the cause if one of the two data nodes uses TLS and the other does not.
+void ExplainTlsMismatch(const Clock& clock, const std::string& from, const std::string& to,
+                        CommandError* error) {
+  const http::Listener source = http::Identify(clock, from);
+  const http::Listener target = http::Identify(clock, to);
+  if (source.service != http::Service::kDataTcp || target.service != http::Service::kDataTcp ||
+      source.uses_tls == target.uses_tls) {
+    return;
+  }
+  error->next = (source.uses_tls ? from : to) + " uses TLS, but " + (source.uses_tls ? to : from) +
+                " does not; https-enabled in [coordinator] of every data node must match "
+                "data-use-tls of the meta nodes";
+  error->is_next_quiet = false;
+}
+
 }  // namespace
 
 CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
@@ -29,8 +44,11 @@ CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
   const std::string& from = arguments[0];
   const std::string& to = arguments[1];
   const std::string id = std::to_string(ShardId(arguments[2]));
-  const CommandResult copied = PostChange(
-      invocation, "/copy-shard", {{"dest", to}, {"shard", id}, {"src", from}}, kMovePatience);
+  CommandResult copied = PostChange(invocation, "/copy-shard",
+                                    {{"dest", to}, {"shard", id}, {"src", from}}, kMovePatience);
+  if (!copied && copied.error().status == 500) {
+    ExplainTlsMismatch(invocation.environment().clock, from, to, &copied.error());
+  }
   if (!copied) return copied;
   invocation.Report("Copied shard " + id + " from " + from + " to " + to,
                     JsonObject().Raw("shard", id).Text("src", from).Text("dest", to));

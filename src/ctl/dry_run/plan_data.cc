@@ -36,7 +36,9 @@ tl::expected<Facts, CommandError> Gather(Invocation& invocation, bool asks_owner
 /// False, with a reason, unless it is a data node of the cluster.
 bool CheckListed(const std::string& address, Facts* facts) {
   if (facts->survey.FindData(address) != nullptr) return true;
-  facts->plan.against.push_back(address + " is not a data node of this cluster");
+  const std::string hint = facts->survey.HintAtPort(address, /*is_meta=*/false);
+  facts->plan.against.push_back(address + " is not a data node of this cluster" +
+                                (hint.empty() ? "" : "; " + hint));
   return false;
 }
 
@@ -54,6 +56,24 @@ void CheckCluster(const std::string& address, const ShownStatus& status, const S
     plan->against.push_back(address + " belongs to another cluster: its first server is " +
                             status.meta_addresses[0]);
   }
+}
+
+/// The meta nodes do not publish data-use-tls, but every registered data node must agree with it.
+void CheckDataTls(const Clock& clock, const std::string& address, const Survey& survey,
+                  Plan* plan) {
+  const bool uses_tls = http::Identify(clock, address).uses_tls;
+  for (const ShownNode& node : survey.cluster.data) {
+    if (node.tcp_address == address) continue;
+    const http::Listener other = http::Identify(clock, node.tcp_address);
+    if (other.service != http::Service::kDataTcp) continue;
+    if (other.uses_tls == uses_tls) return;
+    plan->against.push_back(address + (uses_tls ? " uses TLS" : " does not use TLS") +
+                            ", unlike data node " + node.tcp_address +
+                            "; all data nodes must match data-use-tls of the meta nodes");
+    return;
+  }
+  plan->would.push_back(std::string("fail unless data-use-tls = ") + (uses_tls ? "true" : "false") +
+                        " on the meta nodes; the dry run cannot read that setting");
 }
 
 const ShownShard* FindShard(const std::string& text, Facts* facts) {
@@ -86,6 +106,9 @@ PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
   }
   if (const auto status = Probe(invocation, address, "data")) {
     CheckCluster(address, *status, facts->survey, &plan);
+    if (facts->survey.FindData(address) == nullptr) {
+      CheckDataTls(invocation.environment().clock, address, facts->survey, &plan);
+    }
   } else if (facts->survey.FindData(address) == nullptr) {
     plan.against.push_back(status.error());
   } else {
@@ -111,7 +134,9 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
   plan.would.push_back(flags.force ? "not contact the node, which keeps its files"
                                    : "make the node delete all its data");
   if (!only_here.empty()) {
-    const std::string lost = Count(only_here.size(), "shard") + ": " + ListOf(only_here);
+    const std::string lost = only_here.size() == 1
+                                 ? NameShards(only_here)
+                                 : Count(only_here.size(), "shard") + ": " + ListOf(only_here);
     if (flags.force) {
       plan.would.push_back("give up the only copy of " + lost);
       plan.loses.push_back("all points in " + lost);

@@ -121,6 +121,11 @@ model::PublicState RestoredState(const model::PublicState& live, const model::Pu
 std::vector<std::string> RestoreLosses(const model::PublicState& live,
                                        const model::PublicState& backup) {
   std::vector<std::string> losses;
+  if (backup.cluster_id != live.cluster_id) {
+    losses.push_back("load the backup of another cluster: its ClusterID is " +
+                     std::to_string(backup.cluster_id) + ", and the running cluster keeps " +
+                     std::to_string(live.cluster_id));
+  }
   ListDataNodeLosses(*live.data_nodes, *backup.data_nodes, losses);
   ListGroupLosses(live, backup, losses);
   // A hash that the server withheld from this caller is not a changed password.

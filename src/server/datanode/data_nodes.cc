@@ -55,7 +55,8 @@ std::string ClientFileAdvice(const std::string& address, const std::vector<std::
 
 Status RefuseLastCopies(const std::string& address, const std::vector<ShardId>& shards) {
   return Fail(ErrorCode::kPrecondition,
-              address + " holds the only copy of shards " + ListOf(shards) +
+              address + " holds the only copy of " + (shards.size() == 1 ? "shard " : "shards ") +
+                  ListOf(shards) +
                   ", which would be lost (owners that are down or empty do not count); copy them "
                   "with copy-shard first, or discard them with -force");
 }
