@@ -27,6 +27,18 @@
 namespace almanac::apps {
 namespace {
 
+/// Beyond the bootstrap delay: time to survey a join list, bootstrap and elect.
+constexpr std::chrono::seconds kHoldMargin{15};
+constexpr std::chrono::milliseconds kHoldStep{20};
+
+/// A new single server holds requests until it has bootstrapped, except for the liveness probe and
+/// the requests by which other servers find out that it is empty.
+bool IsExemptFromHold(const http::Request& request) {
+  const bool is_peer = request.headers.Get("User-Agent") == "InfluxDB Meta Service";
+  return request.path == "/live" ||
+         (is_peer && (request.path == "/status" || request.path == "/enlist"));
+}
+
 server::MemberOptions MemberOf(const MetaNodeOptions& options, const server::MetaConfig& meta) {
   server::MemberOptions out;
   out.http_address = options.http_address;
@@ -97,6 +109,8 @@ struct MetaNode::Parts {
   server::RequestCounters requests;
   server::Api api;
   std::atomic<bool> open{false};
+  /// Until then, requests wait for `open` instead of being refused.
+  std::atomic<Instant> holds_until{Instant::min()};
   TickPace pace;  ///< Confined to the thread of Tick().
 
   std::mutex mutex;
@@ -194,7 +208,15 @@ MetaNode::MetaNode(const server::Config& config, MetaNodeOptions options,
 
 MetaNode::~MetaNode() = default;
 
-Status MetaNode::Load() { return parts_->membership.member().Load(); }
+Status MetaNode::Load() {
+  if (Status loaded = member().Load(); !loaded) return loaded;
+  const server::MemberOptions& self = member().options();
+  if (self.single_server && self.bootstrap_delay != Duration::zero() &&
+      member().identity().state == server::NodeState::kNew) {
+    parts_->holds_until.store(parts_->environment.clock.Now() + self.bootstrap_delay + kHoldMargin);
+  }
+  return {};
+}
 
 void MetaNode::Resume() {
   // Waits for the log of this member, and with -single-server for a leader: not on the main thread,
@@ -205,9 +227,11 @@ void MetaNode::Resume() {
     Status started = member.Start();
     // A single server that founds its group now shows nothing of a node without one before; one
     // that waits for other voters must be seen.
-    if (started && !founds) parts.open.store(true, std::memory_order_release);
+    const auto open = [&parts] { parts.open.store(true, std::memory_order_release); };
+    if (started && !founds) open();
+    if (started) started = member.BootstrapSingleServer(open);
     if (started) started = member.RegisterSingleServer(Deadline::max());
-    if (started) parts.open.store(true, std::memory_order_release);
+    if (started) open();
     const std::lock_guard lock(parts.mutex);
     parts.resumed = std::move(started);
   });
@@ -230,11 +254,14 @@ Result<Duration> MetaNode::Tick() {
 }
 
 void MetaNode::Handle(std::shared_ptr<http::Exchange> exchange) {
-  if (is_open()) {
-    parts_->api.Handle(std::move(exchange));
-  } else {
-    exchange->Respond(NotOpenYet(exchange->request()));
+  if (is_open()) return parts_->api.Handle(std::move(exchange));
+  if (parts_->environment.clock.Now() >= parts_->holds_until.load()) {
+    return exchange->Respond(NotOpenYet(exchange->request()));
   }
+  if (member().has_started() && IsExemptFromHold(exchange->request())) {
+    return parts_->api.Handle(std::move(exchange));
+  }
+  exchange->loop().PostAfter(kHoldStep, [this, exchange] { Handle(exchange); });
 }
 
 bool MetaNode::is_open() const { return parts_->open.load(std::memory_order_acquire); }
@@ -256,6 +283,7 @@ server::Member& MetaNode::member() { return parts_->membership.member(); }
 store::Store& MetaNode::store() { return parts_->store; }
 
 void MetaNode::BeginStop() {
+  parts_->holds_until.store(Instant::min());
   // First: writers are sent to the successor until they are told that this server is closed.
   parts_->membership.Stop(parts_->environment.clock.Now() + limits::kHandoverTimeout);
   parts_->api.BeginClosing();

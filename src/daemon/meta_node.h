@@ -77,7 +77,7 @@ class MetaNode {
   /// Does what is due, and returns the pause until the next call: a part of a second. An error: it
   /// can't go on. Confined to one thread.
   [[nodiscard]] Result<Duration> Tick();
-  /// 503 until it lets anybody in.
+  /// 503 until it lets anybody in; a new single server holds requests during its bootstrap delay.
   void Handle(std::shared_ptr<http::Exchange> exchange);
   [[nodiscard]] bool is_open() const;
   /// Nothing while others can be served; else why not.

@@ -14,7 +14,8 @@ ReadParts::ReadParts(const ReadEnvironment& environment, const std::vector<Execu
       hub_(environment.store, environment.clock),
       first_reads_(
           [this] {
-            return environment_.member.readability() != server::Member::Readability::kNotYet;
+            return environment_.member.readability() != server::Member::Readability::kNotYet ||
+                   environment_.member.standing() == server::Standing::kSuperseded;
           },
           environment.clock),
       group_index_([this] { return AskLeaderForIndex(); }, environment.questions),

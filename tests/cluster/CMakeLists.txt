@@ -30,6 +30,7 @@ almanac_cluster_test(joining_test 300 2)
 almanac_cluster_test(join_names_test 240)
 almanac_cluster_test(readmission_test 300)
 almanac_cluster_test(rollout_test 240)
+almanac_cluster_test(rollout_changes_test 240)
 add_test(NAME cluster_rollout_30_test
          COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/rollout_test.py
                  --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>

@@ -49,13 +49,22 @@ bool IsJustJoining(const Member& member) {
   return !member.IsUnjoined() && member.configuration().voters.empty();
 }
 
-void FailJoin(const CallPtr& call, const Error& error) {
+void FailJoin(const CallPtr& call, const std::string& address, const Error& error) {
   switch (error.code) {
     case ErrorCode::kNotLeader:
       if (IsJustJoining(call->context().member)) {
         return call->Fail(409, "this server is still joining a cluster; try again");
       }
       if (!IsDangling(call->context().member)) return call->Fail(error);
+      // The recorded text below is for a server that is asked to add itself.
+      if (address != call->context().member.options().http_address) {
+        return call->Fail(
+            400,
+            "this server's cluster has no quorum, so it cannot add a meta node. Keep "
+            "this server's meta directory: it may hold the only copy of the metadata. "
+            "Start the other members, or run `influxd-meta recover` here if their "
+            "state is lost");
+      }
       return call->Fail(400, "dangled meta node at \"" +
                                  std::string(call->request().headers.Get("Host").value_or("")) +
                                  "\" already has state present, cannot add another meta node");
@@ -93,7 +102,7 @@ void Join(const CallPtr& call) {
     if (joined) {
       call->Json(MetaNodeJson(*joined));
     } else {
-      FailJoin(call, joined.error());
+      FailJoin(call, address, joined.error());
     }
   });
 }

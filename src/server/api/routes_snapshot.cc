@@ -42,6 +42,14 @@ void Answer(const CallPtr& call, const store::View& view) {
 
 constexpr const char* kInNoCluster = "this server belongs to no cluster; ask another one";
 
+/// Answers with an error, and returns true, if the cluster has replaced this server's directory.
+bool RefuseIfSuperseded(const CallPtr& call) {
+  if (call->context().member.standing() != Standing::kSuperseded) return false;
+  call->Fail(IsDataNode(call->request()) ? 500 : 503,
+             "this server's meta directory is superseded; ask another server");
+  return true;
+}
+
 /// Answers a data node with an error, and returns true, if this server has no metadata to give it.
 bool RefuseDataNodeWithoutMetadata(const CallPtr& call) {
   if (!IsDataNode(call->request())) return false;
@@ -164,6 +172,7 @@ void AnswerWhenReadable(const CallPtr& call, MetaIndex seen) {
       Answer(call, *view);
       return;
     case Member::Readability::kNotYet:
+      if (RefuseIfSuperseded(call)) return;
       break;
   }
   FirstReads& reads = context.reads.first_reads;

@@ -87,7 +87,12 @@ HealthReason NoCluster(const HealthFacts& facts) {
   if (facts.standing == Standing::kCalled) {
     return {Verdict::kDegraded, "no-cluster",
             "this server belongs to no cluster, and an existing one is expected to admit it" + why,
-            "wait; if it stays so, influxd-ctl -bind <a member> add-meta " + self + " reports why"};
+            "wait; if it stays so, influxd-ctl -bind <a member> add-meta " + self +
+                " reports why. Its addresses, secrets and TLS settings must match the cluster's. A "
+                "leader of release 0.1.0 does not re-admit: upgrade the other members on their "
+                "existing directories, or run influxd-ctl -bind <a member> remove-meta -force "
+                "-tcpAddr " +
+                facts.self_raft + " " + self + " and then add-meta"};
   }
   return {Verdict::kDegraded, "no-cluster", "this server belongs to no cluster" + why,
           "to add it to a cluster: influxd-ctl -bind <a member> add-meta " + self +
@@ -100,7 +105,18 @@ void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
     if (peer.id == raft.self) continue;
     const std::string name = NameOf(facts, peer.id);
     const std::uint64_t lag = Lag(raft.last_index, peer.matched);
-    if (!peer.is_active) {
+    // A server that is being re-admitted has two ids. It is reported once, under the newer one.
+    const auto is_twin = [&](const consensus::PeerProgress& other) {
+      return other.id != peer.id && NameOf(facts, other.id) == name;
+    };
+    const auto twin = std::ranges::find_if(raft.peers, is_twin);
+    if (twin != raft.peers.end() && twin->id > peer.id) continue;
+    if (!peer.is_active && twin != raft.peers.end()) {
+      out->push_back({Verdict::kDegraded, "peer-down",
+                      name + " is being re-admitted and is not responding",
+                      "check its free disk space and its Raft port; other re-admissions wait until "
+                      "it finishes or is stopped"});
+    } else if (!peer.is_active) {
       out->push_back({Verdict::kDegraded, "peer-down", name + " is not responding",
                       "start it, or check its Raft port; if it is lost permanently, run "
                       "influxd-ctl remove-meta -force -tcpAddr <its raft address> " +

@@ -103,6 +103,16 @@ TEST(Health, EachReasonHasItsVerdictAndAdvice) {
   }
 }
 
+TEST(Health, AServerThatIsBeingReadmittedIsReportedOnce) {
+  HealthFacts facts = Leader();
+  facts.members[1].http_address = facts.members[0].http_address;
+  facts.raft->peers[1].is_active = false;
+  facts.raft->peers[2].is_active = false;
+  const Health health = Assess(facts);
+  ASSERT_EQ(health.reasons.size(), 1U);
+  EXPECT_NE(health.reasons[0].text.find("being re-admitted"), std::string::npos);
+}
+
 TEST(Health, ALostQuorumNamesTheVotersAndTheNextStep) {
   HealthFacts facts = Leader();
   facts.raft->leadership = {};

@@ -14,9 +14,18 @@ namespace almanac::server {
 enum class Standing {
   kListening,   ///< Empty and just started: a cluster may be about to call it.
   kCalled,      ///< Empty, and a cluster expects a member here.
+  kSeeking,     ///< Empty, and its join list may lead to a cluster.
   kCatchingUp,  ///< Enlisted, but not a voter yet.
   kSuperseded,  ///< Runs on a directory whose Raft identity was replaced.
   kSettled,     ///< A member, or a server that no cluster expects.
+};
+
+/// What a server with an empty directory has learned from its join list.
+enum class JoinList {
+  kUnasked,
+  kHasCluster,
+  kUndecided,     ///< A listed server may hold a cluster's state, or one is about to be founded.
+  kHasNoCluster,  ///< Every listed server is empty or has not been started.
 };
 
 /// Members dial every peer on record at least once per election timeout, so an empty server that is

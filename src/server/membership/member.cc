@@ -86,7 +86,8 @@ Status Member::StartLocked() {
     }
     return FinishLeavingLocked();
   }
-  return options_.single_server ? BootstrapLocked() : Status{};
+  const bool is_due = options_.single_server && options_.bootstrap_delay == Duration::zero();
+  return is_due ? BootstrapLocked() : Status{};
 }
 
 Status Member::Bootstrap() {

@@ -93,9 +93,13 @@ class Member {
   /// not done.
   [[nodiscard]] Status Load();
   /// Resumes from what is on disk: a member or a node that was joining starts its replica; a new
-  /// single server bootstraps. kPrecondition with the way back where the Raft state of a member is
-  /// missing (contracts 14).
+  /// single server without a bootstrap delay bootstraps. kPrecondition with the way back where the
+  /// Raft state of a member is missing (contracts 14).
   [[nodiscard]] Status Start();
+  /// A new single server bootstraps once no cluster expects it; any other node does nothing. Blocks
+  /// until then, or until it is enlisted. `on_expected` runs, repeatedly, once the delay has shown
+  /// that it must not bootstrap now. kClosed at once when this node stops.
+  [[nodiscard]] Status BootstrapSingleServer(const std::function<void()>& on_expected);
   /// A single server names itself in the metadata, which waits for it to lead; any other node, and
   /// one that has got company meanwhile, does nothing. Blocks; kUnavailable at the deadline,
   /// kClosed at once when this node stops.
@@ -147,7 +151,7 @@ class Member {
   /// A member of some cluster dialled this server's Raft port while no replica ran.
   void OnCalled(bool has_proved_secret);
   /// The result of the latest survey of the join list.
-  void SetJoinListHasCluster(bool has_cluster);
+  void SetJoinList(JoinList found);
   /// The leader reports that `who` was replaced by a re-admission. The files stay as they are.
   void MarkSuperseded(const ReplicaIdentity& who);
   /// kPrecondition while an existing cluster expects this empty server, or may be about to call it.
@@ -164,8 +168,6 @@ class Member {
   [[nodiscard]] std::optional<HandshakeRefusal> CheckPeer(RaftId peer) const;
 
  private:
-  enum class JoinList { kUnasked, kHasCluster, kHasNoCluster };
-
   /// The caller holds mutex_.
   [[nodiscard]] Status CheckMayBootstrapLocked() const;
   /// `self` votes, and the identity that it replaced, if any, is off the record.

@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/os/await.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/member.h"
+#include "server/membership/waiting.h"
 
 namespace almanac::server {
 
@@ -17,8 +19,12 @@ Standing Member::standing() const {
   const std::lock_guard lock(mutex_);
   if (is_superseded_) return Standing::kSuperseded;
   switch (identity_.state) {
-    case NodeState::kRemoved:
-      return Standing::kSettled;
+    case NodeState::kRemoved: {
+      // With -single-server, an interrupted re-admission leaves a tombstone without a node id.
+      const bool was_cut_off = options_.single_server && identity_.node_id == NodeId() &&
+                               options_.bootstrap_delay != Duration::zero();
+      return was_cut_off ? Standing::kCatchingUp : Standing::kSettled;
+    }
     case NodeState::kJoining:
       return Standing::kCatchingUp;
     case NodeState::kMember:
@@ -28,7 +34,27 @@ Standing Member::standing() const {
   }
   const Standing heard = calls_.standing(now);
   if (heard == Standing::kCalled || join_list_ == JoinList::kHasCluster) return Standing::kCalled;
-  return join_list_ == JoinList::kUnasked ? Standing::kListening : heard;
+  if (heard == Standing::kListening || join_list_ == JoinList::kUnasked) {
+    return Standing::kListening;
+  }
+  const bool is_seeking =
+      join_list_ == JoinList::kUndecided && options_.bootstrap_delay != Duration::zero();
+  return is_seeking ? Standing::kSeeking : Standing::kSettled;
+}
+
+Status Member::BootstrapSingleServer(const std::function<void()>& on_expected) {
+  if (!options_.single_server || identity().state != NodeState::kNew) return {};
+  bool is_claimed = false;
+  static_cast<void>(PollUntil(clock_, Deadline::max(), kPollInterval, [&] {
+    const Standing now = standing();
+    if (now != Standing::kListening && now != Standing::kSettled) on_expected();
+    is_claimed = now == Standing::kSettled && ClaimLeadership();
+    return is_claimed || is_stopping() || identity().state != NodeState::kNew;
+  }));
+  if (is_stopping()) return Fail(ErrorCode::kClosed, "this node is stopping");
+  if (is_claimed) return Bootstrap();
+  on_expected();
+  return {};
 }
 
 bool Member::HasPlace(RaftId self) const {
@@ -73,9 +99,9 @@ Status Member::AnswerRecall(const EnlistRequest& request) {
   return Fail(ErrorCode::kUnavailable, "no Raft handshake with this node has succeeded yet");
 }
 
-void Member::SetJoinListHasCluster(bool has_cluster) {
+void Member::SetJoinList(JoinList found) {
   const std::lock_guard lock(mutex_);
-  join_list_ = has_cluster ? JoinList::kHasCluster : JoinList::kHasNoCluster;
+  join_list_ = found;
 }
 
 void Member::MarkSuperseded(const ReplicaIdentity& who) {

@@ -163,7 +163,10 @@ void Member::ReportAddresses() {
               return true;
             });
   const MemberAddress recorded = AddressOf(*before->cluster, self.raft_id);
-  FinishReport(told, term, recorded.http != address.http || recorded.raft != address.raft);
+  // A learner that has no state yet has no record to compare with.
+  const bool has_moved =
+      !recorded.http.empty() && (recorded.http != address.http || recorded.raft != address.raft);
+  FinishReport(told, term, has_moved);
 }
 
 void Member::FinishReport(const Status& told, Term term, bool has_moved) {

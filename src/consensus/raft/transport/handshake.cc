@@ -81,6 +81,14 @@ std::string VerdictBody(char tag, std::uint8_t code, std::string_view text) {
 
 }  // namespace
 
+bool BeginsLikePeer(std::string_view first_bytes) {
+  constexpr std::string_view kTlsHandshakeRecord = "\x16\x03";
+  const auto matches = [&](std::string_view start) {
+    return first_bytes.starts_with(start) || start.starts_with(first_bytes);
+  };
+  return !first_bytes.empty() && (matches(kMagic) || matches(kTlsHandshakeRecord));
+}
+
 Result<GroupId> GroupId::FromHex(std::string_view hex) {
   auto raw = HexDecode(hex);
   if (!raw) return tl::unexpected(raw.error());

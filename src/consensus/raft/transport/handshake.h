@@ -130,4 +130,7 @@ class CalleeHandshake {
   Refusal refusal_;
 };
 
+/// Whether a connection's first bytes can be a member's, with or without TLS.
+[[nodiscard]] bool BeginsLikePeer(std::string_view first_bytes);
+
 }  // namespace almanac::consensus::raft

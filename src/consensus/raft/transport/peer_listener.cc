@@ -3,8 +3,11 @@
 #include "consensus/raft/transport/peer_listener.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
+
+#include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -16,6 +19,13 @@ namespace {
 constexpr std::chrono::milliseconds kOutOfDescriptorsPause{100};
 constexpr std::chrono::seconds kBetweenRefusalLines{10};
 constexpr std::chrono::milliseconds kFirstWordTime{200};
+
+/// Leaves the bytes in the socket for the handshake.
+bool PeeksLikePeer(int fd) {
+  std::array<char, 8> first{};
+  const auto size = ::recv(fd, first.data(), first.size(), MSG_PEEK | MSG_DONTWAIT);
+  return size > 0 && BeginsLikePeer({first.data(), static_cast<std::size_t>(size)});
+}
 
 }  // namespace
 
@@ -135,6 +145,7 @@ void PeerListener::OnReady(Strangers::iterator stranger) {
 }
 
 bool PeerListener::OpenStream(Strangers::iterator stranger) {
+  stranger->looks_like_peer = PeeksLikePeer(stranger->socket.get());
   if (tls_.server == nullptr) {
     stranger->link->stream = std::make_unique<TcpStream>(std::move(stranger->socket));
     return true;
@@ -177,6 +188,8 @@ bool PeerListener::ContinueTls(Strangers::iterator stranger) {
 }
 
 void PeerListener::Refuse(Strangers::iterator stranger, const std::string& reason) {
+  // A member whose TLS settings or version differ never gets as far as a hello.
+  if (stranger->looks_like_peer) NoteHello();
   // Anybody who reaches the port can make this happen: a line now and then says how often.
   ++unreported_refusals_;
   if (const Instant now = loop_->clock().Now(); now >= next_refusal_line_) {

@@ -50,8 +50,9 @@ class PeerListener {
   void Attach(Sink sink);
   /// The sink isn't called any more once this returns.
   void Detach();
-  /// `on_called` hears of callers while there is no sink: with false at their hello, and with true
-  /// once they have proved the secret. The previous function is not called once this returns.
+  /// `on_called` hears of callers while there is no sink: with false at their hello or when what
+  /// began like a peer's handshake fails, and with true once they have proved the secret. The
+  /// previous function is not called once this returns.
   void SetOnCalled(std::function<void(bool)> on_called);
 
   [[nodiscard]] std::uint16_t port() const { return port_; }
@@ -69,6 +70,7 @@ class PeerListener {
     UniqueFd socket;  ///< Until the link has a stream over it.
     std::shared_ptr<AuthenticatedLink> link;
     TlsStream* tls_stream = nullptr;  ///< The link's stream, while TLS is being agreed upon.
+    bool looks_like_peer = false;     ///< Judged by its first bytes.
     HandshakeIo io;
     Deadline deadline;
   };

@@ -3,9 +3,12 @@
 #include "server/membership/join/join_list.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 #include <utility>
+
+#include <netdb.h>
 
 #include "http/url.h"
 
@@ -52,6 +55,18 @@ std::vector<ListedServer> SurveyJoinEntry(const std::string& entry, const Resolv
   // An entry for one server keeps its name, which need not be the one that the server advertises.
   if (best.size() == 1) best.front().address = entry;
   return best;
+}
+
+bool IsAbsent(const ListedServer& server, const ResolveHost& resolve) {
+  if (server.status) return false;
+  // The HTTP client and the resolver report these causes only as text.
+  if (server.status.error().message.ends_with("connection refused")) return true;
+  const auto parsed = http::ParseHostPort(server.address);
+  if (!parsed || !resolve) return false;
+  const auto found = resolve(*parsed);
+  return !found && std::ranges::any_of(std::array{EAI_NONAME, EAI_NODATA}, [&](int code) {
+    return found.error().message.find(::gai_strerror(code)) != std::string::npos;
+  });
 }
 
 }  // namespace almanac::server

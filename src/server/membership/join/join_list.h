@@ -28,4 +28,9 @@ struct ListedServer {
                                                         const ResolveHost& resolve, PeerApi& peers,
                                                         const Clock& clock);
 
+/// Whether a server that gave no status is known not to run: its host refuses the connection, or
+/// the resolver says that its name does not exist. A timeout, a missing route, an unreachable
+/// resolver or a failed TLS handshake may hide a cluster. Blocks.
+[[nodiscard]] bool IsAbsent(const ListedServer& server, const ResolveHost& resolve);
+
 }  // namespace almanac::server

@@ -115,14 +115,25 @@ Status Joiner::AskPeers() {
         continue;
       }
       listed.has_member = true;
-      member_.SetJoinListHasCluster(true);
+      member_.SetJoinList(JoinList::kHasCluster);
       if (JoinThrough(server.address, &joined)) return {};
     }
   }
   has_found_member_ = listed.has_member;
-  member_.SetJoinListHasCluster(listed.has_member);
-  return listed.has_member || (listed.unjoined.empty() && listed.silent.empty()) ? joined
-                                                                                 : Found(listed);
+  member_.SetJoinList(Judge(listed));
+  if (listed.has_member || listed.size() == 1) return joined;
+  if (!member_.options().single_server) return Found(listed);
+  if (!listed.may_hide_cluster) return {};  // It bootstraps alone.
+  return Fail(ErrorCode::kUnavailable,
+              "a server of [meta] join is unreachable, or in a cluster that has no leader");
+}
+
+JoinList Joiner::Judge(const Listed& listed) const {
+  if (listed.has_member) return JoinList::kHasCluster;
+  // Short of a majority, an orchestrator may be waiting for /ping before it starts the next server.
+  const bool can_found =
+      listed.size() > 1 && listed.has_majority() && !member_.options().single_server;
+  return listed.may_hide_cluster || can_found ? JoinList::kUndecided : JoinList::kHasNoCluster;
 }
 
 bool Joiner::JoinThrough(const std::string& address, Status* problem) {
@@ -141,6 +152,9 @@ bool Joiner::JoinThrough(const std::string& address, Status* problem) {
 }
 
 void Joiner::Count(ListedServer server, Listed* listed) const {
+  if (server.status ? server.status->group != GroupId{} : !IsAbsent(server, resolve_)) {
+    listed->may_hide_cluster = true;
+  }
   if (!server.status) {
     if (std::ranges::find(listed->silent, server.address) != listed->silent.end()) return;
     return listed->silent.push_back(std::move(server.address));
@@ -153,9 +167,9 @@ void Joiner::Count(ListedServer server, Listed* listed) const {
 }
 
 Status Joiner::Found(const Listed& listed) {
-  const std::size_t all = 1 + listed.unjoined.size() + listed.silent.size();
+  const std::size_t all = listed.size();
   const std::size_t needed = all / 2 + 1;
-  if (1 + listed.unjoined.size() < needed) {
+  if (!listed.has_majority()) {
     turn_since_.reset();
     return Fail(ErrorCode::kUnavailable,
                 "no cluster exists yet, and " + std::to_string(needed) + " of the " +

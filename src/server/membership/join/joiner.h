@@ -57,6 +57,10 @@ class Joiner {
     std::vector<RemoteStatus> unjoined;
     std::vector<std::string> silent;
     bool has_member = false;
+    bool may_hide_cluster = false;  ///< A server is unreachable, or a member without a leader.
+
+    [[nodiscard]] std::size_t size() const { return 1 + unjoined.size() + silent.size(); }
+    [[nodiscard]] bool has_majority() const { return 1 + unjoined.size() > size() / 2; }
   };
   /// One that is in a cluster is asked to add this node; only where there is none, one is founded.
   [[nodiscard]] Status AskPeers();
@@ -64,6 +68,7 @@ class Joiner {
   [[nodiscard]] bool JoinThrough(const std::string& address, Status* problem);
   /// Counts a server that is silent or in no cluster, unless it is this one or counted already.
   void Count(ListedServer server, Listed* listed) const;
+  [[nodiscard]] JoinList Judge(const Listed& listed) const;
   /// If it is this node's turn, and a majority is there.
   [[nodiscard]] Status Found(const Listed& listed);
   void Report(const Status& done);

@@ -22,6 +22,8 @@ constexpr std::chrono::seconds kObstacleTimeout{5};
 constexpr std::chrono::milliseconds kPauseWhenBlocked{250};
 /// More than an undisturbed re-admission needs; bounds the time that the sequence lock is held.
 constexpr int kEffectsPerRunMax = 10;
+/// An empty server forgets a call without proof after one bootstrap delay.
+constexpr int kRecallsPerDelay = 6;
 
 bool EndsByItself(ReadmissionAction action) {
   return action == ReadmissionAction::kAwaitCatchUp || action == ReadmissionAction::kAwaitSilence ||
@@ -63,7 +65,58 @@ std::vector<AdvertisedNode> Readmission::DuePlaces(const Waiters& waiters) {
   return places;
 }
 
+std::vector<MemberAddress> Readmission::AbsentVoters() const {
+  const auto consensus = env_.store.consensus();
+  if (consensus == nullptr || !env_.member.leadership().is_serving) return {};
+  const consensus::MemberStatus raft = consensus->status();
+  const auto view = env_.store.view();
+  std::vector<MemberAddress> absent;
+  for (const consensus::PeerProgress& peer : raft.peers) {
+    if (peer.id == raft.self || peer.is_active || peer.is_learner) continue;
+    absent.push_back(AddressOf(*view->cluster, peer.id));
+  }
+  return absent;
+}
+
+void Readmission::TickRecall() {
+  if (env_.member.options().bootstrap_delay == Duration::zero()) return;
+  const std::vector<MemberAddress> absent = AbsentVoters();
+  const Instant now = env_.clock.Now();
+  std::unique_lock lock(mutex_);
+  if (!recall_.Begin(!absent.empty() && !is_stopped_, now)) return;
+  lock.unlock();
+  if (env_.pool.Submit([this, absent] { Recall(absent); })) return;
+  lock.lock();
+  recall_.End();
+}
+
+void Readmission::Recall(const std::vector<MemberAddress>& absent) {
+  const Duration delay = env_.member.options().bootstrap_delay;
+  const Instant began = env_.clock.Now();
+  for (const MemberAddress& member : absent) {
+    const Deadline deadline = env_.clock.Now() + std::min<Duration>(delay / 3, kProbeTimeout);
+    const auto status = env_.peers.GetStatus(member.http, deadline);
+    if (!status || status->node_type != "meta" || status->group != GroupId{}) continue;
+    // The call itself is the message; it is refused until a Raft handshake succeeds.
+    static_cast<void>(env_.peers.Enlist(
+        member.http, {env_.member.identity().group, member.id, {}, EnlistStep::kRecall}, deadline));
+  }
+  const std::lock_guard lock(mutex_);
+  recall_.EndUntil(began + delay / kRecallsPerDelay);
+}
+
+std::string Readmission::ExplainWait(const AdvertisedNode& place, ReadmissionAction wait) const {
+  std::string text(DescribeWait(wait));
+  if (wait != ReadmissionAction::kAwaitTurn) return text;
+  for (const AdvertisedNode& other : ReadmissionsUnderWay(*env_.store.view()->cluster)) {
+    if (other == place) continue;
+    text += "; if " + other.http + " does not finish, check its free disk space or stop it";
+  }
+  return text;
+}
+
 void Readmission::Tick() {
+  TickRecall();
   std::unique_lock lock(mutex_);
   const Waiters waiters = waiters_;
   lock.unlock();
@@ -195,14 +248,13 @@ Status Readmission::Tell(const AdvertisedNode& place, EnlistStep step, RaftId id
 
 void Readmission::Report(const AdvertisedNode& place, const Result<ReadmissionAction>& outcome) {
   // Every restart passes through these waits, and a refused handshake is logged where it happens.
-  if (outcome &&
+  if (outcome && *outcome != ReadmissionAction::kAwaitTurn &&
       (*outcome == ReadmissionAction::kNothing || *outcome == ReadmissionAction::kAwaitServer ||
        *outcome == ReadmissionAction::kAwaitSecret || EndsByItself(*outcome))) {
     problems_.erase(place.http);
     return;
   }
-  const std::string problem =
-      outcome ? std::string(DescribeWait(*outcome)) : outcome.error().message;
+  const std::string problem = outcome ? ExplainWait(place, *outcome) : outcome.error().message;
   if (std::exchange(problems_[place.http], problem) == problem) return;
   log::Warn("Cannot re-admit a member", {{"http", place.http}, {"reason", problem}});
 }
@@ -226,8 +278,10 @@ Status Readmission::Request(const AdvertisedNode& place) {
   if (!outcome) return Fail(ErrorCode::kUnavailable, std::string(kMembershipBusyText));
   if (!*outcome) return Annotate(outcome->error(), "re-admit " + place.http);
   if (**outcome == ReadmissionAction::kNothing) return {};
-  return Fail(ErrorCode::kPrecondition, "cannot re-admit the member at " + place.http + ": " +
-                                            std::string(DescribeWait(**outcome)));
+  const ReadmissionAction wait = **outcome;
+  lock.unlock();
+  return Fail(ErrorCode::kPrecondition,
+              "cannot re-admit the member at " + place.http + ": " + ExplainWait(place, wait));
 }
 
 void Readmission::Stop() {

@@ -58,6 +58,13 @@ class Readmission {
   using Waiters = std::vector<std::shared_ptr<Waiter>>;
 
   [[nodiscard]] std::vector<AdvertisedNode> DuePlaces(const Waiters& waiters);
+  /// The voters that this leader cannot reach at their Raft address.
+  [[nodiscard]] std::vector<MemberAddress> AbsentVoters() const;
+  void TickRecall();
+  /// Tells an empty server at one of their HTTP addresses that this cluster expects a member there.
+  void Recall(const std::vector<MemberAddress>& absent);
+  /// Why the re-admission at `place` waits, with the servers that it waits for.
+  [[nodiscard]] std::string ExplainWait(const AdvertisedNode& place, ReadmissionAction wait) const;
   [[nodiscard]] bool HasProvedSecret(RaftId peer);
   void Run(const std::vector<AdvertisedNode>& places, const Waiters& waiters);
   /// Performs effects until the plan yields another action, and returns that action.
@@ -77,6 +84,7 @@ class Readmission {
   std::map<RaftId, Instant> proved_at_;
   Waiters waiters_;
   Errand worker_;
+  Errand recall_;
   bool is_stopped_ = false;
 };
 

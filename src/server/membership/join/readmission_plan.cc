@@ -117,10 +117,10 @@ std::string_view DescribeWait(ReadmissionAction action) {
     case Action::kAwaitSilence:
       return "its old Raft identity still answers; check for a server that runs on its directory";
     case Action::kAwaitTurn:
-      return "another server is being re-admitted; try again";
+      return "another server is being re-admitted first";
     case Action::kAwaitSecret:
       return "it has not proved the cluster secret; check that its Raft port is reachable, and "
-             "compare raft-shared-secret and internal-shared-secret";
+             "compare raft-shared-secret, internal-shared-secret and the https settings";
     case Action::kAwaitQuorum:
       return "the other members have no quorum; start them, or run `influxd-meta recover` if they "
              "are lost";
