@@ -203,7 +203,7 @@ class Auth(unittest.TestCase):
         command = ["backup", "-strategy", "only-meta", directory]
         as_user = cluster.ctl("-auth-type", "basic", "-user", "ann", "-pwd", PASSWORDS["ann"], *command)
         self.assertEqual(as_user.returncode, 1)
-        self.assertIn("-secret <internal-shared-secret>", as_user.stderr)
+        self.assertIn("-auth-type jwt -secret-file <a file with internal-shared-secret>", as_user.stderr)
         self.assertFalse(os.path.exists(directory))
         as_cluster = cluster.ctl("-auth-type", "jwt", "-secret", INTERNAL, *command)
         self.assertEqual((as_cluster.returncode, as_cluster.stderr), (0, ""))
