@@ -214,7 +214,7 @@ Status Member::StartReplicaLocked(const NodeIdentity& identity,
     const std::lock_guard lock(mutex_);
     replica_since_ = clock_.Now();
     catch_up_.Begin(replica_since_);
-    reported_in_ = {};
+    reported_ = {};
     claimed_ = false;
     reserved_until_ = {};
     promised_to_.clear();

@@ -168,6 +168,13 @@ class Member {
   [[nodiscard]] std::optional<HandshakeRefusal> CheckPeer(RaftId peer) const;
 
  private:
+  /// The last report of this node's addresses that the cluster answered.
+  struct Reported {
+    Term term;
+    model::Ref<model::MemberList> records;  ///< This node's, when it asked.
+    std::string leader_address;             ///< The leader's Raft address in the answer.
+  };
+
   /// The caller holds mutex_.
   [[nodiscard]] Status CheckMayBootstrapLocked() const;
   /// `self` votes, and the identity that it replaced, if any, is off the record.
@@ -207,7 +214,7 @@ class Member {
   void RefreshIdentity();
   [[nodiscard]] bool NeedsReport(Instant now) const;
   void ReportAddresses();
-  void FinishReport(const Status& told, Term term, bool has_moved);
+  void FinishReport(const Status& told, Reported reported, bool has_moved);
   /// `began`: which replica wants to know.
   void AskHowFar(Instant began);
 
@@ -253,7 +260,7 @@ class Member {
   std::string join_problem_;
   Errand refresh_;
   Errand report_;
-  Term reported_in_;  ///< Whose leader heard last where this node is, and said where others are.
+  Reported reported_;
   std::string report_problem_;  ///< Why the last report failed; empty: it did not.
   Instant next_complaint_{};    ///< For the same problem.
   Instant leader_seen_{};       ///< When a leader was known last; replica start counts as seen.

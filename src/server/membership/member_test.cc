@@ -11,6 +11,8 @@
 
 #include "consensus/state_files.h"
 #include "testing/kits/removal_test_kit.h"
+#include "wire/command_codec.h"
+#include "wire/entry_codec.h"
 
 namespace almanac::server {
 namespace {
@@ -291,6 +293,34 @@ TEST_F(MemberLife, ALeaderThatComesBackIsAskedAgainWhereItListens) {
     raft().Lead();
     ++port;
   }
+}
+
+// A restarted member replays its log after it has asked, so older records replace the answer.
+TEST_F(MemberLife, TheLeaderIsAskedAgainWhenAnOlderRecordOfItIsApplied) {
+  std::atomic<int> reports{0};
+  peers.on_readdress = [&](const std::string&) -> Result<std::vector<MemberAddress>> {
+    ++reports;
+    return std::vector{MemberAddress{RaftId(2), "n2:8091", "newest:1"}};
+  };
+  const SystemClock real;
+  const auto reaches_leader = [&] {
+    return PollUntil(real, real.Now() + std::chrono::seconds(10), std::chrono::milliseconds(1),
+                     [&] {
+                       member->Tick();
+                       return raft().told().back()[RaftId(2)] == "newest:1";
+                     });
+  };
+  raft().SetSuccessor(RaftId(2));
+  raft().TransferLeadership(RaftId(2), [](const Status&) {});
+  ASSERT_TRUE(reaches_leader());
+  const consensus::MemberStatus status = raft().status();
+  const std::string older = wire::EncodeEntry(
+      wire::EncodeCommand(model::UpdateMember{RaftId(2), "n2:8091", "older:1"}), {});
+  store.OnCommitted(std::vector{
+      consensus::CommittedEntry{status.last_index.Next(), status.leadership.term, older}});
+  ASSERT_EQ(AddressOf(*store.view()->cluster, RaftId(2)).raft, "older:1");
+  EXPECT_TRUE(reaches_leader());
+  EXPECT_EQ(reports, 2);
 }
 
 TEST_F(MemberLife, ConsensusIsNeverToldOlderAddressesAfterNewerOnes) {

@@ -129,13 +129,18 @@ bool Member::NeedsReport(Instant now) const {
       !has_leader && now - std::max(leader_seen_, replica_since_) >= kLeaderlessBeforeReport;
   // Others may have moved while this one was away, and what is on record here be as old: who leads
   // would get no answer. It may be the same one as before, elsewhere.
-  const bool is_new = leader != RaftId() && leader != self && term != reported_in_;
+  // A record that was applied since the report replaces the answer, but may be older than it: a
+  // restarted member replays its log.
+  const bool is_contradicted = view->cluster->private_state().members != reported_.records &&
+                               AddressOf(*view->cluster, leader).raft != reported_.leader_address;
+  const bool is_new =
+      leader != RaftId() && leader != self && (term != reported_.term || is_contradicted);
   return moved || leaderless || (has_leader && is_new);
 }
 
 void Member::ReportAddresses() {
   const NodeIdentity self = identity();
-  const Term term = leadership().term;
+  const consensus::Leadership asked = leadership();
   const MemberAddress address{self.raft_id, options_.http_address, options_.raft_address};
   // The leader reports to itself as the others do: its addresses are tried as well as theirs.
   std::vector<std::string> addresses = {address.http};
@@ -145,6 +150,7 @@ void Member::ReportAddresses() {
     AddOthers(addresses, options_.join, address.http);
   }
   const auto before = store_.view();
+  Reported reported{asked.term, before->cluster->private_state().members, ""};
   Status told = Fail(ErrorCode::kUnavailable, "no other member is known");
   AskInTurn(clock_, clock_.Now() + kReportTimeout, addresses,
             [&](const std::string& whom, Deadline until) {
@@ -155,6 +161,7 @@ void Member::ReportAddresses() {
               // It knows no more than this node, which may have heard of a move since.
               if (leadership().is_serving) return true;
               for (const MemberAddress& other : *members) {
+                if (other.id == asked.leader) reported.leader_address = other.raft;
                 // A record that has come here meanwhile may be newer than that answer.
                 const bool is_news = AddressOf(*before->cluster, other.id).raft ==
                                      AddressOf(*store_.view()->cluster, other.id).raft;
@@ -166,10 +173,10 @@ void Member::ReportAddresses() {
   // A learner that has no state yet has no record to compare with.
   const bool has_moved =
       !recorded.http.empty() && (recorded.http != address.http || recorded.raft != address.raft);
-  FinishReport(told, term, has_moved);
+  FinishReport(told, std::move(reported), has_moved);
 }
 
-void Member::FinishReport(const Status& told, Term term, bool has_moved) {
+void Member::FinishReport(const Status& told, Reported reported, bool has_moved) {
   const bool is_refused = !told && told.error().code == ErrorCode::kExists;
   const std::string problem = told ? "" : told.error().message;
   const Instant now = clock_.Now();
@@ -177,7 +184,7 @@ void Member::FinishReport(const Status& told, Term term, bool has_moved) {
   {
     const std::lock_guard lock(mutex_);
     report_.EndUntil(now + (is_refused ? kReportAfterRefusal : kReportInterval));
-    if (told || is_refused) reported_in_ = term;
+    if (told || is_refused) reported_ = std::move(reported);
     // Another one is asked each time, and named in what went wrong.
     is_news = told || problem.empty() != report_problem_.empty() || now >= next_complaint_;
     report_problem_ = problem;
