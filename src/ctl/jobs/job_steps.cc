@@ -48,6 +48,11 @@ CommandResult FinishWithoutJob(Invocation& invocation, const JobRequest& request
   return whole;
 }
 
+bool WasStartedEarlier(const boost::json::object& plan) {
+  const boost::json::value* flag = plan.if_contains("started-earlier");
+  return flag != nullptr && *flag == true;
+}
+
 /// Whether the job that was started differs from the plan that the operator saw.
 bool HasPlanChanged(const boost::json::object& shown, const boost::json::object& started) {
   const auto routes = [](const boost::json::object& plan) {
@@ -115,8 +120,10 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
       if (count > 0) invocation.out() << "Dry run: nothing was changed\n";
       return FinishWithoutJob(invocation, request, *shown);
     }
-    if (!invocation.Confirm(count == 0 ? request.other_effect
-                                       : "Start a job for " + FormatCount(count, "shard"))) {
+    const std::string effect = WasStartedEarlier(*shown) ? "Follow job " + NumberText(*shown, "job")
+                               : count == 0              ? request.other_effect
+                                            : "Start a job for " + FormatCount(count, "shard");
+    if (!invocation.Confirm(effect)) {
       return NewError({false, "not confirmed; nothing was changed", ""});
     }
   }
@@ -130,7 +137,8 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
   if (job == 0) return FinishWithoutJob(invocation, request, *plan);
   const bool waits = flags.wait > Duration::zero();
   const std::string id = std::to_string(job);
-  invocation.out() << "Started job " << id << (waits ? "" : "; see `jobs show " + id + "`") << "\n";
+  invocation.out() << (WasStartedEarlier(*plan) ? "Already started: job " : "Started job ") << id
+                   << (waits ? "" : "; see `jobs show " + id + "`") << "\n";
   const CommandResult done =
       waits ? AwaitSuccess(client, job, flags.wait, &*plan) : CommandResult();
   invocation.SetAnswer(boost::json::serialize(*plan));

@@ -35,12 +35,6 @@ void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder orde
   });
 }
 
-bool IsActiveDrainOf(const model::ShardJob& job, NodeId node) {
-  if (job.kind != model::JobKind::kDrain || model::HasEnded(job.state)) return false;
-  const model::ShardTask& first = *job.tasks.at(0);
-  return (first.replaced == NodeId() ? first.source : first.replaced) == node;
-}
-
 /// Removes the mark, and cancels the node's drain jobs. Blocks.
 void CancelDrain(const CallPtr& call, NodeId node, bool is_dry_run) {
   const ApiContext& context = call->context();

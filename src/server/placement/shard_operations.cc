@@ -168,6 +168,12 @@ void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* p
 
 }  // namespace
 
+bool IsActiveDrainOf(const model::ShardJob& job, NodeId node) {
+  if (job.kind != JobKind::kDrain || model::HasEnded(job.state)) return false;
+  const model::ShardTask& first = *job.tasks.at(0);
+  return (first.replaced == NodeId() ? first.source : first.replaced) == node;
+}
+
 ShardOperations::ShardOperations(const ShardOperationsEnvironment& environment)
     : env_(environment), pool_("plan", 1, kQueuedOrdersMax) {}
 
@@ -198,6 +204,13 @@ Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
   auto planned = earlier == nullptr && order.kind == JobKind::kHeal
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
+  if (planned && planned->tasks.empty() && order.kind == JobKind::kDrain) {
+    // A repeated drain that has nothing to add gets the job that is doing the work.
+    for (const auto& job : model::JobsOf(*cluster).jobs) {
+      if (!IsActiveDrainOf(*job, order.nodes.at(0))) continue;
+      return MakePlan(order, job.get(), /*ignores_stalled_jobs=*/false);
+    }
+  }
   if (!planned || planned->job || planned->tasks.empty() || order.is_dry_run) return planned;
   if (const Status started = Start(order, &*planned); !started) {
     return tl::unexpected(started.error());
@@ -254,6 +267,7 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
       planned.omitted = moves.size() - std::min(moves.size(), earlier->progress().unfinished);
     }
     planned.job = earlier->id;
+    planned.was_started_earlier = true;
     return planned;
   }
   const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);

@@ -45,8 +45,12 @@ struct PlannedJob {
   placement::Plan plan;  ///< Its moves are in `tasks`.
   std::vector<model::ShardTask> tasks = {};
   std::size_t omitted = 0;               ///< Moves beyond the limit of one job.
-  std::optional<model::JobId> job = {};  ///< Nothing: a dry run, or no task.
+  std::optional<model::JobId> job = {};  ///< Nothing: no task, or a dry run of a new job.
+  bool was_started_earlier = false;      ///< `job` is that of an earlier request.
 };
+
+/// Whether `job` is a drain of `node` that has not ended.
+[[nodiscard]] bool IsActiveDrainOf(const model::ShardJob& job, NodeId node);
 
 /// Everything around it; outlives it.
 struct ShardOperationsEnvironment {
