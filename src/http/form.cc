@@ -20,22 +20,30 @@ std::string_view TakeUntil(std::string_view& rest, std::string_view separator) {
   return taken;
 }
 
-/// Calls `take` with each name and its value.
+/// Calls `take` with each name and its value. False if it skipped a malformed pair.
 template <typename Take>
-void ForEachPair(std::string_view text, Take take) {
+bool ForEachPair(std::string_view text, Take take) {
+  bool is_whole = true;
   while (!text.empty()) {
     std::string_view value = TakeUntil(text, "&");
-    if (value.empty() || value.find(';') != std::string_view::npos) continue;
+    if (value.empty()) continue;
+    const bool has_semicolon = value.find(';') != std::string_view::npos;
     auto name = Unescape(TakeUntil(value, "="));
     auto decoded = Unescape(value);
-    if (name && decoded) take(std::move(*name), std::move(*decoded));
+    if (name && decoded && !has_semicolon) {
+      take(std::move(*name), std::move(*decoded));
+    } else {
+      is_whole = false;
+    }
   }
+  return is_whole;
 }
 
 void AddPairs(Form& form, std::string_view text) {
-  ForEachPair(text, [&](std::string name, std::string value) {
+  const bool is_whole = ForEachPair(text, [&](std::string name, std::string value) {
     form.AddIfNew(std::move(name), std::move(value));
   });
+  if (!is_whole) form.NoteDropped();
 }
 
 /// "type; name=value; name="quoted value"" taken apart: Content-Type and Content-Disposition.
@@ -143,8 +151,15 @@ std::optional<std::string_view> Form::Get(std::string_view name) const {
 }
 
 void Form::AddIfNew(std::string name, std::string value) {
-  if (values_.size() >= limits::kParametersMax || Get(name)) return;
-  values_.emplace_back(std::move(name), std::move(value));
+  if (values_.size() >= limits::kParametersMax) return NoteDropped();
+  if (!Get(name)) values_.emplace_back(std::move(name), std::move(value));
+}
+
+Status Form::CheckWhole() const {
+  if (!has_dropped_) return {};
+  return Fail(ErrorCode::kInvalid,
+              "a parameter has a ';' or an invalid %-escape, or there are more than " +
+                  std::to_string(limits::kParametersMax) + " parameters");
 }
 
 std::string SortedQuery(std::string_view raw_query) {

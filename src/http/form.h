@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error.h"
 #include "http/message.h"
 
 namespace almanac::http {
@@ -26,12 +27,16 @@ class Form {
   /// Empty and missing are different answers.
   [[nodiscard]] std::optional<std::string_view> Get(std::string_view name) const;
   [[nodiscard]] std::size_t size() const { return values_.size(); }
+  /// Fails if a pair was dropped, because it was malformed or beyond the limit.
+  [[nodiscard]] Status CheckWhole() const;
 
   /// Keeps what is there already under that name.
   void AddIfNew(std::string name, std::string value);
+  void NoteDropped() { has_dropped_ = true; }
 
  private:
   std::vector<std::pair<std::string, std::string>> values_;
+  bool has_dropped_ = false;
 };
 
 /// Pairs of "a=1&b=2". A pair with a bad %-escape or a ';' is dropped without an error.

@@ -54,6 +54,10 @@ class JobRoutes(unittest.TestCase):
                 ("/node-labels", 400, {"node": self.source.tcp, "set": json.dumps({str(n): "x" for n in range(33)})}),
                 ("/node-labels", 400, {"node": self.source.tcp, "delete": "az"})):
             self.ask("POST", path, status, **parameters)
+        for method, target in (("POST", "/rebalance?dry-run=true;limit=1"), ("POST", "/heal?node=%zz"),
+                               ("GET", "/show-shards?db=%zz"), ("GET", "/events?database=a;b")):
+            status, _, body = pc.request(self.cluster.leader().http, method, target)
+            self.assertEqual((status, b"invalid %-escape" in body), (400, True), (target, body))
         self.assertEqual(self.ask("POST", "/rebalance", dry_run="true")["move-count"], 1)
         planned = self.ask("POST", "/drain", node=self.source.tcp, dry_run="true", limit=1)
         self.assertEqual((planned["job"], planned["move-count"], len(planned["moves"])), (None, 2, 1))
@@ -78,6 +82,10 @@ class JobRoutes(unittest.TestCase):
         pc.wait_for("both copies run", lambda: len(self.ask("GET", "/copy-shard-status")) == 2, 20, 0.05)
         self.assertEqual(self.ask("POST", "/jobs/pause", id=job)["state"], "paused")
         self.assertIn("(paused)", cluster.ctl("jobs", "show", job, "-wait", "1ms").stderr)
+        repeated = cluster.ctl("drain", self.source.tcp, "-y", "-wait", "1ms")
+        self.assertIn(f"Already started: job {job}", repeated.stdout)
+        self.assertEqual((repeated.returncode, "(paused)" in repeated.stderr), (1, True))
+        self.assertEqual(self.ask("POST", "/drain", node=self.source.tcp)["refusals"], [])
         self.assertEqual(len(cluster.must("copy-shard-status").splitlines()), 3)
         page = self.ask("GET", "/jobs", id=job, limit=1)
         self.assertEqual((len(page["tasks"]), page["next-offset"]), (1, 1))

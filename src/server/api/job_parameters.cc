@@ -38,7 +38,10 @@ bool IsLabelText(std::string_view text) {
 }  // namespace
 
 JobParameters::JobParameters(CallPtr call)
-    : call_(std::move(call)), cluster_(call_->context().store.view()->cluster) {}
+    : call_(std::move(call)), cluster_(call_->context().store.view()->cluster) {
+  // The dropped parameter may be `dry-run`.
+  if (const Status whole = call_->form().CheckWhole(); !whole) Reject(whole.error().message);
+}
 
 void JobParameters::Reject(std::string message) {
   if (!error_) error_ = std::move(message);
