@@ -131,7 +131,7 @@ std::vector<Command> MakeCommands() {
        "show the shards of the cluster and the data nodes that own them",
        {{"v", "", "also show each copy's state, modification time and size",
          &CommandFlags::verbose},
-        {"m", "", "show only under-replicated, unavailable and ownerless shards",
+        {"m", "", "show only under-replicated, unavailable and ownerless shards; takes no filter",
          &CommandFlags::only_faults},
         {"db", "name", "only the shards of this database", &CommandFlags::database},
         {"rp", "name", "only the shards of this retention policy", &CommandFlags::shards_policy},

@@ -49,9 +49,9 @@ constexpr std::string_view kByPassword = " -auth-type basic -user <name> -pwd-fi
 std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
   const std::string& line = invocation.command_line();
+  const bool is_of_shards = line.substr(0, line.find(' ')).find("shard") != std::string::npos;
   if (refusal.code == ErrorCode::kUnknownOutcome ||
       refusal.kind == http::ErrorKind::kUnknownOutcome) {
-    const bool is_of_shards = line.substr(0, line.find(' ')).find("shard") != std::string::npos;
     return std::string(kMayHaveBeenDone) +
            invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
   }
@@ -82,6 +82,8 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
                invocation.RunHereAs(kByClusterToken, invocation.command_line()) +
                "; then create the admin user (docs/security.md#turn-on-authentication)";
       }
+      if (is_of_shards && refusal.status == 409)
+        return "to list the shards, run: " + invocation.Run(refusal.node, "show-shards");
       return "to list the nodes, run: " + invocation.Run(refusal.node, "show");
   }
 }

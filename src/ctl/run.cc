@@ -231,17 +231,17 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   std::vector<std::string> named;
   const Status parsed = ParseRest(command, rest, is_admin, &flags, &arguments, &named);
   // Of such an invocation nothing is recorded, so that usage ends with 2.
-  const bool is_new = is_admin || command.is_ours || std::ranges::any_of(named, IsOurFlag);
+  const bool is_new = is_admin || command.is_ours || std::ranges::any_of(named, IsOurFlag) ||
+                      HasUnrecordedFlag(command, rest);
   if (!parsed) {
     const bool is_help = parsed.error().code == ErrorCode::kNotFound;
     if (!is_help) environment.err << parsed.error().message << "\n";
     PrintCommandUsage(command, environment, environment.err);
-    // The original swallows this error.
-    const bool is_told = is_new || HasUnrecordedFlag(command, rest);
     if (!is_help && environment.has_reader) {
       environment.err << "\nnothing was done: " << parsed.error().message << "\n";
     }
-    return is_told && !is_help ? 2 : 0;
+    // The original swallows this error.
+    return is_new && !is_help ? 2 : 0;
   }
   invocation.Begin(flags.output == "json" ? Output::kJson : Output::kText,
                    CommandLine(command, rest));

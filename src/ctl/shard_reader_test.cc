@@ -76,5 +76,20 @@ TEST(ShowShardsCommand, FiltersWhatAServerWithoutFiltersSends) {
   EXPECT_NE(json.err.find("does not filter shards"), std::string::npos) << json.err;
 }
 
+TEST(ShowShardsCommand, FindsANameThatIsNotUtf8) {
+  testing::AnsweringNode node;
+  node.Set("/show-shards", 200, R"([{"id":7,"database":"bad\ufffd"}])");
+  const Ran table = Call("influxd-ctl", {"-bind", node.address(), "show-shards", "-db", "bad\xff"});
+  EXPECT_NE(table.out.find("\n7 "), std::string::npos) << table.out << table.err;
+}
+
+TEST(ShowShardsCommand, AUsageErrorWithAFilterExitsWith2) {
+  testing::AnsweringNode node;
+  EXPECT_EQ(Call("influxd-ctl", {"-bind", node.address(), "show-shards", "-m", "-db", "d"}).status,
+            2);
+  EXPECT_EQ(Call("influxd-ctl", {"-bind", node.address(), "show-shards", "-db", "d", "x"}).status,
+            2);
+}
+
 }  // namespace
 }  // namespace almanac::ctl

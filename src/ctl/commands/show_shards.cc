@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "base/text/utf8.h"
 #include "ctl/commands.h"
 #include "ctl/commands/census.h"
 #include "ctl/json_answers.h"
@@ -78,12 +79,23 @@ std::string ShardsPath(const CommandFlags& flags) {
   return query.empty() ? "/show-shards" : "/show-shards?" + query.substr(1);
 }
 
+/// `name` as JSON carries it: with U+FFFD for each byte that is not UTF-8.
+std::string AsListed(std::string_view name) {
+  std::string listed;
+  while (!name.empty()) {
+    const std::size_t bytes = Utf8CharacterBytes(name);
+    listed += bytes == 0 ? "\xEF\xBF\xBD" : name.substr(0, bytes);
+    name.remove_prefix(std::max<std::size_t>(bytes, 1));
+  }
+  return listed;
+}
+
 bool PassesFilters(const ShownShard& shard, const CommandFlags& flags) {
   const auto is_wanted = [&](const ShownOwner& owner) {
     return owner.tcp_address == flags.shards_node || std::to_string(owner.id) == flags.shards_node;
   };
-  return (flags.database.empty() || shard.database == flags.database) &&
-         (flags.shards_policy.empty() || shard.retention_policy == flags.shards_policy) &&
+  return (flags.database.empty() || shard.database == AsListed(flags.database)) &&
+         (flags.shards_policy.empty() || shard.retention_policy == AsListed(flags.shards_policy)) &&
          (flags.shards_node.empty() || std::ranges::any_of(shard.owners, is_wanted));
 }
 
