@@ -1241,11 +1241,12 @@ components:
     Time: {type: string, format: date-time}
     JobPlan:
       type: object
-      required: [kind, dry-run, job, move-count, bytes, omitted-count, refusal-count, moves, refusals, warnings, nodes]
+      required: [kind, dry-run, job, started-earlier, move-count, bytes, omitted-count, refusal-count, moves, refusals, warnings, nodes]
       properties:
         kind: {enum: [move, rebalance, drain, heal, repair, compare]}
         dry-run: {type: boolean}
-        job: {type: [integer, "null"], description: Null for a dry run and for an empty plan.}
+        job: {type: [integer, "null"], description: Null for an empty plan and for a dry run of a new job.}
+        started-earlier: {type: boolean, description: "The job is that of an earlier request: one with the same id, or a drain of the same node."}
         move-count: {type: integer}
         bytes: {type: integer}
         omitted-count: {type: integer, description: Moves beyond the limit of one job.}
@@ -1374,7 +1375,7 @@ components:
       additionalProperties: false
     DryRun:
       type: object
-      required: [refusal, shard, owned, merged, last-copy-count, last-copies, keeps-files-because]
+      required: [refusal, shard, owned, merged, last-copy-count, last-copies, doubtful-count, keeps-files-because]
       properties:
         refusal: {type: string, description: Empty if the command would proceed.}
         shard:
@@ -1384,6 +1385,7 @@ components:
         merged: {type: integer, description: Copies that would be merged into an existing one.}
         last-copy-count: {type: integer}
         last-copies: {type: array, items: {type: integer}, description: The first 20.}
+        doubtful-count: {type: integer, description: "Shards of a node that does not respond, of which the other running owners have no points."}
         keeps-files-because: {type: string}
       additionalProperties: false
     ShardHealth:

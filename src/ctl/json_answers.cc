@@ -159,6 +159,7 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
       preview.last_copies.push_back(id.to_number<std::uint64_t>(error));
     }
   }
+  preview.doubtful_count = Number<std::size_t>(*object, "doubtful-count");
   preview.keeps_files_because = Text(*object, "keeps-files-because");
   return preview;
 }

@@ -110,6 +110,7 @@ struct ShownPreview {
   std::size_t merged = 0;
   std::size_t last_copy_count = 0;
   std::vector<std::uint64_t> last_copies;  ///< The first of them.
+  std::size_t doubtful_count = 0;
   std::string keeps_files_because;
 };
 [[nodiscard]] Result<ShownPreview> ParsePreview(std::string_view body);

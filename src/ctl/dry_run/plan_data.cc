@@ -168,6 +168,10 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
       plan.against.push_back("the node has the only copy of " + lost);
     }
   }
+  if (flags.force && preview->doubtful_count > 0) {
+    plan.loses.push_back("any points in " + Count(preview->doubtful_count, "shard") +
+                         " that the other owners hold empty; they may never have been written");
+  }
   if (flags.force) return plan;
   CheckUp(invocation, address, &plan);
   return WithRefusal(plan, *preview);

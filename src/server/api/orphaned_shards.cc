@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/api/orphaned_shards.h"
 
+#include "base/text/quantities.h"
+
 namespace almanac::server {
 namespace {
 
@@ -16,10 +18,6 @@ void VisitLiveShards(const model::Cluster& cluster, const Visit& visit) {
       }
     });
   });
-}
-
-std::string ShardCountText(std::size_t count) {
-  return std::to_string(count) + (count == 1 ? " shard" : " shards");
 }
 
 }  // namespace
@@ -42,12 +40,12 @@ std::string OrphanedShards::Describe(const model::Cluster& after, bool is_forced
   for (const auto& entry : dropped) ownerless += entry.second ? 1U : 0U;
   std::string text;
   if (!dropped.empty()) {
-    text = "dropped " + ShardCountText(dropped.size()) + " from the metadata (" +
+    text = "dropped " + FormatCount(dropped.size(), "shard") + " from the metadata (" +
            std::to_string(dropped.size() - ownerless) + " owned only by this node, " +
            std::to_string(ownerless) + " already ownerless)";
   }
   if (const std::size_t kept = was_ownerless_.size() - dropped.size(); is_forced && kept > 0) {
-    text += (text.empty() ? "gave " : "; gave ") + ShardCountText(kept) +
+    text += (text.empty() ? "gave " : "; gave ") + FormatCount(kept, "shard") +
             " without another owner to other nodes, where points are missing unless the node "
             "already held a copy";
   }

@@ -96,6 +96,7 @@ boost::json::object PreviewJson(const Preview& preview, const model::Cluster& cl
           {"merged", preview.merged},
           {"last-copy-count", preview.last_copies.size()},
           {"last-copies", last_copies},
+          {"doubtful-count", preview.doubtful},
           {"keeps-files-because", preview.keeps_files_because}};
 }
 

@@ -128,6 +128,13 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
                     "influxd-ctl drain " +
                     node.tcp_address + " first, or discard them with -force");
   }
+  if (!holdings.doubtful.empty()) {
+    return Fail(
+        ErrorCode::kPrecondition,
+        node.tcp_address + " does not respond, and may hold the only copy of " +
+            NameShards(holdings.doubtful) +
+            ", of which the other owners have no points; start it, or use -force if it is lost");
+  }
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
   // Nothing is deleted on a node that does not respond, nor in the queues for it.
   if (survey->unreachable) return {};
@@ -299,6 +306,7 @@ Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force 
   }
   preview.owned = survey->holdings.owned;
   preview.last_copies = survey->holdings.last_copies;
+  preview.doubtful = survey->holdings.doubtful.size();
   if (force == Force::kYes) return preview;
   const Status may = CheckEvacuation(*node, Duration::zero(), &*survey);
   if (!may && may.error().code == ErrorCode::kNotLeader) return tl::unexpected(may.error());

@@ -39,7 +39,8 @@ void SurveyShard(const CensusReport& report, const model::Node& node, const Held
   if (listed == nullptr) {
     const auto has_points = [&](NodeId other) { return report.BytesOf(other, shard.id) > 0U; };
     if (is_owner && !AnyOtherLiveOwner(report, node, shard.owners, has_points)) {
-      out->last_copies.push_back(shard.id);
+      const bool is_shared = HasOtherLiveOwner(report, node, shard.owners);
+      (is_shared ? out->doubtful : out->last_copies).push_back(shard.id);
     }
   } else if (!listed->contains(shard.id)) {
     if (is_owner || HasNoOwnerBut(report, node.id, shard)) out->unknown.push_back(shard.id);
@@ -74,6 +75,7 @@ Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
     }
   }
   std::ranges::sort(out.last_copies);
+  std::ranges::sort(out.doubtful);
   std::ranges::sort(out.unknown);
   return out;
 }

@@ -26,6 +26,9 @@ struct Holdings {
   std::size_t owned = 0;
   /// No other owner could take over their points.
   std::vector<ShardId> last_copies;
+  /// The node does not respond, and their other running owners hold no points: they were never
+  /// written, or only the node has them.
+  std::vector<ShardId> doubtful;
   /// Owned or ownerless but not listed, or listed but not in the metadata. The node's disk may hold
   /// points of them that cannot be merged.
   std::vector<ShardId> unknown;

@@ -63,6 +63,7 @@ struct Preview {
   std::size_t owned = 0;
   std::size_t merged = 0;
   std::vector<ShardId> last_copies;
+  std::size_t doubtful = 0;         ///< See Holdings.
   std::string keeps_files_because;  ///< Empty if the files would be deleted.
 };
 

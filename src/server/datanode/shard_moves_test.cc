@@ -193,7 +193,8 @@ TEST_F(ShardMovesTest, ANodeStaysWhileHandoffIsQueuedOnItOrForIt) {
 TEST_F(ShardMovesTest, ADeadNodeGoesOnlyIfAnotherOwnerHasPoints) {
   ShareWithB({});
   nodes.dead = {kA};
-  ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition, "only copy of shard 1");
+  ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition,
+              "may hold the only copy of shard 1");
   nodes.disks[kB][kShard] = {1};
   const auto evacuation = moves.Evacuate(NodeAt(kA), {});
   ASSERT_TRUE(evacuation);
