@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <set>
 
+#include "base/limits.h"
 #include "testing/kits/raft_node_test_kit.h"
 
 namespace almanac::consensus::raft {
