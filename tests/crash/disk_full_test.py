@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import time
 import unittest
 
@@ -96,9 +97,15 @@ class DiskFullTest(unittest.TestCase):
                     kit.check_everywhere(cluster.nodes, writers.acknowledged())
             cluster.check_whole(acknowledged=writers.acknowledged())
             for node in cluster.nodes:
-                self.assertLess(node.tail(1 << 24).count("\n"), 400 * len(back), "a full disk must not fill any log")
+                self.assert_quiet_log(node, 400 * len(back))
         print("%d cycles on %s, %d acknowledged commands, none lost; back after %.1f s at most" % (
             len(back), kind, writers.count(), max(back)), flush=True)
+
+    def assert_quiet_log(self, node, lines_max):
+        """Each applied change may log its event once; every other line counts against the limit."""
+        said = said_since(node, 0)
+        events = set(re.findall(rb" msg=Event id=(\d+) ", said))
+        self.assertLess(said.count(b"\n") - len(events), lines_max, "a full disk must not fill the log")
 
     @staticmethod
     def choose(cluster, who):
@@ -154,8 +161,7 @@ class DiskFullTest(unittest.TestCase):
                     self.make_room(disks, [node])
                     writers.wait_progress(2, 40)
                 kit.check_everywhere([node], writers.acknowledged())
-            lines = node.tail(1 << 20).count("\n")
-            self.assertLess(lines, 400 * number, "a full disk must not fill the log")
+            self.assert_quiet_log(node, 400 * number)
 
     def test_late_error(self):
         with harness.Cluster(size=1, settings=kit.SETTINGS) as cluster, contextlib.ExitStack() as stack:
