@@ -51,6 +51,7 @@ void Snapshotting::OnAppended(LogIndex last, std::uint64_t bytes) {
   // A compaction that waited for a background write has shrunk the log since OnCompacted().
   bytes_after_compaction_ = std::min(bytes_after_compaction_, environment_.log.bytes());
   total_bytes_ += bytes;
+  if (total_bytes_ > retry_at_bytes_) ticks_until_retry_ = 0;
   while (!marks_.empty() && marks_.back().last >= last) marks_.pop_back();
   marks_.push_back({last, total_bytes_});
 }
@@ -116,10 +117,16 @@ void Snapshotting::OnWritten(const SnapshotMeta& meta, const Status& status) {
   }
   if (!status && !PLANTED(CompactedWithoutSnapshot)) {
     ticks_until_retry_ = kRetryTicks;
+    // A log that keeps growing must not use up the room that the retry needs. The step doubles, so
+    // a disk that stays full causes few attempts.
+    failing_since_bytes_ = failing_since_bytes_.value_or(total_bytes_);
+    retry_at_bytes_ =
+        total_bytes_ + std::max(log_bytes_limit_, total_bytes_ - *failing_since_bytes_);
     log::Warn("snapshot failed",
               {{"index", meta.index.value()}, {"error", status.error().message}});
     return;
   }
+  failing_since_bytes_.reset();
   if (meta.index <= newest_) return;  // A newer one was received meanwhile.
   SetNewest(meta);
   const LogIndex compact_to = CompactionPoint(meta.index);

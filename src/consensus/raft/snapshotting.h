@@ -88,6 +88,10 @@ class Snapshotting {
   bool is_requested_ = false;
   bool is_writing_ = false;
   std::uint32_t ticks_until_retry_ = 0;
+  /// total_bytes_ at the first of consecutive failures, and at which the wait for a retry ends
+  /// early.
+  std::optional<std::uint64_t> failing_since_bytes_;
+  std::uint64_t retry_at_bytes_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

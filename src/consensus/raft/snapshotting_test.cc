@@ -203,6 +203,21 @@ TEST_F(SnapshottingTest, FailureIsTriedAgainLater) {
   EXPECT_EQ(durable_.size(), 1U);
 }
 
+TEST_F(SnapshottingTest, FailureIsTriedAgainSoonerIfTheLogGrows) {
+  disk_.faults.is_full = true;
+  int attempts = 0;
+  for (std::uint64_t index = 6; index < 6 + 64; ++index) {
+    snapshotting_.OnAppended(LogIndex(index), Options().snapshot_log_bytes + 1);
+    snapshotting_.Request();
+    StartIfDue(index, false);
+    if (!runner_.has_work()) continue;
+    ++attempts;
+    runner_.Finish();
+  }
+  EXPECT_GE(attempts, 5) << "without a tick";
+  EXPECT_LE(attempts, 8) << "at doubling intervals";
+}
+
 TEST_F(SnapshottingTest, ReceivedOneMeanwhileWins) {
   snapshotting_.Request();
   StartIfDue(6, false);
