@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/os/socket.h"
-#include "server/api/access_table.h"
+#include "server/api/access/access_table.h"
 #include "server/api/call.h"
 #include "server/auth/request_origin.h"
 

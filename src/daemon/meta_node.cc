@@ -21,7 +21,7 @@
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
-#include "server/placement/self_healer.h"
+#include "server/shards/orders/self_healer.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "fuzz_target.h"
-#include "server/datanode/data_node_rpc.h"
+#include "datanode/data_node_rpc.h"
 #include "wire/data_node_codec.h"
 
 namespace almanac::fuzz {

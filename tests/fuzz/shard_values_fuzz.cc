@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "fuzz_target.h"
-#include "server/merge/node_json.h"
+#include "datanode/node_json.h"
 #include "testing/data_node/points.h"
 #include "wire/data_node_codec.h"
 #include "wire/point_codec.h"

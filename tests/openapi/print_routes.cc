@@ -9,7 +9,7 @@
 #include <string>
 
 #include "admin/admin_service.h"
-#include "server/api/access_table.h"
+#include "server/api/access/access_table.h"
 
 namespace almanac {
 namespace {

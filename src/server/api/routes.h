@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "server/api/call.h"
-#include "server/datanode/shard_moves.h"
+#include "server/shards/orders/shard_moves.h"
 
 namespace almanac::server::routes {
 

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/api/access_table.h"
+#include "server/api/access/access_table.h"
 #include "server/api/api.h"
 
 namespace almanac::server {

@@ -1,5 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_health SOURCES gather.cc health.cc shard_reasons.cc
-  DEPS almanac_store almanac_server_announcements almanac_server_datanode almanac_server_membership)
+  DEPS almanac_store almanac_server_announcements almanac_server_census almanac_server_membership)
 almanac_test(health_test SOURCES health_test.cc DEPS almanac_server_health)

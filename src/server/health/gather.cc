@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/gather.h"
 
-#include "server/datanode/census.h"
+#include "server/census/census.h"
 #include "server/membership/cluster_members.h"
 
 namespace almanac::server {

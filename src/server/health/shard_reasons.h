@@ -8,7 +8,7 @@
 
 #include <vector>
 
-#include "server/datanode/census_report.h"
+#include "server/census/census_report.h"
 #include "server/health/health.h"
 
 namespace almanac::server {

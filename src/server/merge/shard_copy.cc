@@ -4,8 +4,8 @@
 
 #include <chrono>
 
-#include "server/datanode/data_node_rpc.h"
-#include "server/merge/node_json.h"
+#include "datanode/data_node_rpc.h"
+#include "datanode/node_json.h"
 #include "wire/point_codec.h"
 
 namespace almanac::server {

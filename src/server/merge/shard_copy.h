@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "server/merge/data_path.h"
-#include "server/merge/node_link.h"
-#include "server/merge/throttle.h"
+#include "datanode/node_link.h"
+#include "datanode/throttle.h"
 #include "wire/value_stream.h"
 
 namespace almanac::server {

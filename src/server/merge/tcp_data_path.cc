@@ -11,9 +11,9 @@
 #include "base/limits.h"
 #include "base/os/waiting.h"
 #include "base/text/base64.h"
-#include "server/datanode/diagnosis.h"
+#include "datanode/diagnosis.h"
 #include "server/merge/merge_pass.h"
-#include "server/merge/node_json.h"
+#include "datanode/node_json.h"
 
 namespace almanac::server {
 namespace {

@@ -12,9 +12,9 @@
 #include "http/client/byte_stream.h"
 #include "http/client/client.h"
 #include "server/merge/data_path.h"
-#include "server/merge/node_link.h"
+#include "datanode/node_link.h"
 #include "server/merge/shard_copy.h"
-#include "server/merge/throttle.h"
+#include "datanode/throttle.h"
 
 namespace almanac::server {
 

@@ -14,7 +14,7 @@
 
 #include "base/log_queue.h"
 #include "model/shard_jobs.h"
-#include "server/datanode/census.h"
+#include "server/census/census.h"
 #include "server/membership/cluster_members.h"
 #include "server/watch/deltas.h"
 

@@ -3,7 +3,7 @@
 almanac_library(server_planner
   SOURCES balance.cc board.cc planner.cc self_heal.cc
   DEPS almanac_base)
-almanac_library(server_placement
-  SOURCES layout_of.cc self_healer.cc shard_operations.cc
-  DEPS almanac_server_planner almanac_server_datanode almanac_server_shards)
+
+almanac_library(server_placement SOURCES layout_of.cc DEPS almanac_server_planner almanac_server_census)
+
 almanac_test(planner_test SOURCES planner_test.cc self_heal_test.cc DEPS almanac_server_planner)

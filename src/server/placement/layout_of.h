@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "model/cluster.h"
 #include "model/shard_task.h"
-#include "server/datanode/census_report.h"
+#include "server/census/census_report.h"
 #include "server/placement/layout.h"
 
 namespace almanac::server::placement {

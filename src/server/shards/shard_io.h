@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/os/waiting.h"
 #include "base/random.h"
-#include "server/datanode/data_node_rpc.h"
+#include "datanode/data_node_rpc.h"
 #include "server/merge/data_path.h"
 #include "server/shards/job_store.h"
 #include "server/shards/next_action.h"

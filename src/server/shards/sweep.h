@@ -10,7 +10,7 @@
 
 #include "model/cluster.h"
 #include "model/shard_commands.h"
-#include "server/datanode/data_node_rpc.h"
+#include "datanode/data_node_rpc.h"
 
 namespace almanac::server {
 

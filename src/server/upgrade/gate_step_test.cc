@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "model/apply/apply.h"
-#include "server/upgrade/joiner_level.h"
+#include "server/membership/join/joiner_level.h"
 
 namespace almanac::server {
 namespace {

@@ -20,5 +20,5 @@ almanac_test(data_node_test SOURCES data_node_test.cc
              DEPS almanac_kit_data_node almanac_test_data_node almanac_testing)
 almanac_test(data_node_live_test
   SOURCES live_data_node_test.cc
-  DEPS almanac_kit_data_node almanac_kit_certificates almanac_test_data_node almanac_test_cluster almanac_testing almanac_server_datanode OpenSSL::Crypto
+  DEPS almanac_kit_data_node almanac_kit_certificates almanac_test_data_node almanac_test_cluster almanac_testing almanac_datanode OpenSSL::Crypto
   LABELS concurrent)

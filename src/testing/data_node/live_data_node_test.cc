@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "server/datanode/data_node_rpc.h"
-#include "server/datanode/data_node_status.h"
+#include "datanode/data_node_rpc.h"
+#include "datanode/data_node_status.h"
 #include "testing/cluster/free_port.h"
 #include "testing/cluster/meta_server_process.h"
 #include "testing/kits/certificate_test_kit.h"

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "server/announcements/announcement_table.h"
-#include "server/datanode/census.h"
-#include "server/datanode/shard_moves.h"
+#include "server/census/census.h"
+#include "server/shards/orders/shard_moves.h"
 #include "server/merge/data_path.h"
 
 namespace almanac::server {

@@ -12,7 +12,7 @@
 #include "server/membership/claim_guard.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/waiting.h"
-#include "server/upgrade/joiner_level.h"
+#include "server/membership/join/joiner_level.h"
 
 namespace almanac::server {
 namespace {

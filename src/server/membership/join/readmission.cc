@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "server/membership/cluster_members.h"
-#include "server/upgrade/joiner_level.h"
+#include "server/membership/join/joiner_level.h"
 
 namespace almanac::server {
 namespace {

@@ -1,0 +1,93 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a metadata server asks of data nodes on their TCP port (8088): join, leave, copy and remove
+// shards.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/strong_id.h"
+#include "http/client/byte_stream.h"
+#include "wire/data_node_codec.h"
+
+namespace almanac::server {
+
+/// A shard as the data node that holds it describes it.
+struct HeldShard {
+  NodeId node;                ///< Whose copy it is, by the data node's own word.
+  std::string state;          ///< "hot" or "cold".
+  std::string last_modified;  ///< RFC 3339.
+  std::uint64_t size_bytes = 0;
+  std::string error;  ///< Why the rest is missing; usually empty.
+  friend bool operator==(const HeldShard&, const HeldShard&) = default;
+};
+
+/// Thread-safe. Each call makes a connection of its own and ends at a deadline that fits what the
+/// data node waits for. What the data node answers as an error is kRejected with its text;
+/// kUnavailable: it was not reached. Others, kTimeout too, mean that it may or may not have done
+/// what was asked.
+class DataNodeRpc {
+ public:
+  virtual ~DataNodeRpc() = default;
+
+  /// Tells the node at `address` who its metadata servers are; it registers itself (or, with
+  /// `update`, waits until it is registered), which takes it up to 21 s.
+  [[nodiscard]] virtual Result<wire::data_node::NodeInfo> JoinCluster(
+      const std::string& address, const wire::data_node::JoinClusterRequest& request) = 0;
+  /// The node waits up to 10 s until it is gone from its copy of the metadata, answers, and then
+  /// wipes all it has.
+  [[nodiscard]] virtual Status LeaveCluster(const std::string& address) = 0;
+  /// Asked of the destination; returns when the whole shard is copied, which may take hours.
+  [[nodiscard]] virtual Status CopyShard(const std::string& destination,
+                                         const wire::data_node::CopyShardRequest& request) = 0;
+  [[nodiscard]] virtual Status RemoveShard(const std::string& address, ShardId shard) = 0;
+  [[nodiscard]] virtual Result<std::map<ShardId, HeldShard>> ListShards(
+      const std::string& address) = 0;
+  /// Drops what is queued for a node that is gone.
+  [[nodiscard]] virtual Status RemoveHintedHandoff(const std::string& address, NodeId node) = 0;
+};
+
+/// Over the network.
+class TcpDataNodeRpc final : public DataNodeRpc {
+ public:
+  /// `stop` ends what is under way, with kClosed.
+  TcpDataNodeRpc(const Clock& clock, http::ByteStreamOptions options, std::stop_token stop)
+      : clock_(clock), options_(std::move(options)), stop_(std::move(stop)) {}
+
+  [[nodiscard]] Result<wire::data_node::NodeInfo> JoinCluster(
+      const std::string& address, const wire::data_node::JoinClusterRequest& request) override;
+  [[nodiscard]] Status LeaveCluster(const std::string& address) override;
+  [[nodiscard]] Status CopyShard(const std::string& destination,
+                                 const wire::data_node::CopyShardRequest& request) override;
+  [[nodiscard]] Status RemoveShard(const std::string& address, ShardId shard) override;
+  [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(
+      const std::string& address) override;
+  [[nodiscard]] Status RemoveHintedHandoff(const std::string& address, NodeId node) override;
+
+ private:
+  /// One request and the message of its answer.
+  [[nodiscard]] Result<std::string> Ask(const std::string& address,
+                                        wire::data_node::RecordType type, const std::string& record,
+                                        Duration patience);
+  [[nodiscard]] Status AskPlainly(const std::string& address, wire::data_node::RecordType type,
+                                  const std::string& record, Duration patience);
+
+  const Clock& clock_;
+  const http::ByteStreamOptions options_;
+  const std::stop_token stop_;
+};
+
+/// The JSON of a ListShards answer. kCorrupt if it is none.
+[[nodiscard]] Result<std::map<ShardId, HeldShard>> ParseHeldShards(std::string_view json);
+
+}  // namespace almanac::server

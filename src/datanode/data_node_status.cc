@@ -1,0 +1,61 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/data_node_status.h"
+
+#include <boost/json.hpp>
+
+#include "http/json.h"
+#include "datanode/diagnosis.h"
+
+namespace almanac::server {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::chrono::seconds kStatusTimeout{5};
+
+}  // namespace
+
+Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& address) {
+  http::ClientRequest request;
+  request.url = scheme_ + "://" + address + "/status";
+  request.deadline = clock_.Now() + kStatusTimeout;
+  return http::Fetch(client_, std::move(request));
+}
+
+Status HttpDataNodeProbe::Ping(const std::string& address) {
+  if (Status parsed = CheckDataNodeAddress(address); !parsed) return parsed;
+  const auto answer = FetchStatus(address);
+  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+}
+
+Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {
+  // The address goes into a URL.
+  if (const auto parsed = CheckDataNodeAddress(address); !parsed) {
+    return Fail(ErrorCode::kRejected, parsed.error().message);
+  }
+  const auto answer = FetchStatus(address);
+  const auto explained = [&](const Error& error) {
+    return Diagnose(error, clock_, address, scheme_ == "https");
+  };
+  if (!answer) return explained(answer.error());
+  boost::system::error_code error;
+  const json::value value = json::parse(answer->body, error);
+  if (answer->status != 200 || error || !value.is_object()) {
+    return explained({ErrorCode::kRejected, address +
+                                                " did not return the status of a data node (HTTP " +
+                                                std::to_string(answer->status) + ")"});
+  }
+  const json::object& fields = value.as_object();
+  if (http::JsonText(fields, "nodeType") != "data") {
+    return explained({ErrorCode::kRejected, address + " is not the TCP address of a data node"});
+  }
+  DataNodeStatus status{http::JsonText(fields, "nodeStatus") == "joined",
+                        http::JsonText(fields, "httpAddr"), http::JsonText(fields, "tcpAddr")};
+  if (status.http_address.empty() || status.tcp_address.empty()) {
+    return Fail(ErrorCode::kRejected, address + " did not report its TCP and HTTP addresses");
+  }
+  return status;
+}
+
+}  // namespace almanac::server

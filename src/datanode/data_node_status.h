@@ -1,0 +1,48 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a data node says of itself: GET /status on its TCP port.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <string>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "http/client/client.h"
+
+namespace almanac::server {
+
+struct DataNodeStatus {
+  bool is_joined = false;
+  std::string http_address;
+  std::string tcp_address;
+};
+
+/// Thread-safe.
+class DataNodeProbe {
+ public:
+  virtual ~DataNodeProbe() = default;
+  /// kRejected where something else answers at `address`.
+  [[nodiscard]] virtual Result<DataNodeStatus> GetStatus(const std::string& address) = 0;
+};
+
+class HttpDataNodeProbe final : public DataNodeProbe {
+ public:
+  /// `scheme`: https with data-use-tls.
+  HttpDataNodeProbe(http::Sender& client, std::string scheme, const Clock& clock)
+      : client_(client), scheme_(std::move(scheme)), clock_(clock) {}
+  [[nodiscard]] Result<DataNodeStatus> GetStatus(const std::string& address) override;
+  /// Whether anything responds to that request. Unlike GetStatus(), it investigates no failure.
+  [[nodiscard]] Status Ping(const std::string& address);
+
+ private:
+  [[nodiscard]] Result<http::ClientResponse> FetchStatus(const std::string& address);
+
+  http::Sender& client_;
+  const std::string scheme_;
+  const Clock& clock_;
+};
+
+}  // namespace almanac::server

@@ -1,0 +1,27 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Parses the JSON that the data path reads from data nodes.
+//
+// Layer: datanode. Pure functions.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/error.h"
+#include "base/strong_id.h"
+
+namespace almanac::server {
+
+/// The (target node, shard) of each handoff queue in the body of /debug/vars. kCorrupt for another
+/// document or an incomplete one.
+[[nodiscard]] Result<std::set<std::pair<NodeId, ShardId>>> ParseHandoffQueues(
+    std::string_view debug_vars);
+
+/// The keys of all measurements in a TagKeys answer. kCorrupt if it is malformed.
+[[nodiscard]] Result<std::set<std::string>> ParseTagKeys(std::string_view json);
+
+}  // namespace almanac::server

@@ -1,0 +1,38 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/throttle.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/os/waiting.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr Duration kStopCheckInterval = std::chrono::milliseconds(50);
+/// Unused time counts for this long, so that the time spent on the work itself is not added to the
+/// wait.
+constexpr Duration kThrottleCredit = std::chrono::milliseconds(250);
+
+}  // namespace
+
+Status PauseUnlessStopped(const Clock& clock, Duration span, const std::stop_token& stop) {
+  for (; !stop.stop_requested(); span -= kStopCheckInterval) {
+    if (span <= Duration::zero()) return {};
+    SleepFor(clock, std::min(span, kStopCheckInterval));
+  }
+  return Fail(ErrorCode::kClosed, "the merge was stopped");
+}
+
+Duration Throttle::Book(std::uint64_t units) {
+  if (units_per_second_ == 0) return Duration::zero();
+  const std::chrono::duration<double> cost(static_cast<double>(units) /
+                                           static_cast<double>(units_per_second_));
+  const Instant now = clock_.Now();
+  const std::lock_guard lock(mutex_);
+  paid_until_ = std::max(paid_until_, now - kThrottleCredit) + std::chrono::round<Duration>(cost);
+  return std::max(paid_until_ - now, Duration::zero());
+}
+
+}  // namespace almanac::server

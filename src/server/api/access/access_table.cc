@@ -1,0 +1,165 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/api/access/access_table.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <variant>
+
+#include "base/limits.h"
+#include "model/commands.h"
+#include "model/lookups.h"
+#include "server/api/api.h"
+#include "store/store.h"
+#include "wire/command_codec.h"
+
+namespace almanac::server {
+namespace {
+
+struct AdminRouteRow {
+  std::string_view method;
+  std::string_view path;
+  Right right;
+};
+
+constexpr auto kAdminRouteRows = std::to_array<AdminRouteRow>({
+    {"GET", "/ping", Right::kNone},
+    {"GET", "/ui/", Right::kNone},
+    {"GET", "/ui/api", Right::kViewAdmin},
+    {"GET", "/show", Right::kAddRemoveNodeHere},
+    {"GET", "/remove-meta", Right::kAddRemoveNodeHere},
+    {"POST", "/remove-meta", Right::kAddRemoveNodeHere},
+});
+
+struct CaseRow {
+  std::string_view name;
+  Right right;
+};
+
+/// In the order of Case.
+constexpr auto kCaseRows = std::to_array<CaseRow>({
+    {"GET /lease", Right::kAdmin},
+    {"POST /announce", Right::kAdmin},
+    {"POST /user", Right::kCreateUserAndRole},
+});
+
+struct CommandRow {
+  int type;
+  std::string_view name;
+  Right right;
+  /// The database on which the permission is enough. Null: it must be held cluster-wide.
+  std::string (*database)(const model::Command&);
+};
+
+template <typename T>
+constexpr CommandRow ClusterWide(Right right) {
+  return {T::kType, T::kName, right, nullptr};
+}
+
+template <typename T, std::string T::* kDatabase = &T::database>
+constexpr CommandRow PerDatabase(Right right) {
+  return {T::kType, T::kName, right,
+          [](const model::Command& command) { return std::get<T>(command).*kDatabase; }};
+}
+
+constexpr std::array kCommandRows = {
+    PerDatabase<model::CreateDatabase, &model::CreateDatabase::name>(Right::kCreateDatabase),
+    PerDatabase<model::CreateRetentionPolicy>(Right::kCreateDatabase),
+    PerDatabase<model::UpdateRetentionPolicy>(Right::kCreateDatabase),
+    PerDatabase<model::SetDefaultRetentionPolicy>(Right::kCreateDatabase),
+    PerDatabase<model::DropDatabase, &model::DropDatabase::name>(Right::kDropDatabase),
+    PerDatabase<model::DropRetentionPolicy>(Right::kDropDatabase),
+    // Data nodes run the text of a query without authorization, on any database that it names.
+    ClusterWide<model::CreateContinuousQuery>(Right::kManageContinuousQuery),
+    PerDatabase<model::DropContinuousQuery>(Right::kManageContinuousQuery),
+    PerDatabase<model::CreateSubscription>(Right::kManageSubscription),
+    PerDatabase<model::DropSubscription>(Right::kManageSubscription),
+    PerDatabase<model::CreateShardGroup>(Right::kManageShard),
+    PerDatabase<model::DeleteShardGroup>(Right::kManageShard),
+    ClusterWide<model::DropShard>(Right::kManageShard),
+    ClusterWide<model::TruncateShardGroups>(Right::kManageShard),
+    ClusterWide<model::PruneShardGroups>(Right::kManageShard),
+    ClusterWide<model::RemoveShardOwner>(Right::kManageShard),
+    ClusterWide<model::CopyShardOwner>(Right::kCopyShard),
+    ClusterWide<model::CreateDataNode>(Right::kAddRemoveNode),
+    ClusterWide<model::UpdateDataNode>(Right::kAddRemoveNode),
+    ClusterWide<model::DeleteDataNode>(Right::kAddRemoveNode),
+    // Data nodes send the cluster token to every meta node that the metadata lists.
+    ClusterWide<model::CreateMetaNode>(Right::kAdmin),
+    ClusterWide<model::SetMetaNode>(Right::kAdmin),
+    ClusterWide<model::DeleteMetaNode>(Right::kAdmin),
+    ClusterWide<model::CreateNode>(Right::kAdmin),
+    ClusterWide<model::UpdateNode>(Right::kAdmin),
+    ClusterWide<model::DeleteNode>(Right::kAdmin),
+    ClusterWide<model::RemovePeer>(Right::kAdmin),
+    // These name no actor, so the state machine could not limit one. POST /user can.
+    ClusterWide<model::CreateUser>(Right::kAdmin),
+    ClusterWide<model::UpdateUser>(Right::kAdmin),
+    ClusterWide<model::DropUser>(Right::kAdmin),
+    ClusterWide<model::SetPrivilege>(Right::kAdmin),
+    ClusterWide<model::SetAdminPrivilege>(Right::kAdmin),
+    ClusterWide<model::SetData>(Right::kAdmin),
+};
+
+/// Names and times take less. Larger ones, which every member has to store, would keep others out.
+constexpr std::size_t kUsersCommandMax = 64 * limits::kKiB;
+
+/// Whether a user who lacks the row's permission cluster-wide may still send this command.
+bool IsAllowedOnItsDatabase(const Principal& principal, const CommandRow& row,
+                            std::string_view body, const model::Cluster& cluster) {
+  const model::Access& access = cluster.private_state().access;
+  const model::User* user = model::FindUser(cluster, principal.user);
+  const std::optional<model::Permission> permission = PermissionOf(row.right);
+  if (user == nullptr || !permission || row.database == nullptr) return false;
+  if (row.type == model::CreateDatabase::kType) {
+    const model::Grantee* account = access.accounts.Find(user->name);
+    if (account == nullptr || !account->is_restricted) return true;
+  }
+  const auto command = wire::DecodeCommand(body, wire::Source::kClient);
+  return command &&
+         (model::HeldOn(access, *user, row.database(*command)) & model::BitOf(*permission)) != 0;
+}
+
+}  // namespace
+
+std::vector<AccessRow> AccessTable() {
+  std::vector<AccessRow> rows;
+  const auto add_route = [&](std::string_view kind, const auto& route) {
+    rows.push_back({kind, std::string(route.method) + " " + std::string(route.path), route.right});
+  };
+  for (const Route& route : Routes()) add_route("meta", route);
+  for (const AdminRouteRow& route : kAdminRouteRows) add_route("admin", route);
+  for (const CaseRow& row : kCaseRows) rows.push_back({"case", std::string(row.name), row.right});
+  for (const CommandRow& row : kCommandRows) {
+    rows.push_back({row.database != nullptr ? "database-command" : "command",
+                    std::to_string(row.type) + " " + std::string(row.name), row.right});
+  }
+  return rows;
+}
+
+Status CheckCase(const Principal& principal, Case request) {
+  return CheckRight(principal, kCaseRows.at(static_cast<std::size_t>(request)).right);
+}
+
+Right RightOfAdminRoute(std::string_view method, std::string_view path) {
+  for (const AdminRouteRow& row : kAdminRouteRows) {
+    if (row.method == method && row.path == path) return row.right;
+  }
+  return Right::kAdmin;
+}
+
+Status CheckCommand(const Principal& principal, std::string_view body, const store::Store& store) {
+  Status is_admin = CheckRight(principal, Right::kAdmin);
+  if (is_admin || principal.kind != PrincipalKind::kUser) return is_admin;
+  // The body of a command that is refused anyway is not decoded: that can cost a GiB.
+  const auto type = wire::DecodeCommandType(body, wire::Source::kClient);
+  if (!type) return {};
+  const auto* row = std::ranges::find(kCommandRows, *type, &CommandRow::type);
+  if (row == kCommandRows.end() || body.size() > kUsersCommandMax) return is_admin;
+  Status allowed = CheckRight(principal, row->right);
+  if (!allowed && IsAllowedOnItsDatabase(principal, *row, body, *store.view()->cluster)) return {};
+  return allowed;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,234 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Routes that page and aggregate the metadata for the web console: /databases, /shard-map and
+// /shard-map/cell. Each response has a bounded size, and is computed on a worker.
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <boost/json.hpp>
+
+#include "base/go/go_duration.h"
+#include "base/go/go_time.h"
+#include "base/text/ascii.h"
+#include "model/barrier_database.h"
+#include "model/lookups.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/census/census.h"
+#include "server/census/shard_map.h"
+
+namespace almanac::server::routes {
+namespace {
+
+constexpr std::size_t kDatabasesPerPage = 50;
+constexpr std::size_t kPoliciesListedMax = 100;
+constexpr std::size_t kCellShardsPerPage = 10;
+constexpr std::size_t kMapColumns = 48;
+constexpr std::size_t kMapColumnsMax = 200;
+
+struct BrowseQuery {
+  std::size_t offset = 0;
+  std::size_t columns = kMapColumns;
+  std::uint64_t node = 0;
+  StartRange range;
+};
+
+Result<BrowseQuery> ParseBrowseQuery(Call& call) {
+  BrowseQuery query;
+  std::string wrong;
+  const auto read = [&](const char* name, auto& number) {
+    const std::string text = call.Parameter(name);
+    const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (!text.empty() && (error != std::errc() || stop != text.data() + text.size())) wrong = name;
+  };
+  read("offset", query.offset);
+  read("columns", query.columns);
+  read("node", query.node);
+  read("first", query.range.first);
+  read("last", query.range.last);
+  if (!wrong.empty()) return Fail(ErrorCode::kInvalid, wrong + " must be a whole number in range");
+  if (query.columns == 0 || query.columns > kMapColumnsMax) {
+    return Fail(ErrorCode::kInvalid, "columns must be from 1 to " + std::to_string(kMapColumnsMax));
+  }
+  return query;
+}
+
+using Browser = Result<boost::json::object> (*)(Call&, const model::Cluster&, const BrowseQuery&);
+
+void Browse(const CallPtr& call, Browser browse) {
+  const auto parsed = ParseBrowseQuery(*call);
+  if (!parsed) return call->Fail(parsed.error());
+  OnBulkWorker(call, [call, browse, query = *parsed] {
+    const auto view = call->context().store.view();
+    const auto answer = browse(*call, *view->cluster, query);
+    if (answer) return call->Json(boost::json::serialize(*answer));
+    call->Fail(answer.error().code == ErrorCode::kNotFound ? 404 : 400, answer.error().message);
+  });
+}
+
+bool ContainsIgnoreCase(std::string_view text, std::string_view part) {
+  for (std::size_t at = 0; at + part.size() <= text.size(); ++at) {
+    if (EqualsIgnoreCase(text.substr(at, part.size()), part)) return true;
+  }
+  return false;
+}
+
+/// The census lists a bounded number of faults, the worst first.
+struct FaultCount {
+  std::size_t unavailable = 0;  ///< Includes ownerless shards.
+  std::size_t under_replicated = 0;
+};
+/// By database and policy.
+using FaultCounts = std::map<std::string_view, std::map<std::string_view, FaultCount>>;
+
+boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCounts& faults) {
+  boost::json::array policies;
+  database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    if (policies.size() == kPoliciesListedMax) return;
+    policies.push_back(boost::json::object{
+        {"name", policy.name},
+        {"default", policy.name == database.default_retention_policy},
+        {"duration", FormatGoDuration(Duration(policy.duration))},
+        {"shard-duration", FormatGoDuration(Duration(policy.shard_group_duration))},
+        {"replication", policy.replica_n},
+        {"groups", policy.shard_groups.summary().live_count},
+        {"subscriptions", policy.subscriptions.size()},
+        {"unavailable", faults[database.name][policy.name].unavailable},
+        {"under-replicated", faults[database.name][policy.name].under_replicated}});
+  });
+  return {{"name", database.name},
+          {"continuous-queries", database.continuous_queries.size()},
+          {"policy-count", database.retention_policies.size()},
+          {"policies", std::move(policies)}};
+}
+
+Result<boost::json::object> BrowseDatabases(Call& call, const model::Cluster& cluster,
+                                            const BrowseQuery& query) {
+  const auto census = call.context().data.census.report();
+  FaultCounts faults;
+  std::map<std::string_view, int> urgency;  // The lowest comes first.
+  urgency[kMonitorDatabaseName] = 1;
+  for (const ShardFault& fault : census->shards->faults) {
+    const bool is_readable = fault.standing.health == ShardHealth::kUnderReplicated;
+    FaultCount& count = faults[fault.database][fault.policy];
+    ++(is_readable ? count.under_replicated : count.unavailable);
+    urgency[fault.database] = std::min(urgency[fault.database], is_readable ? -1 : -2);
+  }
+  const std::string search = call.Parameter("search");
+  std::vector<const model::Database*> found;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    if (model::IsBarrierDatabase(database.name)) return;
+    if (ContainsIgnoreCase(database.name, search)) found.push_back(&database);
+  });
+  std::ranges::sort(found, {}, [&](const model::Database* database) {
+    const auto rank = urgency.find(database->name);
+    return std::pair(rank == urgency.end() ? 0 : rank->second, std::string_view(database->name));
+  });
+  boost::json::array page;
+  for (std::size_t i = query.offset; i < found.size() && page.size() < kDatabasesPerPage; ++i) {
+    page.push_back(BrowsedDatabaseJson(*found[i], faults));
+  }
+  return boost::json::object{{"total", found.size()}, {"databases", std::move(page)}};
+}
+
+std::string MapTime(model::UnixNanos time) { return FormatGoTime(WallTime{time}); }
+
+/// Calls `render` with the groups that the request selects.
+template <typename Render>
+Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& cluster,
+                                          const BrowseQuery& query, const Render& render) {
+  const std::string name = call.Parameter("database");
+  if (name.empty()) return Fail(ErrorCode::kInvalid, "database is required");
+  const model::Database* database = model::FindDatabase(cluster, name);
+  if (database == nullptr) return Fail(ErrorCode::kNotFound, "database not found");
+  const model::RetentionPolicy* policy =
+      model::FindRetentionPolicyOrDefault(*database, call.Parameter("policy"));
+  if (policy == nullptr) return Fail(ErrorCode::kNotFound, "retention policy not found");
+  const auto census = call.context().data.census.report();
+  const auto moving = model::BusyShards(model::JobsOf(cluster));
+  return render(
+      ShardMapSource{*census, moving, LiveGroupsIn(*policy, query.range), policy->replica_n});
+}
+
+boost::json::object MapColumnJson(const ShardMapColumn& column) {
+  boost::json::object cells;
+  for (const auto& [node, cell] : column.cells) {
+    cells[std::to_string(node.value())] = {{"shards", cell.shards},
+                                           {"under-replicated", cell.under_replicated},
+                                           {"unavailable", cell.unavailable},
+                                           {"moving", cell.moving},
+                                           {"bytes", cell.bytes}};
+  }
+  // Nanoseconds are strings, because JavaScript rounds such numbers.
+  return {{"first", std::to_string(column.starts.first)},
+          {"last", std::to_string(column.starts.last)},
+          {"start", MapTime(column.starts.first)},
+          {"end", MapTime(column.end)},
+          {"groups", column.groups},
+          {"cells", std::move(cells)}};
+}
+
+Result<boost::json::object> BrowseMap(Call& call, const model::Cluster& cluster,
+                                      const BrowseQuery& query) {
+  return WithMapSource(call, cluster, query, [&](const ShardMapSource& source) {
+    boost::json::array columns;
+    for (const ShardMapColumn& column : MapShards(source, query.columns)) {
+      columns.push_back(MapColumnJson(column));
+    }
+    return boost::json::object{{"replication", source.replica_n},
+                               {"groups", source.groups.size()},
+                               {"columns", std::move(columns)}};
+  });
+}
+
+boost::json::object MappedShardJson(const MappedShard& mapped, const CensusReport& census) {
+  const ShardStanding& standing = mapped.standing;
+  boost::json::array owners;
+  for (const model::ShardOwner owner : mapped.shard->owners) {
+    const DataNodeReport* node = census.Find(owner.node_id);
+    if (node == nullptr) continue;
+    const bool is_down = std::ranges::count(standing.down, owner.node_id) > 0;
+    const bool is_missing = std::ranges::count(standing.missing, owner.node_id) > 0;
+    boost::json::value bytes;
+    if (const auto listed = census.BytesOf(owner.node_id, mapped.shard->id)) bytes = *listed;
+    owners.push_back(boost::json::object{{"id", owner.node_id.value()},
+                                         {"tcpAddr", node->node.tcp_address},
+                                         {"copy", is_down      ? "down"
+                                                  : is_missing ? "missing"
+                                                               : "ok"},
+                                         {"bytes", std::move(bytes)}});
+  }
+  return {{"id", mapped.shard->id.value()},
+          {"start", MapTime(mapped.group->start_time)},
+          {"end", MapTime(mapped.group->effective_end())},
+          {"health", std::string(Name(standing.health))},
+          {"wanted", standing.wanted},
+          {"job", mapped.job.value()},
+          {"owners", std::move(owners)}};
+}
+
+Result<boost::json::object> BrowseCell(Call& call, const model::Cluster& cluster,
+                                       const BrowseQuery& query) {
+  return WithMapSource(call, cluster, query, [&](const ShardMapSource& source) {
+    const CellListing listing =
+        ListCell(source, NodeId(query.node), query.offset, kCellShardsPerPage);
+    boost::json::array shards;
+    for (const MappedShard& mapped : listing.shards) {
+      shards.push_back(MappedShardJson(mapped, source.census));
+    }
+    return boost::json::object{{"total", listing.total}, {"shards", std::move(shards)}};
+  });
+}
+
+}  // namespace
+
+void ListDatabases(const CallPtr& call) { Browse(call, BrowseDatabases); }
+void ShardMap(const CallPtr& call) { Browse(call, BrowseMap); }
+void ShardMapCellShards(const CallPtr& call) { Browse(call, BrowseCell); }
+
+}  // namespace almanac::server::routes

@@ -1,0 +1,73 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// POST /execute: one command into the log, and its outcome back.
+//
+// access_table.cc lists the right that each command type takes.
+#include <string_view>
+#include <utility>
+
+#include "base/limits.h"
+#include "model/commands.h"
+#include "server/api/access/access_table.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/api/stall_guard.h"
+#include "store/apply_cost.h"
+#include "wire/command_codec.h"
+#include "wire/response_codec.h"
+
+namespace almanac::server::routes {
+
+namespace {
+
+/// A data node that registers itself acts for the operator who is adding it.
+model::Origin OriginOfCommand(const Call& call) {
+  model::Origin origin = call.origin();
+  const std::string& body = call.request().body;
+  if (origin.kind != model::OriginKind::kDataNode || body.size() > limits::kKiB ||
+      wire::DecodeCommandType(body, wire::Source::kClient) != model::CreateDataNode::kType) {
+    return origin;
+  }
+  const auto command = wire::DecodeCommand(body, wire::Source::kClient);
+  const auto* create = command ? std::get_if<model::CreateDataNode>(&*command) : nullptr;
+  if (create == nullptr) return origin;
+  const ApiContext& context = call.context();
+  return context.expected_nodes->Find(create->tcp_address, context.clock.Now()).value_or(origin);
+}
+
+void Answer(const CallPtr& call, const Result<store::Executed>& executed) {
+  if (!executed) {
+    call->Fail(executed.error());
+  } else {
+    call->Reply(200, "application/octet-stream",
+                wire::EncodeResponse(wire::ResponseOf(executed->outcome, executed->index)));
+  }
+}
+
+void DecodeAndPropose(const CallPtr& call) {
+  if (const Status may =
+          CheckCommand(call->principal(), call->request().body, call->context().store);
+      !may) {
+    call->Fail(may.error());
+    return;
+  }
+  const StallGuard guard(call);
+  call->context().store.Execute(
+      call->request().body, OriginOfCommand(*call),
+      [call, guard](Result<store::Executed> executed) {
+        if (!guard.Claim()) return;
+        // The raft loop has more to do than to write answers.
+        http::Loop& loop = call->exchange().loop();
+        if (loop.IsCurrent()) return Answer(call, executed);
+        loop.Post([call, executed = std::move(executed)] { Answer(call, executed); });
+      });
+}
+
+}  // namespace
+
+void Execute(const CallPtr& call) {
+  if (call->request().body.size() <= store::kQuickCommandBytesMax) return DecodeAndPropose(call);
+  OnBulkWorker(call, [call] { DecodeAndPropose(call); });
+}
+
+}  // namespace almanac::server::routes

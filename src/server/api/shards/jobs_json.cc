@@ -1,0 +1,235 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/api/shards/jobs_json.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/go/go_time.h"
+#include "model/lookups.h"
+
+namespace almanac::server {
+namespace {
+
+using model::TaskResult;
+using model::TaskStep;
+
+constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+
+std::string WholeSeconds(std::int64_t unix_nanos) {
+  return FormatGoTime(WallTime{unix_nanos / kNanosPerSecond * kNanosPerSecond});
+}
+
+std::string NodeAddress(const model::Cluster& cluster, NodeId id) {
+  if (id == NodeId()) return "";
+  const auto& nodes = cluster.public_state().data_nodes->nodes;
+  const auto found = std::ranges::find(nodes, id, &model::Node::id);
+  return found != nodes.end() ? found->tcp_address : "node " + std::to_string(id.value());
+}
+
+std::string_view ActionName(const model::ShardTask& task) {
+  if (task.kind != model::TaskKind::kAdd) return model::Name(task.kind);
+  return task.replaced == NodeId() ? "copy" : "replace";
+}
+
+boost::json::object MoveJson(const model::Cluster& cluster, const model::ShardTask& task) {
+  const model::ShardView shard = model::FindShard(cluster, task.shard);
+  return {{"action", ActionName(task)},
+          {"shard", task.shard.value()},
+          {"database", shard ? shard.database->name : ""},
+          {"policy", shard ? shard.policy->name : ""},
+          {"src", NodeAddress(cluster, task.source)},
+          {"dest", NodeAddress(cluster, task.destination)},
+          {"replaces", NodeAddress(cluster, task.replaced)},
+          {"bytes", task.bytes},
+          {"reason", task.reason}};
+}
+
+std::string_view TaskStateName(const model::ShardTask& task) {
+  if (task.step == TaskStep::kQueued) return "queued";
+  if (task.step != TaskStep::kFinished) return "running";
+  if (task.result == TaskResult::kCancelled) return "cancelled";
+  return model::IsFailure(task.result) ? "failed" : "done";
+}
+
+boost::json::object TaskJson(const model::Cluster& cluster, std::size_t position,
+                             const model::ShardTask& task, const TaskActivity& activity) {
+  boost::json::object out = MoveJson(cluster, task);
+  const auto active = activity.find(position);
+  out["position"] = position;
+  out["state"] = TaskStateName(task);
+  out["step"] = model::Name(task.step);
+  out["result"] = task.result == TaskResult::kNone ? "" : model::Name(task.result);
+  out["detail"] =
+      active != activity.end() && task.step != TaskStep::kFinished ? active->second : task.detail;
+  out["missing-values"] = task.missing_values;
+  out["differing-values"] = task.differing_values;
+  if (const model::ShardView shard = model::FindShard(cluster, task.shard)) {
+    const WallTime end{shard.group->end_time};
+    out["start"] = FormatGoTime(WallTime{shard.group->start_time});
+    out["end"] = FormatGoTime(end);
+    if (shard.policy->duration != 0)
+      out["expires"] = FormatGoTimeAfter(end, shard.policy->duration);
+  }
+  return out;
+}
+
+bool Passes(TaskPage::Filter filter, const model::ShardTask& task) {
+  if (filter == TaskPage::Filter::kAll) return true;
+  if (filter == TaskPage::Filter::kRunning) return TaskStateName(task) == "running";
+  const bool has_counts =
+      task.kind == model::TaskKind::kRepair && task.missing_values + task.differing_values > 0;
+  const bool is_plain = task.result == TaskResult::kShardGone ||
+                        task.result == TaskResult::kCancelled ||
+                        (task.result == TaskResult::kDone && !has_counts);
+  return task.step == TaskStep::kFinished && !is_plain;
+}
+
+/// Extrapolates from the finished tasks. A task costs time by its size, and a fixed time for its
+/// waits, so both shares count equally.
+boost::json::value SecondsLeft(const model::ShardJob& job, WallTime now) {
+  const model::JobProgress& progress = job.progress();
+  if (job.state != model::JobState::kRunning || progress.finished == 0) return nullptr;
+  const auto real = [](auto number) { return static_cast<double>(number); };
+  double done = real(progress.finished) / real(job.tasks.size());
+  if (progress.bytes > 0) done = (done + real(progress.finished_bytes) / real(progress.bytes)) / 2;
+  const double elapsed = real(now.unix_nanos - job.started_at) / real(kNanosPerSecond);
+  return static_cast<std::uint64_t>(std::max(elapsed * (1 - done) / done, 0.0));
+}
+
+/// Without the tasks that failed or were cancelled.
+std::uint64_t BytesDone(const model::ShardJob& job) {
+  std::uint64_t bytes = job.progress().finished_bytes;
+  static_cast<void>(job.tasks.Scan(
+      [](const model::JobProgress& part) { return part.failed + part.cancelled > 0; },
+      [&bytes](std::size_t, const model::Ref<model::ShardTask>& task) {
+        const std::string_view state = TaskStateName(*task);
+        if (state == "failed" || state == "cancelled") bytes -= task->bytes;
+        return false;
+      }));
+  return bytes;
+}
+
+std::string WaitingText(const model::ShardJob& job, const TaskActivity& activity) {
+  if (model::HasEnded(job.state)) return "";
+  if (job.state == model::JobState::kPaused) return "paused";
+  for (const auto& [position, text] : activity) {
+    if (text.empty() || position >= job.tasks.size()) continue;
+    return "shard " + std::to_string(job.tasks.at(position)->shard.value()) + ": " + text;
+  }
+  return "";
+}
+
+boost::json::array UsageJson(const PlannedJob& planned) {
+  boost::json::array out;
+  for (std::size_t i = 0; i < planned.nodes.size(); ++i) {
+    const placement::Node& node = planned.nodes[i];
+    const char* state_if_up = node.is_draining ? "draining" : "up";
+    out.push_back(boost::json::object{
+        {"id", node.id.value()},
+        {"tcpAddr", node.address},
+        {"state", node.is_up ? state_if_up : "down"},
+        {"zone", node.zone},
+        {"shards", planned.plan.before[i].shards},
+        {"bytes", std::max<std::int64_t>(planned.plan.before[i].bytes, 0)},
+        {"shards-after", planned.plan.after[i].shards},
+        {"bytes-after", std::max<std::int64_t>(planned.plan.after[i].bytes, 0)}});
+  }
+  return out;
+}
+
+}  // namespace
+
+boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
+                             std::size_t limit) {
+  boost::json::array moves;
+  std::uint64_t bytes = 0;
+  for (const model::ShardTask& task : planned.tasks) {
+    bytes += task.bytes;
+    if (moves.size() < limit) moves.push_back(MoveJson(*planned.cluster, task));
+  }
+  boost::json::array refusals;
+  for (const placement::Refusal& refusal : planned.plan.refusals) {
+    if (refusals.size() == limit) break;
+    refusals.push_back(
+        boost::json::object{{"shard", refusal.shard.value()}, {"reason", refusal.reason}});
+  }
+  boost::json::object out = {{"kind", model::Name(order.kind)},
+                             {"dry-run", order.is_dry_run},
+                             {"job", nullptr},
+                             {"started-earlier", planned.was_started_earlier},
+                             {"move-count", planned.tasks.size()},
+                             {"bytes", bytes},
+                             {"omitted-count", planned.omitted},
+                             {"refusal-count", planned.plan.refusals.size()}};
+  if (planned.job) out["job"] = planned.job->value();
+  out["moves"] = std::move(moves);
+  out["refusals"] = std::move(refusals);
+  out["warnings"] = boost::json::array(planned.plan.warnings.begin(), planned.plan.warnings.end());
+  // A plan for one shard has not counted the others.
+  out["nodes"] = order.shard ? boost::json::array() : UsageJson(planned);
+  return out;
+}
+
+boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
+                            WallTime now) {
+  const model::JobProgress& progress = job.progress();
+  boost::json::object out = {
+      {"id", job.id.value()},
+      {"kind", model::Name(job.kind)},
+      {"description", job.description},
+      {"state", model::Name(job.state)},
+      {"created", WholeSeconds(job.started_at)},
+      {"finished", nullptr},
+      {"shards", job.tasks.size()},
+      {"shards-done", progress.finished - progress.failed - progress.cancelled},
+      {"shards-failed", progress.failed},
+      {"shards-cancelled", progress.cancelled},
+      {"bytes", progress.bytes},
+      {"bytes-done", BytesDone(job)},
+      {"seconds-left", SecondsLeft(job, now)},
+      {"waiting", WaitingText(job, activity)}};
+  if (model::HasEnded(job.state)) out["finished"] = WholeSeconds(job.advanced_at);
+  return out;
+}
+
+void AddTasksJson(const model::Cluster& cluster, const model::ShardJob& job,
+                  const TaskActivity& activity, const TaskPage& page, boost::json::object* out) {
+  boost::json::array tasks;
+  boost::json::value next;
+  for (std::size_t position = page.offset; position < job.tasks.size(); ++position) {
+    const model::ShardTask& task = *job.tasks.at(position);
+    if (!Passes(page.filter, task)) continue;
+    if (tasks.size() == page.limit) {
+      next = position;
+      break;
+    }
+    tasks.push_back(TaskJson(cluster, position, task, activity));
+  }
+  (*out)["tasks"] = std::move(tasks);
+  (*out)["next-offset"] = std::move(next);
+}
+
+boost::json::array CopiesJson(const model::Cluster& cluster, const CensusReport& census) {
+  boost::json::array out;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.step < TaskStep::kClear || task.step > TaskStep::kCatchUp) return false;
+      const model::ShardView shard = model::FindShard(cluster, task.shard);
+      out.push_back(boost::json::object{
+          {"job", job->id.value()},
+          {"source", NodeAddress(cluster, task.source)},
+          {"dest", NodeAddress(cluster, task.destination)},
+          {"database", shard ? shard.database->name : ""},
+          {"policy", shard ? shard.policy->name : ""},
+          {"shard", task.shard.value()},
+          {"total-size", task.bytes},
+          {"current-size", census.BytesOf(task.destination, task.shard).value_or(0)},
+          {"started-at", WholeSeconds(job->started_at)}});
+      return false;
+    });
+  }
+  return out;
+}
+
+}  // namespace almanac::server

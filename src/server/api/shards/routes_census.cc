@@ -1,0 +1,137 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Routes that report on data nodes and their copies: /data-nodes, /shard-health and /dry-run.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include <boost/json.hpp>
+
+#include "base/go/go_time.h"
+#include "base/numbers.h"
+#include "model/lookups.h"
+#include "model/placement.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/census/census.h"
+
+namespace almanac::server::routes {
+namespace {
+
+boost::json::object DataNodesJson(const CensusReport& report) {
+  boost::json::array nodes;
+  for (const DataNodeReport& node : report.nodes) {
+    boost::json::object labels;
+    for (const auto& [key, value] : node.labels) labels[key] = value;
+    const std::string zone(model::PlacementOf(*report.cluster).ZoneOf(node.node.id));
+    boost::json::value last_contact;
+    if (node.last_contact) last_contact = FormatGoTime(*node.last_contact);
+    nodes.push_back(boost::json::object{{"id", node.node.id.value()},
+                                        {"tcpAddr", node.node.tcp_address},
+                                        {"httpAddr", node.node.http_address},
+                                        {"state", std::string(node.state_name())},
+                                        {"draining", node.is_draining},
+                                        {"last-contact", last_contact},
+                                        {"labels", labels},
+                                        {"zone", zone},
+                                        {"shards", node.shard_count},
+                                        {"bytes", node.bytes()},
+                                        {"problem", node.problem}});
+  }
+  boost::json::object out;
+  out["nodes"] = std::move(nodes);
+  return out;
+}
+
+boost::json::array AddressesJson(const CensusReport& report, const std::vector<NodeId>& nodes) {
+  boost::json::array out;
+  for (const NodeId id : nodes) {
+    if (const DataNodeReport* node = report.Find(id)) out.emplace_back(node->node.tcp_address);
+  }
+  return out;
+}
+
+boost::json::object ShardHealthJson(const CensusReport& report) {
+  const ShardTally& tally = *report.shards;
+  boost::json::array shards;
+  for (const ShardFault& fault : tally.faults) {
+    const ShardStanding& standing = fault.standing;
+    shards.push_back(boost::json::object{{"id", fault.shard.value()},
+                                         {"database", fault.database},
+                                         {"retention-policy", fault.policy},
+                                         {"health", std::string(Name(standing.health))},
+                                         {"wanted", standing.wanted},
+                                         {"replicas", AddressesJson(report, standing.replicas)},
+                                         {"down", AddressesJson(report, standing.down)},
+                                         {"missing", AddressesJson(report, standing.missing)}});
+  }
+  return {{"total", tally.total},
+          {"under-replicated", tally.under_replicated},
+          {"unavailable", tally.unavailable},
+          {"ownerless", tally.ownerless},
+          {"shards", shards}};
+}
+
+/// `shard` is null if the request names none that exists.
+boost::json::object PreviewJson(const Preview& preview, const model::Cluster& cluster, ShardId id) {
+  constexpr std::size_t kLastCopiesListed = 20;
+  boost::json::array last_copies;
+  for (std::size_t i = 0; i < std::min(preview.last_copies.size(), kLastCopiesListed); ++i) {
+    last_copies.emplace_back(preview.last_copies[i].value());
+  }
+  boost::json::value shard;
+  if (const auto found = model::FindShard(cluster, id)) {
+    boost::json::array owners;
+    for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+      if (found.owners->Contains(node.id)) owners.emplace_back(node.tcp_address);
+    }
+    shard = boost::json::object{{"database", found.database->name},
+                                {"retention-policy", found.policy->name},
+                                {"owners", owners}};
+  }
+  return {{"refusal", preview.refusal},
+          {"shard", shard},
+          {"owned", preview.owned},
+          {"merged", preview.merged},
+          {"last-copy-count", preview.last_copies.size()},
+          {"last-copies", last_copies},
+          {"doubtful-count", preview.doubtful},
+          {"keeps-files-because", preview.keeps_files_because}};
+}
+
+void ReplyFromCensus(const CallPtr& call, boost::json::object (*format)(const CensusReport&)) {
+  const bool asks_nodes = call->Parameter("refresh") == "true";
+  OnDataWorker(call, [call, format, asks_nodes] {
+    Census& census = call->context().data.census;
+    const auto report = asks_nodes ? census.Refresh() : census.report();
+    if (!report) return call->Fail(report.error());
+    call->Json(boost::json::serialize(format(**report)));
+  });
+}
+
+}  // namespace
+
+void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
+
+void ShowShardHealth(const CallPtr& call) { ReplyFromCensus(call, ShardHealthJson); }
+
+void DryRun(const CallPtr& call) {
+  const std::string command = call->Parameter("command");
+  if (command != "copy-shard" && command != "remove-shard" && command != "remove-data") {
+    return call->Fail(400, "command must be copy-shard, remove-shard or remove-data");
+  }
+  const ShardId shard(ParseUnsigned(call->Parameter("shard")).value_or(0));
+  OnDataWorker(call, [call, command, shard, from = call->Parameter("src"),
+                      to = call->Parameter("dest"), force = ForceOf(call)] {
+    ShardMoves& moves = call->context().data.shards;
+    const auto preview = command == "copy-shard"     ? moves.PreviewCopy(from, to, shard)
+                         : command == "remove-shard" ? moves.PreviewRemove(from, shard, force)
+                                                     : moves.PreviewEvacuation(from, force);
+    if (!preview) return call->Fail(preview.error());
+    const auto view = call->context().store.view();
+    call->Json(boost::json::serialize(PreviewJson(*preview, *view->cluster, shard)));
+  });
+}
+
+}  // namespace almanac::server::routes

@@ -1,0 +1,138 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Routes on data nodes: /add-data, /expect-data, /remove-data, /update-data.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "http/error_body.h"
+#include "http/url.h"
+#include "server/api/caught_up.h"
+#include "server/api/on_worker.h"
+#include "server/api/shards/orphaned_shards.h"
+#include "server/api/routes.h"
+
+namespace almanac::server::routes {
+namespace {
+
+std::string DataNodeJson(NodeId id, const std::string& tcp, const std::string& http) {
+  return "{\"id\":" + std::to_string(id.value()) + ",\"tcpAddr\":" + http::JsonQuote(tcp) +
+         ",\"httpAddr\":" + http::JsonQuote(http) + R"(,"httpScheme":"","status":"","version":""})";
+}
+
+/// Redirect and "unknown outcome" as everywhere; what the request itself got wrong is 400, what
+/// the system is not ready for 409, the rest 500, as recorded.
+void FailOperation(const CallPtr& call, const Error& error) {
+  switch (error.code) {
+    case ErrorCode::kNotLeader:
+    case ErrorCode::kUnknownOutcome:
+    case ErrorCode::kExhausted:
+    case ErrorCode::kClosed:
+      return call->Fail(error);
+    case ErrorCode::kInvalid:
+    case ErrorCode::kNotFound:
+      return call->Fail(400, error.message);
+    case ErrorCode::kPrecondition:
+      return call->Fail(409, error.message);
+    default:
+      return call->Fail(500, error.message);
+  }
+}
+
+/// Tells the leader who is adding the node. If that fails, the event names the data node instead.
+void ExpectAtLeader(const CallPtr& call, const std::string& address) {
+  constexpr std::chrono::seconds kExpectTimeout{1};
+  const ApiContext& context = call->context();
+  if (context.store.view()->cluster->feature_level() < model::FeatureLevel::kEvents) return;
+  if (!http::ParseHostPort(address)) return;
+  context.expected_nodes->Add(address, call->origin(), context.clock.Now());
+  const std::string leader = context.member.LeaderAddress().http;
+  if (leader.empty() || leader == context.member.options().http_address) return;
+  (void)context.membership.peers.ExpectDataNode(leader, address, call->origin(),
+                                                context.clock.Now() + kExpectTimeout);
+}
+
+void RemoveListed(const CallPtr& call, std::string address) {
+  const Force force = ForceOf(call);
+  const auto node = call->context().data.nodes.FindByTcpAddress(address);
+  if (!node) return call->Fail(400, "node not found: " + address);
+  if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
+  // A forced removal must not wait behind copies; the other kind may merge for hours.
+  const auto on_worker = force == Force::kYes ? OnDataWorker : OnCopyWorker;
+  on_worker(call, [call, address = std::move(address), force, id = node->id] {
+    const ApiContext& context = call->context();
+    const OrphanedShards orphans(*context.store.view()->cluster, id);
+    auto removed = context.data.nodes.Remove(address, force, call->origin());
+    if (!removed) return FailOperation(call, removed.error());
+    const std::string loss = orphans.Describe(*context.store.view()->cluster, force == Force::kYes);
+    // As recorded, scripts hear nothing of the node's own shards: influxd-ctl prints a notice only
+    // for people and with -o json.
+    if (!loss.empty() && orphans.has_ownerless()) {
+      removed->warning += (removed->warning.empty() ? "" : "; ") + loss;
+    } else if (!loss.empty()) {
+      call->SetHeader("Almanac-Notice", loss);
+    }
+    ReplyCompleted(call, *removed);
+  });
+}
+
+}  // namespace
+
+Force ForceOf(const CallPtr& call) {
+  return call->Parameter("force") == "true" ? Force::kYes : Force::kNo;
+}
+
+void ReplyCompleted(const CallPtr& call, const Completion& completion) {
+  // The text may quote a data node.
+  std::string warning = completion.warning;
+  std::ranges::replace_if(warning, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  if (!warning.empty()) call->SetHeader(kWarningHeader, std::move(warning));
+  call->Empty(204);
+}
+
+void AddData(const CallPtr& call) {
+  std::string address = call->Parameter("addr");
+  if (address.empty()) return call->Fail(400, "addr is required");
+  OnDataWorker(call, [call, address = std::move(address)] {
+    ExpectAtLeader(call, address);
+    const auto added = call->context().data.nodes.Add(address);
+    if (!added) return FailOperation(call, added.error());
+    if (!added->warning.empty()) call->SetHeader(kWarningHeader, added->warning);
+    call->Json(DataNodeJson(added->node.id, added->node.tcp_address, added->node.http_address));
+  });
+}
+
+void ExpectData(const CallPtr& call) {
+  std::string address = call->Parameter("addr");
+  if (!http::ParseHostPort(address)) return call->Fail(400, "addr must be host:port");
+  const ApiContext& context = call->context();
+  context.expected_nodes->Add(std::move(address), call->origin(), context.clock.Now());
+  call->Empty(204);
+}
+
+void RemoveData(const CallPtr& call) {
+  const std::string address = call->Parameter("addr");
+  if (address.empty()) return call->Fail(400, "addr is required");
+  if (call->context().data.nodes.FindByTcpAddress(address)) return RemoveListed(call, address);
+  AnswerCaughtUp(call, [call, address] { RemoveListed(call, address); });
+}
+
+void UpdateData(const CallPtr& call) {
+  std::string from = call->Parameter("oldAddr");
+  std::string to = call->Parameter("newAddr");
+  if (from.empty()) return call->Fail(400, "oldAddr is required");
+  if (to.empty()) return call->Fail(400, "newAddr is required");
+  if (from == to) return call->Fail(400, "newAddr and oldAddr are the same");
+  OnDataWorker(call, [call, from = std::move(from), to = std::move(to)] {
+    DataNodes& nodes = call->context().data.nodes;
+    if (!call->context().member.leadership().is_serving) {
+      const auto status = nodes.CheckUpdate(from, to);
+      return status ? call->RedirectToLeader() : FailOperation(call, status.error());
+    }
+    const auto node = nodes.Update(from, to, call->origin());
+    if (!node) return FailOperation(call, node.error());
+    call->Json(DataNodeJson(node->id, node->tcp_address, node->http_address));
+  });
+}
+
+}  // namespace almanac::server::routes

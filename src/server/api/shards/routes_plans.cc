@@ -1,0 +1,157 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Routes that decide where shards go: /move-shard, /rebalance, /drain, /heal, /entropy/compare,
+// /entropy/repair, /node-labels.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "model/placement.h"
+#include "server/api/shards/job_parameters.h"
+#include "server/api/shards/jobs_json.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/shards/job_driver.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server::routes {
+namespace {
+
+/// Reads the parameters that all plans have, and answers the call.
+void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order) {
+  order.is_dry_run = parameters->Flag("dry-run");
+  order.request_id = parameters->RequestId();
+  order.origin = call->origin();
+  const std::size_t limit = parameters->Limit();
+  if (!parameters->Accept()) return;
+  call->context().jobs.operations.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
+    if (!planned) return FailJobRequest(call, planned.error());
+    if (order.shard && !planned->plan.refusals.empty()) {
+      return call->Fail(409, "cannot " + std::string(model::Name(order.kind)) + " shard " +
+                                 std::to_string(order.shard->value()) + ": " +
+                                 planned->plan.refusals.front().reason);
+    }
+    call->Json(boost::json::serialize(PlanJson(order, *planned, limit)));
+  });
+}
+
+/// Removes the mark, and cancels the node's drain jobs. Blocks.
+void CancelDrain(const CallPtr& call, NodeId node, bool is_dry_run) {
+  const ApiContext& context = call->context();
+  const auto cluster = context.store.view()->cluster;
+  std::vector<model::Command> commands;
+  boost::json::array jobs;
+  for (const auto& job : model::JobsOf(*cluster).jobs) {
+    if (!IsActiveDrainOf(*job, node)) continue;
+    jobs.emplace_back(job->id.value());
+    commands.emplace_back(model::SetJobState{job->id, model::JobState::kCancelling});
+  }
+  commands.insert(commands.begin(), model::SetNodeDraining{node, false});
+  if (is_dry_run) commands.clear();
+  for (const model::Command& command : commands) {
+    const auto done = store::ExecuteAndWait(context.store, context.clock, command, call->origin());
+    // A job that has ended in the meantime rejects its cancellation.
+    if (!done && done.error().code != ErrorCode::kRejected) {
+      return FailJobRequest(call, done.error());
+    }
+  }
+  context.jobs.operations.driver().Tick();
+  call->Json(boost::json::serialize(
+      boost::json::object{{"node", node.value()},
+                          {"dry-run", is_dry_run},
+                          {"was-draining", model::PlacementOf(*cluster).MarksOf(node).is_draining},
+                          {"cancelled-jobs", std::move(jobs)}}));
+}
+
+boost::json::object LabelsAfter(const model::Cluster& cluster, const model::SetNodeLabels& change) {
+  std::map<std::string, std::string> labels;
+  for (const model::NodeLabel& label : model::PlacementOf(cluster).MarksOf(change.node).labels) {
+    labels[label.key] = label.value;
+  }
+  for (const std::string& key : change.remove) labels.erase(key);
+  for (const model::NodeLabel& label : change.set) labels[label.key] = label.value;
+  boost::json::object out;
+  for (const auto& [key, value] : labels) out[key] = value;
+  return out;
+}
+
+}  // namespace
+
+void MoveShard(const CallPtr& call) {
+  JobParameters parameters(call);
+  const NodeId source = parameters.Node("src");
+  const NodeId destination = parameters.Node("dest");
+  if (source == destination) parameters.Reject("dest and src are the same");
+  SubmitOrder(call, &parameters,
+              {model::JobKind::kMove, {source, destination}, parameters.Shard()});
+}
+
+void Rebalance(const CallPtr& call) {
+  JobParameters parameters(call);
+  SubmitOrder(call, &parameters, {model::JobKind::kRebalance});
+}
+
+void Drain(const CallPtr& call) {
+  JobParameters parameters(call);
+  const NodeId node = parameters.Node("node");
+  if (!parameters.Flag("cancel")) {
+    return SubmitOrder(call, &parameters, {model::JobKind::kDrain, {node}});
+  }
+  const bool is_dry_run = parameters.Flag("dry-run");
+  if (!parameters.Accept()) return;
+  OnDataWorker(call, [call, node, is_dry_run] { CancelDrain(call, node, is_dry_run); });
+}
+
+void Heal(const CallPtr& call) {
+  JobParameters parameters(call);
+  ShardOrder order{model::JobKind::kHeal};
+  if (parameters.Has("node")) order.nodes.push_back(parameters.Node("node"));
+  SubmitOrder(call, &parameters, std::move(order));
+}
+
+void CompareReplicas(const CallPtr& call) {
+  JobParameters parameters(call);
+  ShardOrder order{model::JobKind::kCompare};
+  if (parameters.Has("shard")) order.shard = parameters.Shard();
+  SubmitOrder(call, &parameters, std::move(order));
+}
+
+void RepairReplicas(const CallPtr& call) {
+  JobParameters parameters(call);
+  ShardOrder order{model::JobKind::kRepair};
+  if (parameters.Flag("all") == parameters.Has("shard")) {
+    parameters.Reject("give either 'shard' or 'all=true'");
+  }
+  if (parameters.Has("shard")) order.shard = parameters.Shard();
+  SubmitOrder(call, &parameters, std::move(order));
+}
+
+void ChangeNodeLabels(const CallPtr& call) {
+  JobParameters parameters(call);
+  const NodeId node = parameters.Node("node");
+  const bool is_dry_run = parameters.Flag("dry-run");
+  auto change = ParseLabelChange(call->Parameter("set"), call->Parameter("delete"));
+  if (!change) {
+    parameters.Reject(change.error().message);
+  } else if (change->set.empty() && change->remove.empty()) {
+    parameters.Reject("no label to set or delete was given");
+  }
+  if (!parameters.Accept() || !change) return;
+  change->node = node;
+  store::Store& store = call->context().store;
+  const boost::json::object labels = LabelsAfter(*store.view()->cluster, *change);
+  if (labels.size() > model::kLabelsPerNodeMax) {
+    return call->Fail(400,
+                      "a node has at most " + std::to_string(model::kLabelsPerNodeMax) + " labels");
+  }
+  const std::string body = boost::json::serialize(
+      boost::json::object{{"node", node.value()}, {"dry-run", is_dry_run}, {"labels", labels}});
+  if (is_dry_run) return call->Json(body);
+  store.ExecuteOwn(*change, call->origin(), [call, body](const Result<store::Executed>& done) {
+    if (!done) return FailJobRequest(call, done.error());
+    if (!done->outcome.ok()) return call->Fail(409, done->outcome.error);
+    call->Json(body);
+  });
+}
+
+}  // namespace almanac::server::routes

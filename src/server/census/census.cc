@@ -1,0 +1,264 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/census.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/log.h"
+#include "model/lookups.h"
+#include "model/placement.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server {
+namespace {
+
+using std::chrono::seconds;
+
+/// One round finds an ownerless shard and the next one its files, well within 10 s.
+constexpr seconds kBetweenRounds{3};
+/// The pause is at least this many times the duration of the last pass over all groups.
+constexpr int kPausePerPass = 10;
+/// A round does not wait longer for slow nodes. Their responses count in a later round.
+constexpr seconds kRoundPatience{3};
+/// A node that responds to pings, but not to ListShards within this time, is busy.
+constexpr seconds kBusyAfter{2};
+/// ListShards makes a node look at the files of every shard.
+constexpr seconds kListingLife{30};
+constexpr seconds kListingLifeWithFaults{10};
+/// A busy node holds one thread until its listing ends.
+constexpr unsigned kCensusThreads = 32;
+constexpr std::size_t kCensusCallsMax = 4096;
+
+Duration ListingLife(const ShardTally& tally) {
+  if (tally.ownerless > 0 || tally.doubtful > 0) return Duration::zero();
+  return tally.faults.empty() ? kListingLife : kListingLifeWithFaults;
+}
+
+void FillListing(const std::map<ShardId, HeldShard>& listed, const ShardListing* previous,
+                 Instant now, ShardListing* out) {
+  out->copies.reserve(listed.size());
+  for (const auto& [shard, held] : listed) {
+    const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
+    out->copies.push_back({shard, held.size_bytes, !held.error.empty(),
+                           before == nullptr ? now : before->seen_since});
+    out->bytes += held.size_bytes;
+  }
+}
+
+/// Whether TallyShards() would count the same for both.
+bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
+  const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
+    return x.node.id == y.node.id && x.listing == y.listing &&
+           (x.state == DataNodeState::kDown) == (y.state == DataNodeState::kDown);
+  };
+  return a.cluster->public_digest() == b.cluster->public_digest() &&
+         std::ranges::equal(a.nodes, b.nodes, is_same);
+}
+
+bool HasRegisteredOwner(const model::Cluster& cluster, const model::ShardOwners& owners) {
+  return std::ranges::any_of(cluster.public_state().data_nodes->nodes,
+                             [&](const model::Node& node) { return owners.Contains(node.id); });
+}
+
+}  // namespace
+
+Census::Census(CensusEnvironment environment)
+    : env_(std::move(environment)),
+      report_(std::make_shared<const CensusReport>(
+          CensusReport{model::EmptyCluster(), {}, std::make_shared<const ShardTally>()})),
+      rounds_("census", 1, 1),
+      calls_("census-call", kCensusThreads, kCensusCallsMax) {}
+
+std::shared_ptr<const CensusReport> Census::report() const {
+  const std::lock_guard lock(mutex_);
+  return report_;
+}
+
+Result<std::shared_ptr<const CensusReport>> Census::Refresh() {
+  const Instant called = env_.clock.Now();
+  const std::lock_guard turn(turn_);
+  if (full_round_began_ <= called) {
+    full_round_began_ = env_.clock.Now();
+    Round(Scope::kEverything);
+    if (report()->shards->doubtful > 0) {
+      SleepFor(env_.clock, kFirstWriteSpread);
+      Round(Scope::kEverything);
+    }
+  }
+  if (is_stopped_) return Fail(ErrorCode::kClosed, "this server is stopping");
+  return report();
+}
+
+void Census::Tick() {
+  Instant due = next_round_.load();
+  if (env_.clock.Now() < due) return;
+  const auto last = report();
+  const bool has_nodes = !env_.store.view()->cluster->public_state().data_nodes->nodes.empty();
+  if (!has_nodes && last->nodes.empty() && last->shards->total == 0) return;
+  if (!next_round_.compare_exchange_strong(due, Instant::max())) return;
+  const bool is_submitted = rounds_.Submit([this] {
+    const std::lock_guard turn(turn_);
+    Round(Scope::kDue);
+    next_round_ =
+        env_.clock.Now() + std::max<Duration>(kBetweenRounds, tally_took_ * kPausePerPass);
+  });
+  if (!is_submitted) next_round_ = env_.clock.Now() + kBetweenRounds;
+}
+
+void Census::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+  }
+  answered_.NotifyAll();
+  rounds_.Stop();
+  calls_.Stop();
+}
+
+void Census::Round(Scope scope) {
+  AskNodes(scope);
+  if (is_stopped_) return;
+  Publish();
+  AdoptOwnerless();
+}
+
+void Census::AskNodes(Scope scope) {
+  const auto view = env_.store.view();
+  const Instant began = env_.clock.Now();
+  std::vector<ContactPtr> asked;
+  std::unique_lock lock(mutex_);
+  const Instant stale_before =
+      scope == Scope::kEverything ? began : began - ListingLife(*report_->shards);
+  std::map<NodeId, ContactPtr> current;
+  for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
+    ContactPtr contact = contacts_[node.id];
+    if (!contact || contact->address != node.tcp_address) {
+      contact = std::make_shared<Contact>();
+      contact->address = node.tcp_address;
+    }
+    current[node.id] = contact;
+    const bool is_known = contact->last_contact || env_.announcements.Find(node.tcp_address);
+    if (scope == Scope::kDue && !is_known) continue;
+    if (!contact->is_pinging) {
+      contact->is_pinging =
+          calls_.Submit([this, contact, stale_before] { Ask(contact, stale_before); });
+    }
+    asked.push_back(std::move(contact));
+  }
+  contacts_ = std::move(current);
+  const auto is_awaited = [&](const ContactPtr& contact) {
+    return contact->is_pinging ||
+           contact->listing_since.value_or(Instant::min()) + kBusyAfter >= began;
+  };
+  (void)answered_.WaitUntil(lock, began + kRoundPatience,
+                            [&] { return is_stopped_ || std::ranges::none_of(asked, is_awaited); });
+}
+
+void Census::Ask(const ContactPtr& contact, Instant stale_before) {
+  if (is_stopped_) return;
+  const Status pinged = env_.ping(contact->address);
+  auto listing = std::make_shared<ShardListing>();
+  listing->cluster = env_.store.view()->cluster;
+  listing->asked_at = env_.clock.Now();
+  std::unique_lock lock(mutex_);
+  // A node that was down may have come back with an empty disk.
+  const bool was_down = !contact->has_responded.value_or(true);
+  const auto previous = contact->listing;
+  contact->is_pinging = false;
+  contact->has_responded = pinged.has_value();
+  if (pinged) {
+    contact->last_contact = env_.clock.WallNow();
+  } else {
+    contact->problem = pinged.error().message;
+  }
+  const bool is_stale = was_down || !previous || previous->asked_at <= stale_before;
+  if (pinged && is_stale && !contact->listing_since) {
+    contact->listing_since = listing->asked_at;
+    contact->problem.clear();
+    lock.unlock();
+    const auto listed = env_.rpc.ListShards(contact->address);
+    if (listed) FillListing(*listed, previous.get(), env_.clock.Now(), listing.get());
+    lock.lock();
+    contact->listing_since.reset();
+    if (listed) {
+      contact->listing = std::move(listing);
+    } else {
+      contact->problem = "cannot list its shards: " + listed.error().message;
+    }
+  }
+  lock.unlock();
+  answered_.NotifyAll();
+}
+
+DataNodeReport Census::Describe(const model::Node& node) {
+  DataNodeReport out;
+  out.node = node;
+  const auto found = contacts_.find(node.id);
+  // It was added or readdressed during this round.
+  if (found == contacts_.end() || found->second->address != node.tcp_address) return out;
+  Contact& contact = *found->second;
+  const Instant now = env_.clock.Now();
+  out.problem = contact.problem;
+  if (!contact.has_responded.value_or(!env_.announcements.IsSilent(node.tcp_address))) {
+    out.state = DataNodeState::kDown;
+    if (out.problem.empty()) out.problem = "no announcement within announcement-expiration";
+    contact.down_since = contact.down_since.value_or(now);
+  } else {
+    if (now - contact.listing_since.value_or(now) >= kBusyAfter) out.state = DataNodeState::kBusy;
+    contact.down_since.reset();
+  }
+  out.last_contact = contact.last_contact;
+  out.down_since = contact.down_since;
+  out.listing = contact.listing;
+  return out;
+}
+
+void Census::Publish() {
+  CensusReport next{env_.store.view()->cluster, {}, nullptr};
+  {
+    const std::lock_guard lock(mutex_);
+    for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
+      next.nodes.push_back(Describe(node));
+    }
+  }
+  std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
+  const auto last = report();
+  const Instant began = env_.clock.Now();
+  next.shards = HasSameInputs(*last, next)
+                    ? last->shards
+                    : std::make_shared<const ShardTally>(TallyShards(next, env_.clock.WallNow()));
+  tally_took_ = env_.clock.Now() - began;
+  for (DataNodeReport& node : next.nodes) {
+    const auto owned = next.shards->owned.find(node.node.id);
+    if (owned != next.shards->owned.end()) node.shard_count = owned->second;
+    const model::NodeMarks& marks = model::PlacementOf(*next.cluster).MarksOf(node.node.id);
+    node.is_draining = marks.is_draining;
+    for (const model::NodeLabel& label : marks.labels) node.labels[label.key] = label.value;
+  }
+  auto published = std::make_shared<const CensusReport>(std::move(next));
+  const std::lock_guard lock(mutex_);
+  report_ = std::move(published);
+}
+
+// CopyShardOwner needs no feature level, and adding the holder of the files loses nothing even if
+// the shard has just gained another owner.
+void Census::AdoptOwnerless() {
+  const auto last = report();
+  if (last->shards->ownerless_files.empty() || !store::AwaitBarrier(env_.store, env_.clock)) return;
+  for (const auto& [shard, holder] : last->shards->ownerless_files) {
+    const auto view = env_.store.view();
+    const auto found = model::FindShard(*view->cluster, shard);
+    if (!found || HasRegisteredOwner(*view->cluster, *found.owners)) continue;
+    if (is_stopped_ ||
+        !store::ExecuteAndWait(env_.store, env_.clock, model::CopyShardOwner{shard, holder})) {
+      return;
+    }
+    log::Info("Gave an ownerless shard to the data node that holds its files",
+              {{"shard", shard.value()}, {"node", holder.value()}});
+  }
+  Publish();
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,179 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/census_report.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
+
+#include "base/numbers.h"
+#include "model/lookups.h"
+
+namespace almanac::server {
+namespace {
+
+/// The earliest time at which an owner was seen to hold points of the shard.
+std::optional<Instant> FirstSeen(const CensusReport& report, const model::Shard& shard) {
+  std::optional<Instant> first;
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    if (node == nullptr || !node->listing) continue;
+    const ListedCopy* copy = node->listing->Find(shard.id);
+    if (copy == nullptr || copy->bytes == 0) continue;
+    first = std::min(first.value_or(Instant::max()), copy->seen_since);
+  }
+  return first;
+}
+
+/// Whether a listing without the shard was taken when the node should have had it.
+bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Instant written_by) {
+  if (listing.asked_at < written_by + kFirstWriteSpread) return false;
+  const auto then = model::FindShard(*listing.cluster, shard);
+  return then && then.owners->Contains(node);
+}
+
+std::optional<NodeId> LargestHolder(const CensusReport& report, ShardId shard) {
+  std::optional<NodeId> holder;
+  std::uint64_t largest = 0;
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.state == DataNodeState::kDown) continue;
+    const auto bytes = report.BytesOf(node.node.id, shard);
+    if (!bytes || (holder && *bytes <= largest)) continue;
+    holder = node.node.id;
+    largest = *bytes;
+  }
+  return holder;
+}
+
+}  // namespace
+
+const ListedCopy* ShardListing::Find(ShardId shard) const {
+  const auto found = std::ranges::lower_bound(copies, shard, {}, &ListedCopy::shard);
+  return found != copies.end() && found->shard == shard ? &*found : nullptr;
+}
+
+std::string_view DataNodeReport::state_name() const {
+  if (state == DataNodeState::kDown) return "down";
+  if (state == DataNodeState::kBusy) return "busy";
+  return is_draining ? "draining" : "up";
+}
+
+std::string_view Name(ShardHealth health) {
+  switch (health) {
+    case ShardHealth::kHealthy:
+      return "healthy";
+    case ShardHealth::kUnderReplicated:
+      return "under-replicated";
+    case ShardHealth::kUnavailable:
+      return "unavailable";
+    case ShardHealth::kOwnerless:
+      return "ownerless";
+  }
+  return "";
+}
+
+const DataNodeReport* CensusReport::Find(NodeId node) const {
+  const auto found = std::ranges::lower_bound(
+      nodes, node, {}, [](const DataNodeReport& each) { return each.node.id; });
+  return found != nodes.end() && found->node.id == node ? &*found : nullptr;
+}
+
+std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) const {
+  const DataNodeReport* holder = Find(node);
+  if (holder == nullptr || !holder->listing) return std::nullopt;
+  const ListedCopy* copy = holder->listing->Find(shard);
+  if (copy == nullptr || copy->has_error) return std::nullopt;
+  return copy->bytes;
+}
+
+ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t replica_n) const {
+  ShardStanding out;
+  out.wanted = std::min<std::size_t>(std::max(replica_n, 1U), nodes.size());
+  const std::optional<Instant> written_by = FirstSeen(*this, shard);
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = Find(owner.node_id);
+    if (node == nullptr) continue;
+    std::vector<NodeId>* list = &out.replicas;
+    if (node->state == DataNodeState::kDown) {
+      list = &out.down;
+    } else if (node->listing) {
+      const ListedCopy* copy = node->listing->Find(shard.id);
+      if (copy != nullptr && copy->has_error) list = &out.missing;
+      if (copy == nullptr && written_by) {
+        const bool is_absent = ProvesAbsence(*node->listing, owner.node_id, shard.id, *written_by);
+        if (is_absent) list = &out.missing;
+        out.is_doubtful = out.is_doubtful || !is_absent;
+      }
+    }
+    // SetData can name an owner twice.
+    if (std::ranges::find(*list, owner.node_id) == list->end()) list->push_back(owner.node_id);
+  }
+  if (out.replicas.empty()) {
+    const bool has_owner = !out.down.empty() || !out.missing.empty();
+    out.health = has_owner ? ShardHealth::kUnavailable : ShardHealth::kOwnerless;
+  } else if (out.replicas.size() < out.wanted) {
+    out.health = ShardHealth::kUnderReplicated;
+  }
+  return out;
+}
+
+bool IsKept(const model::Database& database, const model::RetentionPolicy& policy,
+            const model::ShardGroup& group, WallTime now) {
+  if (!group.is_live() || database.name == kMonitorDatabaseName) return false;
+  return policy.duration == 0 || ClampedSum(group.end_time, policy.duration) >= now.unix_nanos;
+}
+
+void ForEachKeptGroup(const model::Cluster& cluster, WallTime now, const GroupVisitor& visit) {
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        if (IsKept(database, policy, *group, now)) visit(database, policy, *group);
+      });
+    });
+  });
+}
+
+void ForEachKeptShard(const model::Cluster& cluster, WallTime now, const ShardVisitor& visit) {
+  ForEachKeptGroup(cluster, now,
+                   [&](const model::Database& database, const model::RetentionPolicy& policy,
+                       const model::ShardGroup& group) {
+                     for (const model::Shard& shard : group.shards) visit(database, policy, shard);
+                   });
+}
+
+ShardTally TallyShards(const CensusReport& report, WallTime now) {
+  ShardTally tally;
+  std::map<ShardHealth, std::vector<ShardFault>, std::greater<>> by_kind;
+  const auto count = [&](const model::Database& database, const model::RetentionPolicy& policy,
+                         const model::Shard& shard) {
+    ShardStanding standing = report.Classify(shard, policy.replica_n);
+    ++tally.total;
+    if (standing.is_doubtful) ++tally.doubtful;
+    for (const auto* owners : {&standing.replicas, &standing.down, &standing.missing}) {
+      for (const NodeId owner : *owners) ++tally.owned[owner];
+    }
+    if (standing.health == ShardHealth::kHealthy) return;
+    if (standing.health == ShardHealth::kUnderReplicated) ++tally.under_replicated;
+    if (standing.health == ShardHealth::kUnavailable) ++tally.unavailable;
+    if (standing.health == ShardHealth::kOwnerless) {
+      ++tally.ownerless;
+      if (const auto holder = LargestHolder(report, shard.id)) {
+        tally.ownerless_files[shard.id] = *holder;
+      }
+    }
+    std::vector<ShardFault>& faults = by_kind[standing.health];
+    if (faults.size() < ShardTally::kFaultsMax) {
+      faults.push_back({shard.id, database.name, policy.name, std::move(standing)});
+    }
+  };
+  ForEachKeptShard(*report.cluster, now, count);
+  for (auto& [health, faults] : by_kind) {
+    std::ranges::sort(faults, {}, &ShardFault::shard);
+    faults.resize(std::min(faults.size(), ShardTally::kFaultsMax - tally.faults.size()));
+    std::ranges::move(faults, std::back_inserter(tally.faults));
+  }
+  return tally;
+}
+
+}  // namespace almanac::server

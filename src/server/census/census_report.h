@@ -1,0 +1,143 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What one server knows of the data nodes and their shard copies, and how healthy that makes each
+// shard.
+//
+// Layer: server/census. Pure: plain values, and functions of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/strong_id.h"
+#include "model/cluster.h"
+
+namespace almanac::server {
+
+/// Each data node keeps its own statistics there, in one copy. No safety rule applies to it.
+inline constexpr std::string_view kMonitorDatabaseName = "_internal";
+
+/// How long a write may take to create a shard on its other owners.
+inline constexpr std::chrono::seconds kFirstWriteSpread{1};
+
+struct ListedCopy {
+  ShardId shard;
+  std::uint64_t bytes = 0;
+  bool has_error = false;  ///< The node lists the shard, but cannot read it.
+  Instant seen_since;      ///< Every listing of this node has had the shard since then.
+};
+
+/// One response to ListShards. It omits shards that were never written or failed to open.
+struct ShardListing {
+  std::vector<ListedCopy> copies;  ///< By rising shard id.
+  std::uint64_t bytes = 0;         ///< Of all copies, owned or not.
+  Instant asked_at;
+  std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
+
+  [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
+};
+
+enum class DataNodeState {
+  kUp,
+  kBusy,  ///< Responds, but ListShards blocks, as it does while the node receives a copy.
+  kDown,
+};
+
+struct DataNodeReport {
+  model::Node node;
+  DataNodeState state = DataNodeState::kUp;
+  bool is_draining = false;
+  std::map<std::string, std::string> labels;
+  std::optional<WallTime> last_contact;  ///< Nothing: none since this server started.
+  std::optional<Instant> down_since;     ///< When this server first found it down; only if kDown.
+  std::string problem;                   ///< Why it is down, or why its last listing failed.
+  std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
+  std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
+
+  [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
+  /// "down", "busy", "draining" or "up": the first that applies.
+  [[nodiscard]] std::string_view state_name() const;
+};
+
+enum class ShardHealth {
+  kHealthy,
+  kUnderReplicated,  ///< Has a replica, but fewer than wanted.
+  kUnavailable,      ///< Has owners, but no replica.
+  kOwnerless,        ///< No owner is a data node of the cluster.
+};
+/// "healthy", "under-replicated", "unavailable" or "ownerless".
+[[nodiscard]] std::string_view Name(ShardHealth health);
+
+struct ShardStanding {
+  ShardHealth health = ShardHealth::kHealthy;
+  /// The replication factor, but at most the number of data nodes: more cannot be placed.
+  std::size_t wanted = 0;
+  std::vector<NodeId> replicas;  ///< Owners that count.
+  std::vector<NodeId> down;      ///< Owners that are down.
+  /// Owners that are up, but cannot read their copy, or lack a shard that another owner has.
+  std::vector<NodeId> missing;
+  /// A replica does not list the shard, but may have received it since. A newer listing decides.
+  bool is_doubtful = false;
+};
+
+struct ShardFault {
+  ShardId shard;
+  std::string database;
+  std::string policy;
+  ShardStanding standing;
+};
+
+/// Of the shards that ForEachKeptShard() visits.
+struct ShardTally {
+  /// Bounds `faults`, and with it the memory and the responses; the counts are exact.
+  static constexpr std::size_t kFaultsMax = 10'000;
+
+  std::size_t total = 0;
+  std::size_t under_replicated = 0;
+  std::size_t unavailable = 0;
+  std::size_t ownerless = 0;
+  std::size_t doubtful = 0;
+  std::vector<ShardFault> faults;             ///< The worst kinds first, then by shard id.
+  std::map<NodeId, std::size_t> owned;        ///< Shards by owner.
+  std::map<ShardId, NodeId> ownerless_files;  ///< The live node with the largest copy of each.
+};
+
+/// Immutable once published.
+struct CensusReport {
+  std::shared_ptr<const model::Cluster> cluster;  ///< What it was computed from; never null.
+  std::vector<DataNodeReport> nodes;              ///< By rising id.
+  std::shared_ptr<const ShardTally> shards;       ///< Never null.
+
+  [[nodiscard]] const DataNodeReport* Find(NodeId node) const;
+  /// The size of that copy. Nothing: not listed, which means unknown, not empty.
+  [[nodiscard]] std::optional<std::uint64_t> BytesOf(NodeId node, ShardId shard) const;
+  /// Uses only `nodes`, so `shard` may come from newer metadata.
+  [[nodiscard]] ShardStanding Classify(const model::Shard& shard, std::uint32_t replica_n) const;
+};
+
+/// Whether the group's points still matter: it is neither deleted nor expired, nor in `_internal`.
+[[nodiscard]] bool IsKept(const model::Database& database, const model::RetentionPolicy& policy,
+                          const model::ShardGroup& group, WallTime now);
+
+using GroupVisitor = std::function<void(const model::Database&, const model::RetentionPolicy&,
+                                        const model::ShardGroup&)>;
+using ShardVisitor =
+    std::function<void(const model::Database&, const model::RetentionPolicy&, const model::Shard&)>;
+
+/// Each of these is a pass over all groups: for worker threads.
+void ForEachKeptGroup(const model::Cluster& cluster, WallTime now, const GroupVisitor& visit);
+void ForEachKeptShard(const model::Cluster& cluster, WallTime now, const ShardVisitor& visit);
+
+/// Classifies every shard of `report.cluster` by `report.nodes`. A pass over all groups.
+[[nodiscard]] ShardTally TallyShards(const CensusReport& report, WallTime now);
+
+}  // namespace almanac::server

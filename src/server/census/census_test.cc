@@ -1,0 +1,111 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The classification of shards, from reports that are written by hand.
+#include <gtest/gtest.h>
+
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+class ClassifyTest : public ::testing::Test {
+ protected:
+  static constexpr ShardId kId{1};
+  static constexpr Instant kEarly{std::chrono::seconds(100)};
+  static constexpr Instant kLate{std::chrono::seconds(200)};
+
+  ClassifyTest() {
+    for (std::uint64_t id = 1; id <= 3; ++id) report.nodes.emplace_back().node.id = NodeId(id);
+  }
+
+  static model::Shard OwnedBy(const std::vector<std::uint64_t>& ids) {
+    std::vector<model::ShardOwner> owners;
+    owners.reserve(ids.size());
+    for (const std::uint64_t id : ids) owners.push_back({NodeId(id), {}});
+    return {kId, owners, {}};
+  }
+  /// Metadata with `count` groups, each with one shard like `shard`, numbered from 1.
+  static std::shared_ptr<const model::Cluster> ClusterWith(model::Shard shard,
+                                                           std::uint64_t count = 1,
+                                                           const std::string& name = "db") {
+    std::vector<model::ShardGroup> groups(count);
+    for (std::uint64_t i = 0; i < count; ++i) {
+      shard.id = ShardId(i + 1);
+      groups[i].id = ShardGroupId(i + 1);
+      groups[i].shards = {shard};
+    }
+    model::RetentionPolicy policy;
+    policy.name = "rp";
+    policy.replica_n = 2;
+    policy.shard_groups = model::MakeShardGroups(std::move(groups));
+    model::Database database;
+    database.name = name;
+    database.retention_policies = model::NamedList<model::RetentionPolicy>::FromVector({policy});
+    model::PublicState state = model::EmptyCluster()->public_state();
+    state.databases = model::NamedList<model::Database>::FromVector({database});
+    return std::make_shared<const model::Cluster>(state, model::EmptyCluster()->private_state());
+  }
+  void List(std::size_t position, std::vector<ListedCopy> copies, Instant at,
+            const model::Shard& then) {
+    report.nodes[position].listing = std::make_shared<const ShardListing>(
+        ShardListing{std::move(copies), 0, at, ClusterWith(then)});
+  }
+
+  CensusReport report;
+};
+
+TEST_F(ClassifyTest, ADeadOwnerIsNoReplicaButABusyOneIs) {
+  report.nodes[0].state = DataNodeState::kBusy;
+  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 2).health, ShardHealth::kHealthy);
+  report.nodes[0].state = DataNodeState::kDown;
+  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 2).health, ShardHealth::kUnderReplicated);
+  EXPECT_EQ(report.Classify(OwnedBy({1}), 1).health, ShardHealth::kUnavailable);
+}
+
+TEST_F(ClassifyTest, AFactorAboveTheNumberOfNodesIsNoFault) {
+  EXPECT_EQ(report.Classify(OwnedBy({1, 2, 3}), 5).health, ShardHealth::kHealthy);
+  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 5).wanted, 3U);
+}
+
+TEST_F(ClassifyTest, RepeatedAndUnregisteredOwnersDoNotCount) {
+  EXPECT_EQ(report.Classify(OwnedBy({1, 1}), 2).health, ShardHealth::kUnderReplicated);
+  EXPECT_EQ(report.Classify(OwnedBy({9}), 1).health, ShardHealth::kOwnerless);
+  EXPECT_EQ(report.Classify(OwnedBy({}), 1).health, ShardHealth::kOwnerless);
+}
+
+TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
+  const model::Shard shard = OwnedBy({1, 2});
+  List(0, {}, kLate, shard);
+  List(1, {}, kLate, shard);
+  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "never written";
+  List(0, {{kId, 7, false, kEarly}}, kLate, shard);
+  EXPECT_EQ(report.Classify(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
+  List(1, {}, kEarly, shard);
+  EXPECT_TRUE(report.Classify(shard, 2).is_doubtful) << "listed during the first write";
+  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy);
+  List(1, {}, kLate, OwnedBy({1}));
+  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "no owner when listed";
+  List(1, {{kId, 0, true, kEarly}}, kLate, shard);
+  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kUnderReplicated) << "unreadable";
+}
+
+TEST_F(ClassifyTest, TheTallyCountsEveryFaultAndListsABoundedNumber) {
+  report.cluster = ClusterWith(OwnedBy({1}), ShardTally::kFaultsMax + 1);
+  const ShardTally tally = TallyShards(report, WallTime{});
+  EXPECT_EQ(tally.under_replicated, ShardTally::kFaultsMax + 1);
+  EXPECT_EQ(tally.faults.size(), ShardTally::kFaultsMax);
+  report.cluster = ClusterWith(OwnedBy({1}), 1, "_internal");
+  EXPECT_EQ(TallyShards(report, WallTime{}).total, 0U);
+}
+
+TEST_F(ClassifyTest, AnOwnerlessShardBelongsToTheLiveNodeWithTheLargestCopy) {
+  const model::Shard shard = OwnedBy({});
+  report.cluster = ClusterWith(shard);
+  for (std::size_t i = 0; i < 3; ++i) List(i, {{kId, 10 + i, false, kEarly}}, kLate, shard);
+  report.nodes[2].state = DataNodeState::kDown;
+  EXPECT_EQ(TallyShards(report, WallTime{}).ownerless_files.at(kId), NodeId(2));
+}
+
+}  // namespace
+}  // namespace almanac::server

@@ -1,0 +1,74 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The shards of one retention policy as a grid of bounded size: time across, data nodes down.
+//
+// Layer: server/census. Pure. Each function passes over the policy's groups: for worker threads.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "model/shard_jobs.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+
+/// Selects the groups that start in this range. Both ends are inclusive.
+struct StartRange {
+  model::UnixNanos first = model::kMinTime;
+  model::UnixNanos last = model::kMaxTime;
+};
+
+struct ShardMapSource {
+  const CensusReport& census;
+  const std::map<ShardId, model::JobId>& moving;
+  /// The live groups that are shown, by rising start time.
+  std::vector<const model::ShardGroup*> groups;
+  std::uint32_t replica_n = 1;
+};
+
+struct ShardMapCell {
+  std::size_t shards = 0;
+  std::size_t under_replicated = 0;
+  std::size_t unavailable = 0;  ///< Includes ownerless shards.
+  std::size_t moving = 0;
+  std::uint64_t bytes = 0;
+};
+
+/// Consecutive groups. Columns hold equal numbers of groups, not equal spans of time, so one point
+/// with a stray timestamp does not squeeze all other groups into one column.
+struct ShardMapColumn {
+  StartRange starts;
+  model::UnixNanos end = model::kMinTime;
+  std::size_t groups = 0;
+  std::map<NodeId, ShardMapCell> cells;  ///< By owner. Node 0 has the ownerless shards.
+};
+
+struct MappedShard {
+  const model::ShardGroup* group = nullptr;
+  const model::Shard* shard = nullptr;
+  ShardStanding standing;
+  model::JobId job{};  ///< 0: no job works on it.
+};
+
+struct CellListing {
+  std::size_t total = 0;
+  std::vector<MappedShard> shards;
+};
+
+[[nodiscard]] std::vector<const model::ShardGroup*> LiveGroupsIn(
+    const model::RetentionPolicy& policy, StartRange range);
+
+/// At most `columns_max` columns, which must be at least 1.
+[[nodiscard]] std::vector<ShardMapColumn> MapShards(const ShardMapSource& source,
+                                                    std::size_t columns_max);
+
+/// One page of the shards that `node` owns: the least healthy first, then moving ones, then by
+/// time.
+[[nodiscard]] CellListing ListCell(const ShardMapSource& source, NodeId node, std::size_t offset,
+                                   std::size_t limit);
+
+}  // namespace almanac::server

@@ -1,0 +1,319 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of remove-data that makes sure that no point leaves with the node.
+#include <algorithm>
+#include <memory>
+#include <tuple>
+#include <utility>
+
+#include "model/lookups.h"
+#include "model/placement.h"
+#include "model/shard_jobs.h"
+#include "server/census/census.h"
+#include "server/shards/orders/holdings.h"
+#include "server/shards/orders/shard_moves.h"
+#include "server/merge/data_path.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server {
+namespace {
+
+/// A data node walks its queues without a lock, so it is asked seldom.
+constexpr std::chrono::seconds kBetweenQueueLooks{1};
+/// A further job is needed only if the node received new shards during the previous one.
+constexpr int kEvacuationJobsMax = 4;
+
+bool IsKeptShard(const model::Cluster& cluster, ShardId shard, WallTime now) {
+  const auto found = model::FindShard(cluster, shard);
+  return found && IsKept(*found.database, *found.policy, *found.group, now);
+}
+
+Status CheckNoJobUses(const model::Cluster& cluster, const model::Node& node,
+                      const std::vector<model::ShardTask>& tasks) {
+  const auto refuse = [&](model::JobId job) {
+    const std::string number = std::to_string(job.value());
+    return Fail(ErrorCode::kPrecondition,
+                "job " + number + " is working on shards of " + node.tcp_address +
+                    "; wait for it, or run influxd-ctl jobs cancel " + number);
+  };
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    bool uses_node = false;
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      uses_node = task.source == node.id || task.destination == node.id;
+      return uses_node;
+    });
+    if (uses_node) return refuse(job->id);
+  }
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  for (const model::ShardTask& task : tasks) {
+    if (const auto job = busy.find(task.shard); job != busy.end()) return refuse(job->second);
+  }
+  return {};
+}
+
+/// Adds what a failed evacuation has already changed.
+Error WithDisownedShards(Error error, const model::Cluster& cluster,
+                         const std::vector<model::ShardTask>& tasks) {
+  std::vector<ShardId> disowned;
+  for (const model::ShardTask& task : tasks) {
+    const auto shard = model::FindShard(cluster, task.shard);
+    if (task.kind == model::TaskKind::kDrop && shard && !shard.owners->Contains(task.source)) {
+      disowned.push_back(task.shard);
+    }
+  }
+  if (disowned.empty()) return error;
+  std::ranges::sort(disowned);
+  error.message += "; it has already given up " + NameShards(disowned) +
+                   "; if it stays, run influxd-ctl heal to restore the replicas";
+  return error;
+}
+
+}  // namespace
+
+struct ShardMoves::NodeSurvey {
+  std::shared_ptr<const CensusReport> report;
+  std::optional<Error> unreachable;
+  Holdings holdings;
+  std::string keeps_files_because;
+};
+
+Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
+  auto report = env_.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  const DataNodeReport* seen = (*report)->Find(node.id);
+  if (seen == nullptr) return Fail(ErrorCode::kNotFound, "node not found: " + node.tcp_address);
+  if (!listed && seen->state != DataNodeState::kDown) return tl::unexpected(listed.error());
+  NodeSurvey survey;
+  survey.report = std::move(*report);
+  if (!listed) survey.unreachable = listed.error();
+  survey.holdings =
+      SurveyHoldings(*survey.report, node, listed ? &*listed : nullptr, env_.clock.WallNow());
+  return survey;
+}
+
+Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
+                                             const std::vector<model::Node>& asked) {
+  const auto view = env_.store.view();
+  const auto& members = view->cluster->public_state().data_nodes->nodes;
+  std::string doubt;
+  for (const model::Node& sender : asked) {
+    const HandoffQueues found = env_.path.ListQueues(sender.http_address, env_.stop);
+    if (found.state != HandoffQueues::State::kListed) {
+      doubt = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
+              found.reason + ")";
+    }
+    for (const auto& [target, shard] : found.queues) {
+      const auto receiver = std::ranges::find(members, target, &model::Node::id);
+      if (receiver == members.end() || (sender.id != node.id && target != node.id) ||
+          !IsKeptShard(*view->cluster, shard, env_.clock.WallNow())) {
+        continue;
+      }
+      return Fail(ErrorCode::kPrecondition,
+                  sender.tcp_address + " has a hinted handoff queue for shard " +
+                      std::to_string(shard.value()) + " on " + receiver->tcp_address);
+    }
+  }
+  return doubt;
+}
+
+Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, NodeSurvey* survey) {
+  const CensusReport& report = *survey->report;
+  const Holdings& holdings = survey->holdings;
+  if (!holdings.last_copies.empty()) {
+    return Fail(ErrorCode::kPrecondition,
+                node.tcp_address + " holds the only copy of " + NameShards(holdings.last_copies) +
+                    ", which would be lost (owners that are down do not count); move them with "
+                    "influxd-ctl drain " +
+                    node.tcp_address + " first, or discard them with -force");
+  }
+  if (!holdings.doubtful.empty()) {
+    return Fail(
+        ErrorCode::kPrecondition,
+        node.tcp_address + " does not respond, and may hold the only copy of " +
+            NameShards(holdings.doubtful) +
+            ", of which the other owners have no points; start it, or use -force if it is lost");
+  }
+  if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
+  // Nothing is deleted on a node that does not respond, nor in the queues for it.
+  if (survey->unreachable) return {};
+  if (!holdings.tasks.empty()) {
+    if (Status can = CheckCanRetire(report); !can) return can;
+  }
+  std::vector<model::Node> asked;
+  for (const DataNodeReport& each : report.nodes) {
+    const bool responds = each.state != DataNodeState::kDown || each.node.id == node.id;
+    if (responds && report.shards->total > 0) asked.push_back(each.node);
+  }
+  const Deadline deadline = env_.clock.Now() + patience;
+  auto handoff = CheckHandoff(node, asked);
+  while (!handoff && env_.clock.Now() < deadline && Pause(kBetweenQueueLooks)) {
+    handoff = CheckHandoff(node, asked);
+  }
+  if (!handoff) {
+    return Fail(ErrorCode::kPrecondition,
+                handoff.error().message +
+                    ", which the removal would discard; repeat remove-data when it is delivered "
+                    "(an empty queue disappears within a minute), or discard it with -force");
+  }
+  survey->keeps_files_because = *handoff;
+  if (model::PlacementOf(*report.cluster).MarksOf(node.id).has_unknown_copies) {
+    survey->keeps_files_because = "it once owned shards that it did not list";
+  }
+  if (!holdings.unknown.empty()) {
+    survey->keeps_files_because =
+        "its copy of " + NameShards(holdings.unknown) +
+        " cannot be checked (never written, failed to open, or not in the metadata)";
+  }
+  return {};
+}
+
+// DeleteDataNode gives the group's other shards to the same owner.
+Status ShardMoves::KeepGroupsAlive(const model::Node& node, const NodeSurvey& survey,
+                                   const model::Origin& origin) {
+  const auto rank = [&](const DataNodeReport& each) {
+    return std::tuple(each.node.id == node.id, each.state == DataNodeState::kDown, each.is_draining,
+                      each.shard_count);
+  };
+  const auto heir = std::ranges::min_element(survey.report->nodes, {}, rank);
+  if (heir == survey.report->nodes.end() || heir->node.id == node.id) return {};
+  for (const ShardId shard : survey.holdings.in_ending_groups) {
+    const auto owned = store::ExecuteAndWait(env_.store, env_.clock,
+                                             model::CopyShardOwner{shard, heir->node.id}, origin);
+    if (!owned) return tl::unexpected(owned.error());
+  }
+  return {};
+}
+
+Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Origin& origin) {
+  Evacuation out;
+  std::string kept_by_job;
+  for (int jobs = 0; jobs <= kEvacuationJobsMax;) {
+    auto survey = Survey(node);
+    if (!survey) return tl::unexpected(survey.error());
+    // A former leader must not refuse or proceed by stale metadata.
+    if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
+      return tl::unexpected(leads.error());
+    }
+    std::vector<model::ShardTask>& tasks = survey->holdings.tasks;
+    std::erase_if(tasks,
+                  [&](const auto& task) { return out.merged_but_kept.contains(task.shard); });
+    if (Status may = CheckEvacuation(node, env_.handoff_patience, &*survey); !may) {
+      return tl::unexpected(may.error());
+    }
+    if (tasks.empty()) {
+      if (Status kept = KeepGroupsAlive(node, *survey, origin); !kept) {
+        return tl::unexpected(kept.error());
+      }
+      out.unreachable = survey->unreachable;
+      out.keeps_files_because = kept_by_job.empty() ? survey->keeps_files_because : kept_by_job;
+      out.newest_shard = survey->report->cluster->public_state().max_shard_id;
+      out.expects_first_writes = !survey->holdings.unknown.empty();
+      return out;
+    }
+    if (tasks.size() <= model::kTasksPerJobMax) ++jobs;
+    tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
+    const auto job = RunJob({.kind = model::JobKind::kRemove,
+                             .description = "remove data node " + node.tcp_address,
+                             .tasks = tasks},
+                            origin);
+    if (!job) {
+      return Annotate(WithDisownedShards(job.error(), *env_.store.view()->cluster, tasks),
+                      node.tcp_address + " was not removed");
+    }
+    job->tasks.ForEach([&](const model::Ref<model::ShardTask>& task) {
+      if (task->result != model::TaskResult::kFilesKept) return;
+      out.merged_but_kept.insert(task->shard);
+      kept_by_job = task->detail.empty() ? "a copy could not be deleted safely" : task->detail;
+    });
+  }
+  return Fail(ErrorCode::kRejected, node.tcp_address +
+                                        " was not removed: it keeps receiving new shards; run "
+                                        "influxd-ctl drain " +
+                                        node.tcp_address + " first");
+}
+
+// Otherwise DeleteDataNode ends the group or picks an empty owner, and the last copy is deleted.
+Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
+                                                const model::Origin& origin) {
+  // Asking the nodes takes seconds if one hangs, so a cluster that has never had a job skips it.
+  const auto view = env_.store.view();
+  if (model::JobsOf(*view->cluster).jobs.empty()) return Completion{};
+  const auto report = env_.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  std::vector<ShardId> adopted;
+  for (const auto& [shard, holder] : FindSpareCopies(**report, node, env_.clock.WallNow())) {
+    const auto owned =
+        store::ExecuteAndWait(env_.store, env_.clock, model::CopyShardOwner{shard, holder}, origin);
+    if (!owned) return tl::unexpected(owned.error());
+    adopted.push_back(shard);
+  }
+  if (adopted.empty()) return Completion{};
+  return Completion{NameShards(adopted) + " had no other owner; a copy that was left on another " +
+                    "node is used instead, and may lack points"};
+}
+
+Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
+                                              const Evacuation& evacuation) {
+  if (evacuation.unreachable) return tl::unexpected(*evacuation.unreachable);
+  const auto view = env_.store.view();
+  const model::Cluster& cluster = *view->cluster;
+  if (evacuation.expects_first_writes ||
+      cluster.public_state().max_shard_id != evacuation.newest_shard) {
+    (void)Pause(env_.grace);
+  }
+  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  if (!listed) return tl::unexpected(listed.error());
+  std::vector<ShardId> written;
+  for (const auto& [shard, held] : *listed) {
+    const auto found = model::FindShard(cluster, shard);
+    if (!found || found.database->name == kMonitorDatabaseName) continue;
+    // The removal itself may have ended the group of a new shard.
+    const bool matters =
+        shard > evacuation.newest_shard || IsKeptShard(cluster, shard, env_.clock.WallNow());
+    if (matters && !evacuation.merged_but_kept.contains(shard)) written.push_back(shard);
+  }
+  if (!written.empty()) {
+    return Fail(ErrorCode::kRejected,
+                node.tcp_address +
+                    " is no longer in the metadata and keeps its data: it received " +
+                    "points of " + NameShards(written) +
+                    " during the removal, which may exist only on its disk; add it again and "
+                    "repeat remove-data to merge them");
+  }
+  if (!evacuation.keeps_files_because.empty() || evacuation.newest_shard == ShardId()) {
+    return evacuation.keeps_files_because;
+  }
+  // Its clients may still be writing through it.
+  const auto handoff = CheckHandoff(node, {node});
+  return handoff ? *handoff : handoff.error().message;
+}
+
+Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force force) {
+  Preview preview;
+  const auto view = env_.store.view();
+  const model::Node* node = model::FindDataNode(*view->cluster, address);
+  if (node == nullptr) {
+    preview.refusal = "node not found: " + address;
+    return preview;
+  }
+  auto survey = Survey(*node);
+  if (!survey) {
+    if (survey.error().code == ErrorCode::kClosed) return tl::unexpected(survey.error());
+    preview.refusal = "cannot examine " + address + ": " + survey.error().message;
+    return preview;
+  }
+  preview.owned = survey->holdings.owned;
+  preview.last_copies = survey->holdings.last_copies;
+  preview.doubtful = survey->holdings.doubtful.size();
+  if (force == Force::kYes) return preview;
+  const Status may = CheckEvacuation(*node, Duration::zero(), &*survey);
+  if (!may && may.error().code == ErrorCode::kNotLeader) return tl::unexpected(may.error());
+  if (!may) preview.refusal = may.error().message;
+  preview.merged = survey->holdings.tasks.size();
+  preview.keeps_files_because = survey->keeps_files_because;
+  return preview;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What would be lost with a data node, and the tasks that prevent it.
+//
+// Layer: server/shards. Pure.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/strong_id.h"
+#include "model/shard_task.h"
+#include "server/census/census_report.h"
+#include "datanode/data_node_rpc.h"
+
+namespace almanac::server {
+
+using HeldShards = std::map<ShardId, HeldShard>;
+
+/// Only shards of kept groups (IsKept) count.
+struct Holdings {
+  std::size_t owned = 0;
+  /// No other owner could take over their points.
+  std::vector<ShardId> last_copies;
+  /// The node does not respond, and their other running owners hold no points: they were never
+  /// written, or only the node has them.
+  std::vector<ShardId> doubtful;
+  /// Owned or ownerless but not listed, or listed but not in the metadata. The node's disk may hold
+  /// points of them that cannot be merged.
+  std::vector<ShardId> unknown;
+  /// One shard of each group that DeleteDataNode would end, which deletes its files everywhere.
+  std::vector<ShardId> in_ending_groups;
+  /// Merges and deletes each of the other listed copies.
+  std::vector<model::ShardTask> tasks;
+};
+
+/// A pass over all groups of `report.cluster`. `listed` is null if the node did not respond; it is
+/// then assumed to hold every shard that it owns.
+[[nodiscard]] Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
+                                      const HeldShards* listed, WallTime now);
+
+/// For each kept shard that has no owner but `node`: the running node with the largest copy, if
+/// any.
+[[nodiscard]] std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report,
+                                                        const model::Node& node, WallTime now);
+
+/// Whether an owner at another address is up.
+[[nodiscard]] bool HasOtherLiveOwner(const CensusReport& report, const model::Node& node,
+                                     const model::ShardOwners& owners);
+
+/// The task that merges the node's copy into the other owners and deletes it.
+[[nodiscard]] model::ShardTask RemovalTask(const model::Node& node, ShardId shard, bool is_owner,
+                                           const HeldShards& listed);
+
+/// "shard 1", "shards 1, 2", or the first 20 and how many more there are.
+[[nodiscard]] std::string NameShards(const std::vector<ShardId>& shards);
+
+}  // namespace almanac::server

@@ -1,0 +1,289 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/orders/shard_moves.h"
+
+#include <string_view>
+
+#include "model/lookups.h"
+#include "model/shard_jobs.h"
+#include "server/census/census.h"
+#include "server/shards/orders/holdings.h"
+#include "server/merge/data_path.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server {
+namespace {
+
+/// Before the epoch: all of the shard. The number that the reference sends.
+constexpr std::int64_t kSinceEver = -6795364578871345152;
+/// The error of a data node that does not have the shard.
+constexpr std::string_view kNoSuchShard = "shard not found";
+
+std::string ShardName(ShardId shard) { return "shard " + std::to_string(shard.value()); }
+
+Result<model::Node> NodeAt(const model::Cluster& cluster, const std::string& address) {
+  const model::Node* node = model::FindDataNode(cluster, address);
+  if (node != nullptr) return *node;
+  return Fail(ErrorCode::kNotFound, "unable to find node for \"" + address + "\"");
+}
+
+/// The shard, unless it is gone or a job is working on it.
+Result<model::ShardView> FindIdleShard(const model::Cluster& cluster, ShardId shard) {
+  const auto found = model::FindShard(cluster, shard);
+  if (!found) {
+    return Fail(ErrorCode::kNotFound, "shard not found for id: " + std::to_string(shard.value()));
+  }
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  const auto job = busy.find(shard);
+  if (job == busy.end()) return found;
+  const std::string number = std::to_string(job->second.value());
+  return Fail(ErrorCode::kPrecondition, "job " + number + " is working on " + ShardName(shard) +
+                                            "; wait for it, or run influxd-ctl jobs cancel " +
+                                            number);
+}
+
+/// Errors of this server are passed on; the others are what the command would report.
+Result<Preview> PreviewOf(const Error& error, Preview preview) {
+  if (error.code == ErrorCode::kNotLeader || error.code == ErrorCode::kClosed) {
+    return tl::unexpected(error);
+  }
+  preview.refusal = error.message;
+  return preview;
+}
+
+}  // namespace
+
+struct ShardMoves::CopyPlan {
+  CopyPair pair;
+  NodeId source;
+  NodeId destination;
+  bool is_destination_owner = false;
+  std::optional<HeldShard> original;
+  std::optional<HeldShard> existing;  ///< On the destination.
+  bool is_job = false;
+};
+
+Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const std::string& to,
+                                                  ShardId shard) {
+  const auto view = env_.store.view();
+  const auto source = NodeAt(*view->cluster, from);
+  if (!source) return tl::unexpected(source.error());
+  const auto destination = NodeAt(*view->cluster, to);
+  if (!destination) return tl::unexpected(destination.error());
+  const auto found = FindIdleShard(*view->cluster, shard);
+  if (!found) return tl::unexpected(found.error());
+  if (!found->owners->Contains(source->id)) {
+    return Fail(ErrorCode::kPrecondition, from + " does not own " + ShardName(shard));
+  }
+  CopyPlan plan;
+  plan.pair = {shard, found->database->name, found->policy->name, from, to};
+  plan.source = source->id;
+  plan.destination = destination->id;
+  plan.is_destination_owner = found->owners->Contains(destination->id);
+  for (const auto& [address, held] : {std::pair(to, &plan.existing), {from, &plan.original}}) {
+    const auto listed = env_.rpc.ListShards(address);
+    if (!listed) return tl::unexpected(listed.error());
+    if (listed->contains(shard)) *held = listed->at(shard);
+  }
+  plan.is_job =
+      plan.original && found->is_live && view->cluster->feature_level() >= model::StartJob::kLevel;
+  return plan;
+}
+
+Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& to, ShardId shard,
+                                    const model::Origin& origin) {
+  // The request may have waited for a worker for hours.
+  if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
+    return tl::unexpected(leads.error());
+  }
+  const auto plan = PlanCopy(from, to, shard);
+  if (!plan) return tl::unexpected(plan.error());
+  if (!plan->is_job) return CopyWithoutJob(*plan, origin);
+  const auto report = env_.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  model::ShardTask task{.shard = shard, .kind = model::TaskKind::kRepair};
+  task.bytes = plan->original.value_or(HeldShard{}).size_bytes;
+  if (!plan->is_destination_owner) {
+    task.kind = model::TaskKind::kAdd;
+    task.source = plan->source;
+    task.destination = plan->destination;
+  }
+  model::StartJob start{.kind = model::JobKind::kCopy,
+                        .description = "copy " + ShardName(shard) + " from " + from + " to " + to,
+                        .tasks = {task}};
+  for (const DataNodeReport& node : (*report)->nodes) {
+    const bool takes_part = node.node.id == plan->source || node.node.id == plan->destination;
+    if (node.state == DataNodeState::kDown && !takes_part) start.absent.push_back(node.node.id);
+  }
+  const auto job = RunJob(std::move(start), origin);
+  if (!job) return tl::unexpected(job.error());
+  const model::ShardTask& done = *job->tasks.at(0);
+  if (done.result == model::TaskResult::kDone) return Completion{};
+  if (done.result == model::TaskResult::kShardGone) {
+    return Fail(ErrorCode::kRejected, ShardName(shard) + " expired or was dropped during the copy");
+  }
+  return Completion{done.detail};
+}
+
+// For what a job cannot copy: a source that does not list the shard, a deleted group, and any shard
+// while an upgrade is pending. It overwrites and deletes no point, so it needs no barrier.
+Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model::Origin& origin) {
+  const CopyPair& pair = plan.pair;
+  std::optional<HeldShard> copy = plan.existing;
+  // CopyShard replaces files of the same name, and an owner may receive points at any time.
+  if (!plan.existing && !plan.is_destination_owner) {
+    const Status copied = env_.rpc.CopyShard(
+        pair.destination, {pair.source, pair.database, pair.policy, pair.shard, kSinceEver});
+    if (!copied) return tl::unexpected(copied.error());
+    const auto listed = env_.rpc.ListShards(pair.destination);
+    if (!listed) return tl::unexpected(listed.error());
+    if (listed->contains(pair.shard)) copy = listed->at(pair.shard);
+  }
+  const auto not_copied = [&](const std::string& why) {
+    return Fail(ErrorCode::kRejected,
+                "cannot copy " + ShardName(pair.shard) + " from " + pair.source + ": " + why);
+  };
+  const std::string unlisted =
+      "the node does not list it, so it was never written or failed to open";
+  if (!plan.original && (!copy || copy->size_bytes == 0)) {
+    return not_copied(unlisted + "; copy it from another owner, or reassign it with move-shard");
+  }
+  const auto merge = [&] {
+    return env_.path.Merge(pair, MergeMode::kAddMissing, nullptr, env_.stop);
+  };
+  // A source that fails ends the stream of CopyShard, which the destination reports as success.
+  if (plan.original) {
+    const MergeReport merged = merge();
+    if (merged.outcome != MergeOutcome::kDone) return not_copied(merged.reason);
+  }
+  if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
+    return tl::unexpected(leads.error());
+  }
+  const auto destination = NodeAt(*env_.store.view()->cluster, pair.destination);
+  if (!destination || destination->id != plan.destination) {
+    return not_copied(pair.destination + " was removed from the cluster meanwhile");
+  }
+  const auto owned = store::ExecuteAndWait(
+      env_.store, env_.clock, model::CopyShardOwner{pair.shard, plan.destination}, origin);
+  if (!owned) return tl::unexpected(owned.error());
+  if (!plan.original) return Completion{"nothing was merged from " + pair.source + ": " + unlisted};
+  (void)Pause(env_.grace);
+  const MergeReport caught_up = merge();
+  if (caught_up.outcome == MergeOutcome::kDone) return Completion{};
+  return Fail(ErrorCode::kRejected, pair.destination + " owns " + ShardName(pair.shard) +
+                                        " now, but may lack its newest points: " +
+                                        caught_up.reason + "; repeat copy-shard");
+}
+
+Status ShardMoves::CheckCanRetire(const CensusReport& report) const {
+  if (const Status level = env_.store.CheckFeature(model::StartJob::kLevel); !level) {
+    return Fail(level.error().code,
+                "cannot merge copies before deleting them: " + level.error().message +
+                    "; finish the upgrade, or skip the merge with -force");
+  }
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.state != DataNodeState::kDown) continue;
+    return Fail(ErrorCode::kPrecondition,
+                "data node " + node.node.tcp_address +
+                    " is down and may hold queued writes; start it, or run heal and remove-data "
+                    "for it first, or skip the merge with -force");
+  }
+  return {};
+}
+
+Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Node& node,
+                                                                ShardId shard, Force force) {
+  const auto view = env_.store.view();
+  const auto before = FindIdleShard(*view->cluster, shard);
+  if (!before) return tl::unexpected(before.error());
+  if (force == Force::kYes ||
+      !IsKept(*before->database, *before->policy, *before->group, env_.clock.WallNow())) {
+    return std::optional<model::ShardTask>();
+  }
+  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  if (!listed) return tl::unexpected(listed.error());
+  const auto report = env_.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  const auto found = FindIdleShard(*(*report)->cluster, shard);
+  if (!found) return tl::unexpected(found.error());
+  const bool is_owner = found->owners->Contains(node.id);
+  if (!is_owner && !listed->contains(shard)) {
+    return Fail(ErrorCode::kRejected, std::string(kNoSuchShard));
+  }
+  if (!HasOtherLiveOwner(**report, node, *found->owners)) {
+    return Fail(ErrorCode::kPrecondition,
+                node.tcp_address + " holds the last copy of " + ShardName(shard) +
+                    " (owners that are down do not count); move it with move-shard, or discard it "
+                    "with -force");
+  }
+  if (const Status can = CheckCanRetire(**report); !can) return tl::unexpected(can.error());
+  return std::optional(RemovalTask(node, shard, is_owner, *listed));
+}
+
+Result<Completion> ShardMoves::Remove(const std::string& from, ShardId shard, Force force,
+                                      const model::Origin& origin) {
+  if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
+    return tl::unexpected(leads.error());
+  }
+  const auto node = NodeAt(*env_.store.view()->cluster, from);
+  if (!node) return tl::unexpected(node.error());
+  const auto planned = PlanRemoval(*node, shard, force);
+  if (!planned) return tl::unexpected(planned.error());
+  const std::optional<model::ShardTask>& task = *planned;
+  if (!task) return DeleteCopy(*node, shard, origin).map([] { return Completion{}; });
+  const auto job = RunJob({.kind = model::JobKind::kRemove,
+                           .description = "remove " + ShardName(shard) + " from " + from,
+                           .tasks = {*task}},
+                          origin);
+  if (!job) return tl::unexpected(job.error());
+  const model::ShardTask& done = *job->tasks.at(0);
+  const std::string disowned = from + " no longer owns " + ShardName(shard);
+  if (done.result == model::TaskResult::kFilesKept) {
+    return Fail(ErrorCode::kRejected, disowned + ", but keeps its files: " + done.detail +
+                                          "; repeat remove-shard, if necessary with -force");
+  }
+  if (done.result != model::TaskResult::kUnknownCopy) return Completion{};
+  return Completion{disowned +
+                    "; it did not list the shard, so any files of it were left in place"};
+}
+
+// The files go first, so that repeating an interrupted removal finishes it.
+Status ShardMoves::DeleteCopy(const model::Node& node, ShardId shard, const model::Origin& origin) {
+  const Status removed = env_.rpc.RemoveShard(node.tcp_address, shard);
+  const auto view = env_.store.view();
+  const auto found = model::FindShard(*view->cluster, shard);
+  if (!found || !found.owners->Contains(node.id)) return removed;
+  if (!removed && removed.error().message != kNoSuchShard) return removed;
+  const auto disowned = store::ExecuteAndWait(env_.store, env_.clock,
+                                              model::RemoveShardOwner{shard, node.id}, origin);
+  return disowned ? Status{} : Status(tl::unexpected(disowned.error()));
+}
+
+Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::string& to,
+                                        ShardId shard) {
+  const auto plan = PlanCopy(from, to, shard);
+  if (!plan) return PreviewOf(plan.error(), {});
+  Preview preview;
+  preview.merged = plan->is_destination_owner || plan->existing ? 1 : 0;
+  if (!plan->original) preview.refusal = from + " does not list " + ShardName(shard);
+  return preview;
+}
+
+Result<Preview> ShardMoves::PreviewRemove(const std::string& from, ShardId shard, Force force) {
+  const auto report = env_.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  const auto node = NodeAt(*(*report)->cluster, from);
+  if (!node) return PreviewOf(node.error(), {});
+  Preview preview;
+  const auto found = model::FindShard(*(*report)->cluster, shard);
+  if (found && IsKept(*found.database, *found.policy, *found.group, env_.clock.WallNow()) &&
+      found.owners->Contains(node->id) && !HasOtherLiveOwner(**report, *node, *found.owners)) {
+    preview.last_copies = {shard};
+  }
+  const auto task = PlanRemoval(*node, shard, force);
+  if (!task) return PreviewOf(task.error(), std::move(preview));
+  preview.merged = task->has_value() ? 1 : 0;
+  return preview;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,294 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/orders/shard_operations.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/log.h"
+#include "base/os/await.h"
+#include "base/text/quantities.h"
+#include "server/census/census.h"
+#include "server/placement/layout_of.h"
+#include "server/placement/planner.h"
+#include "server/shards/job_driver.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server {
+namespace {
+
+using model::JobKind;
+
+/// An order can wait some seconds for the data nodes; a longer queue would outlast its callers.
+constexpr std::size_t kQueuedOrdersMax = 16;
+/// How long a heal may take to cancel the tasks in its way. It leaves out the shards that remain.
+constexpr std::chrono::seconds kTakeoverPatience{15};
+constexpr std::chrono::milliseconds kTakeoverPollInterval{100};
+
+const model::ShardJob* FindRequested(const model::Cluster& cluster, const ShardOrder& order) {
+  if (order.request_id.empty()) return nullptr;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->request == order.request_id) return job.get();
+  }
+  return nullptr;
+}
+
+std::string DescriptionOf(const ShardOrder& order) {
+  std::string text = order.is_automatic ? "automatic" : "";
+  const auto add = [&text](const std::string& word) { text += (text.empty() ? "" : " ") + word; };
+  add(std::string(model::Name(order.kind)));
+  if (order.shard) {
+    add("of shard " + std::to_string(order.shard->value()));
+  } else if (order.nodes.size() == 1) {
+    add("of node " + std::to_string(order.nodes.front().value()));
+  }
+  return text;
+}
+
+Status CheckNoRebalance(const model::Cluster& cluster) {
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->kind != JobKind::kRebalance || model::HasEnded(job->state)) continue;
+    const std::string id = std::to_string(job->id.value());
+    return Fail(ErrorCode::kPrecondition, "rebalance job " + id + " is " +
+                                              std::string(model::Name(job->state)) +
+                                              "; see `jobs show " + id + "`");
+  }
+  return {};
+}
+
+Result<placement::Plan> PlanOrder(const ShardOrder& order, placement::Layout* layout) {
+  std::vector<placement::NodeIndex> nodes;
+  for (const NodeId id : order.nodes) {
+    nodes.push_back(placement::IndexOf(*layout, id));
+    if (nodes.back() == placement::kNoNode) {
+      return Fail(ErrorCode::kPrecondition,
+                  "data node " + std::to_string(id.value()) + " has left the cluster");
+    }
+    if (order.kind == JobKind::kHeal && layout->nodes[nodes.back()].is_up) {
+      return Fail(ErrorCode::kPrecondition,
+                  layout->nodes[nodes.back()].address + " is up; to move its shards, run `drain`");
+    }
+  }
+  if (order.kind == JobKind::kRebalance) return placement::PlanRebalance(*layout);
+  if (order.kind == JobKind::kHeal) {
+    return nodes.empty() ? placement::PlanHeal(*layout) : placement::PlanHeal(*layout, nodes);
+  }
+  if (order.kind == JobKind::kDrain) {
+    layout->nodes[nodes.at(0)].is_draining = true;
+    return placement::PlanDrain(*layout, nodes.at(0));
+  }
+  if (order.kind == JobKind::kMove) {
+    return placement::PlanMove(*layout, order.shard.value_or(ShardId()), nodes.at(0), nodes.at(1));
+  }
+  if (order.shard && layout->shards.empty()) {
+    return Fail(ErrorCode::kPrecondition,
+                "shard " + std::to_string(order.shard->value()) + " has expired or was deleted");
+  }
+  return placement::PlanRepair(*layout);
+}
+
+model::TaskKind TaskKindOf(placement::Action action) {
+  switch (action) {
+    case placement::Action::kReplace:
+    case placement::Action::kCopy:
+      return model::TaskKind::kAdd;
+    case placement::Action::kRepair:
+      return model::TaskKind::kRepair;
+    case placement::Action::kDrop:
+      return model::TaskKind::kDrop;
+    case placement::Action::kMove:
+      break;
+  }
+  return model::TaskKind::kMove;
+}
+
+model::ShardTask TaskOf(const placement::Move& move, const std::vector<placement::Node>& nodes,
+                        JobKind kind) {
+  const auto id = [&nodes](placement::NodeIndex at) {
+    return at == placement::kNoNode ? NodeId() : nodes[at].id;
+  };
+  const bool compares = kind == JobKind::kCompare;
+  return {.shard = move.shard,
+          .kind = compares ? model::TaskKind::kCompare : TaskKindOf(move.action),
+          .source = id(move.source),
+          .destination = id(move.destination),
+          .replaced = id(move.replaced),
+          .bytes = move.bytes,
+          .reason = compares ? "compares its replicas" : move.reason};
+}
+
+/// A job that replaces lost replicas must not wait for any node that is down.
+std::vector<NodeId> AbsentNodes(const ShardOrder& order,
+                                const std::vector<placement::Node>& nodes) {
+  std::vector<NodeId> down;
+  for (const placement::Node& node : nodes) {
+    if (!node.is_up) down.push_back(node.id);
+  }
+  const bool drains_down_node =
+      order.kind == JobKind::kDrain && std::ranges::find(down, order.nodes.at(0)) != down.end();
+  if (order.kind != JobKind::kHeal && !drains_down_node) down.clear();
+  return down;
+}
+
+/// Cancels the unfinished tasks on the shards of `planned`. A shard's later tasks come first, so
+/// that none of them begins.
+std::vector<model::CancelTask> TasksInTheWay(const PlannedJob& planned) {
+  std::set<ShardId> shards;
+  for (const model::ShardTask& task : planned.tasks) shards.insert(task.shard);
+  std::vector<model::CancelTask> cancels;
+  for (const auto& job : model::JobsOf(*planned.cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
+      if (task.kind != model::TaskKind::kCompare && shards.contains(task.shard)) {
+        cancels.push_back({job->id, position});
+      }
+      return false;
+    });
+  }
+  std::ranges::reverse(cancels);
+  return cancels;
+}
+
+bool HasTaskEnded(const model::Cluster& cluster, const model::CancelTask& cancel) {
+  const model::ShardJob* job = model::FindJob(cluster, cancel.job);
+  return job == nullptr || job->tasks.at(cancel.task)->step == model::TaskStep::kFinished;
+}
+
+void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* planned) {
+  std::map<model::JobId, std::uint64_t> counts;
+  for (const model::CancelTask& cancel : cancels) ++counts[cancel.job];
+  for (const auto& [job, count] : counts) {
+    planned->plan.warnings.push_back(
+        "the heal cancels " + FormatCount(count, "task") + " of job " +
+        std::to_string(job.value()) +
+        ", which waits for a node that is down; repeat that job's command later");
+  }
+}
+
+}  // namespace
+
+bool IsActiveDrainOf(const model::ShardJob& job, NodeId node) {
+  if (job.kind != JobKind::kDrain || model::HasEnded(job.state)) return false;
+  const model::ShardTask& first = *job.tasks.at(0);
+  return (first.replaced == NodeId() ? first.source : first.replaced) == node;
+}
+
+ShardOperations::ShardOperations(const ShardOperationsEnvironment& environment)
+    : env_(environment), pool_("plan", 1, kQueuedOrdersMax) {}
+
+void ShardOperations::Submit(ShardOrder order, std::function<void(Result<PlannedJob>)> done) {
+  if (pool_.Submit([this, order = std::move(order), done] { done(Run(order)); })) return;
+  done(Fail(ErrorCode::kExhausted, "too many plans are queued; retry later"));
+}
+
+Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
+  Status ready = store::AwaitBarrier(env_.store, env_.clock);
+  if (ready) ready = env_.store.CheckFeature(model::StartJob::kLevel);
+  if (!ready) return tl::unexpected(ready.error());
+  const auto cluster = env_.store.view()->cluster;
+  const model::ShardJob* earlier = FindRequested(*cluster, order);
+  if (earlier != nullptr && earlier->description != DescriptionOf(order)) {
+    return Fail(ErrorCode::kPrecondition, "the request id was already used for job " +
+                                              std::to_string(earlier->id.value()) + " (" +
+                                              earlier->description + ")");
+  }
+  if (earlier == nullptr && order.kind == JobKind::kRebalance) ready = CheckNoRebalance(*cluster);
+  if (!ready) return tl::unexpected(ready.error());
+  if (earlier == nullptr && order.kind == JobKind::kDrain && !order.is_dry_run) {
+    // Before the plan, so that no shard group is created on the node after it.
+    const auto marked = store::ExecuteAndWait(
+        env_.store, env_.clock, model::SetNodeDraining{order.nodes.at(0), true}, order.origin);
+    if (!marked) return tl::unexpected(marked.error());
+  }
+  auto planned = earlier == nullptr && order.kind == JobKind::kHeal
+                     ? MakeHealPlan(order)
+                     : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
+  if (planned && planned->tasks.empty() && order.kind == JobKind::kDrain) {
+    // A repeated drain that has nothing to add gets the job that is doing the work.
+    for (const auto& job : model::JobsOf(*cluster).jobs) {
+      if (!IsActiveDrainOf(*job, order.nodes.at(0))) continue;
+      return MakePlan(order, job.get(), /*ignores_stalled_jobs=*/false);
+    }
+  }
+  if (!planned || planned->job || planned->tasks.empty() || order.is_dry_run) return planned;
+  if (const Status started = Start(order, &*planned); !started) {
+    return tl::unexpected(started.error());
+  }
+  return planned;
+}
+
+Result<PlannedJob> ShardOperations::MakeHealPlan(const ShardOrder& order) {
+  auto planned = MakePlan(order, nullptr, /*ignores_stalled_jobs=*/true);
+  if (!planned) return planned;
+  std::vector<model::CancelTask> cancels = TasksInTheWay(*planned);
+  if (!cancels.empty() && !order.is_dry_run) {
+    const Deadline deadline = env_.clock.Now() + kTakeoverPatience;
+    std::size_t sent = 0;
+    for (; sent < cancels.size() && env_.clock.Now() < deadline; ++sent) {
+      const auto done = store::ExecuteAndWait(env_.store, env_.clock, cancels[sent], order.origin);
+      // Rejected: the task has ended meanwhile.
+      if (!done && done.error().code != ErrorCode::kRejected) return tl::unexpected(done.error());
+    }
+    cancels.resize(sent);
+    log::Warn("Cancelled shard tasks that wait for a down node, to heal their shards",
+              {{"tasks", std::uint64_t{sent}}});
+    env_.driver.Tick();
+    static_cast<void>(PollUntil(env_.clock, deadline, kTakeoverPollInterval, [&] {
+      if (!store::AwaitBarrier(env_.store, env_.clock)) return true;
+      const auto cluster = env_.store.view()->cluster;
+      return std::ranges::all_of(
+          cancels, [&](const auto& cancel) { return HasTaskEnded(*cluster, cancel); });
+    }));
+    planned = MakePlan(order, nullptr, /*ignores_stalled_jobs=*/false);
+  }
+  if (planned) WarnOfTakeover(cancels, &*planned);
+  return planned;
+}
+
+Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
+                                             const model::ShardJob* earlier,
+                                             bool ignores_stalled_jobs) {
+  const auto census = env_.census.Refresh();
+  if (!census) return tl::unexpected(census.error());
+  auto cluster = env_.store.view()->cluster;
+  placement::Layout layout = placement::LayoutOf(
+      *cluster, **census, env_.clock.WallNow(),
+      {order.shard, earlier == nullptr ? model::JobId() : earlier->id, ignores_stalled_jobs});
+  auto plan = PlanOrder(order, &layout);
+  if (!plan) return tl::unexpected(plan.error());
+  PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
+  const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
+  if (earlier != nullptr) {
+    // The new plan only supplies the refusals, which the job does not record.
+    if (order.shard) planned.plan.refusals.clear();
+    earlier->tasks.ForEach([&](const auto& task) { planned.tasks.push_back(*task); });
+    if (planned.tasks.size() == model::kTasksPerJobMax) {
+      planned.omitted = moves.size() - std::min(moves.size(), earlier->progress().unfinished);
+    }
+    planned.job = earlier->id;
+    planned.was_started_earlier = true;
+    return planned;
+  }
+  const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);
+  planned.omitted = moves.size() - count;
+  for (std::size_t i = 0; i < count; ++i) {
+    planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
+  }
+  return planned;
+}
+
+Status ShardOperations::Start(const ShardOrder& order, PlannedJob* planned) {
+  const model::StartJob start{.kind = order.kind,
+                              .description = DescriptionOf(order),
+                              .tasks = planned->tasks,
+                              .absent = AbsentNodes(order, planned->nodes),
+                              .request = order.request_id};
+  const auto started = store::ExecuteAndWait(env_.store, env_.clock, start, order.origin);
+  if (!started) return tl::unexpected(started.error());
+  planned->job = model::JobId(started->outcome.value);
+  env_.driver.Tick();
+  return {};
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,89 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns an operator's order into a plan, and the plan into a job.
+//
+// Layer: server/shards.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/os/thread.h"
+#include "model/origin.h"
+#include "model/shard_jobs.h"
+#include "server/placement/layout.h"
+#include "store/store.h"
+
+namespace almanac::server {
+
+class Census;
+class JobDriver;
+
+struct ShardOrder {
+  /// kMove, kRebalance, kDrain, kHeal, kRepair or kCompare.
+  model::JobKind kind = model::JobKind::kRebalance;
+  /// kMove: source and destination. kDrain: the node. kHeal: the down nodes, or none for all.
+  std::vector<NodeId> nodes = {};
+  std::optional<ShardId> shard = {};  ///< Required for kMove; restricts kRepair and kCompare.
+  bool is_dry_run = false;
+  bool is_automatic = false;  ///< From self-healing.
+  /// An order with the id of a job that is still listed returns that job. Empty: none.
+  std::string request_id = {};
+  model::Origin origin = {};
+};
+
+struct PlannedJob {
+  std::shared_ptr<const model::Cluster> cluster;  ///< What the plan was made from.
+  std::vector<placement::Node> nodes;
+  placement::Plan plan;  ///< Its moves are in `tasks`.
+  std::vector<model::ShardTask> tasks = {};
+  std::size_t omitted = 0;               ///< Moves beyond the limit of one job.
+  std::optional<model::JobId> job = {};  ///< Nothing: no task, or a dry run of a new job.
+  bool was_started_earlier = false;      ///< `job` is that of an earlier request.
+};
+
+/// Whether `job` is a drain of `node` that has not ended.
+[[nodiscard]] bool IsActiveDrainOf(const model::ShardJob& job, NodeId node);
+
+/// Everything around it; outlives it.
+struct ShardOperationsEnvironment {
+  store::Store& store;
+  Census& census;
+  JobDriver& driver;
+  const Clock& clock;
+};
+
+/// Thread-safe. Plans on one thread of its own, so each plan sees the job of the one before.
+class ShardOperations {
+ public:
+  explicit ShardOperations(const ShardOperationsEnvironment& environment);
+
+  /// `done` runs on the planning thread, or inside the call with kExhausted. kNotLeader on a
+  /// follower; kPrecondition if the state of the cluster does not allow the order.
+  void Submit(ShardOrder order, std::function<void(Result<PlannedJob>)> done);
+
+  [[nodiscard]] JobDriver& driver() { return env_.driver; }
+
+  /// Returns when no plan is being made.
+  void Stop() { pool_.Stop(); }
+
+ private:
+  [[nodiscard]] Result<PlannedJob> Run(const ShardOrder& order);
+  [[nodiscard]] Result<PlannedJob> MakePlan(const ShardOrder& order, const model::ShardJob* earlier,
+                                            bool ignores_stalled_jobs);
+  /// Takes the shards that it needs from jobs that wait for a node that is down.
+  [[nodiscard]] Result<PlannedJob> MakeHealPlan(const ShardOrder& order);
+  [[nodiscard]] Status Start(const ShardOrder& order, PlannedJob* planned);
+
+  const ShardOperationsEnvironment env_;
+  WorkerPool pool_;
+};
+
+}  // namespace almanac::server
