@@ -18,10 +18,10 @@
 #include "http/client/client.h"
 #include "server/api/api_context.h"
 #include "server/census/census.h"
-#include "server/nodes/data_nodes.h"
-#include "server/shards/orders/shard_moves.h"
 #include "server/merge/tcp_data_path.h"
+#include "server/nodes/data_nodes.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/orders/shard_moves.h"
 #include "server/watch/departed_hosts.h"
 
 namespace almanac::apps {

@@ -4,8 +4,8 @@
 
 #include <boost/json.hpp>
 
-#include "http/json.h"
 #include "datanode/diagnosis.h"
+#include "http/json.h"
 
 namespace almanac::server {
 namespace {

@@ -4,8 +4,8 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
-#include "http/json.h"
 #include "datanode/data_node_rpc.h"
+#include "http/json.h"
 
 namespace almanac::server {
 

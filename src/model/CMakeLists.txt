@@ -7,7 +7,7 @@ almanac_library(model
     apply/apply_query.cc apply/apply_removal.cc apply/apply_retention.cc apply/apply_shard.cc apply/apply_shard_group.cc apply/apply_subscription.cc
     apply/apply_user.cc client_sessions.cc cluster.cc commands.cc apply/draft.cc apply/exactly_once.cc
     group_id.cc lookups.cc apply/lower_case.cc apply/retention_rules.cc
-    apply/apply_job.cc apply/apply_placement.cc backup_extras.cc barrier_database.cc placement.cc shard_jobs.cc
+    apply/apply_copy_records.cc copy_records.cc apply/apply_job.cc apply/apply_placement.cc backup_extras.cc barrier_database.cc placement.cc shard_jobs.cc
     containers/search_column.cc sequences.cc shard_group.cc apply/shard_group_rules.cc index/shard_index.cc
     shard_owners.cc index/shard_page.cc index/shard_table.cc
     events/describe_databases.cc events/describe_jobs.cc events/describe_nodes.cc events/describe_shards.cc events/describe_users.cc

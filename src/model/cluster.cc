@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "model/copy_records.h"
 #include "model/events/event_history.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
@@ -54,6 +55,7 @@ Digest Cluster::full_digest() const {
   if (!state.sessions.empty()) builder.Add("sessions").Add(state.sessions.digest());
   if (state.shard_jobs) builder.Add("jobs").Add(StateDigest(*state.shard_jobs));
   if (state.placement) builder.Add("placement").Add(StateDigest(*state.placement));
+  if (state.copy_records) builder.Add("copies").Add(state.copy_records->by_copy.summary().Finish());
   if (!state.access.empty()) {
     builder.Add("access").Add(state.access.accounts.digest()).Add(state.access.roles.digest());
   }

@@ -28,6 +28,7 @@
 namespace almanac::model {
 
 class EventHistory;
+struct CopyRecords;
 struct Placement;
 struct ShardJobs;
 
@@ -65,6 +66,8 @@ struct PrivateState {
   std::vector<NodeId> meta_node_order;
   /// Null until the first event.
   std::shared_ptr<const EventHistory> events = nullptr;
+  /// Null while empty; see CopyRecordsOf().
+  std::shared_ptr<const CopyRecords> copy_records = nullptr;
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.

@@ -398,7 +398,7 @@ using Command = std::variant<
     RegisterMember, UpdateMember, ForgetMember, BeginRemoval, ConfirmMemberOut, FinishRemoval,
     AbandonRemoval, AcquireLease, RaiseFeatureLevel, ReorderMetaNodes, StartJob, SetJobState,
     ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels, RestoreNodeLabels, SetNodeDraining,
-    SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess>;
+    SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica>;
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;

@@ -125,4 +125,24 @@ struct SetBarrier {
   std::uint64_t token = 0;
 };
 
+/// Drops these records of copies. A record that has changed since it was read stays.
+struct ForgetCopies {
+  static constexpr int kType = 1050;
+  static constexpr std::string_view kName = "ForgetCopies";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kShardFiles;
+  std::vector<CopyRecord> records{};
+};
+
+/// Makes a repair replace the copy on `destination` with the files of `source`: disowns
+/// `destination`, and moves the task from kMerge to kClear.
+struct RefillReplica {
+  static constexpr int kType = 1051;
+  static constexpr std::string_view kName = "RefillReplica";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kShardFiles;
+  JobId job{};
+  std::uint64_t task = 0;
+  NodeId source{};
+  NodeId destination{};
+};
+
 }  // namespace almanac::model

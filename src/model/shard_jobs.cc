@@ -111,7 +111,7 @@ std::string_view Name(JobState state) {
 }
 
 std::string_view Name(TaskKind kind) {
-  return EnumName(kind, {"move", "add", "drop", "repair", "compare", "retire"});
+  return EnumName(kind, {"move", "add", "drop", "repair", "compare", "retire", "erase"});
 }
 
 std::string_view Name(TaskStep step) {

@@ -46,19 +46,20 @@ enum class TaskKind : std::uint32_t {
   kRepair,    ///< Merges all owners into each other.
   kCompare,   ///< Counts the differences between the owners; writes nothing.
   kRetire,    ///< Merges the copy on `source`, which is no owner, into the owners and deletes it.
+  kErase,  ///< Deletes the copy on `source`, which is no owner, without a merge. Level kShardFiles.
 };
 
 enum class TaskStep : std::uint32_t {
   kQueued = 1,
-  kClear,    ///< Retires what the destination still holds of the shard.
-  kCopy,     ///< Fills the destination, which is no owner yet.
-  kJoin,     ///< The destination is an owner, and gets the points written during the copy.
-  kCatchUp,  ///< Merges until the destination has every value.
-  kMerge,    ///< Merges or compares owners: kDrop, kRepair and kCompare.
-  kRetire,   ///< The copy is disowned, and is merged into the owners.
-  kDelete,   ///< The copy was verified, and its files may be gone already.
-  kDiscard,  ///< Undoes kCopy: deletes the destination's unfinished copy.
-  kUnjoin,   ///< Undoes kJoin: the destination is disowned again, and is retired.
+  kClear,     ///< Retires what the destination still holds of the shard.
+  kCopy,      ///< Fills the destination, which is no owner yet.
+  kAdmit,     ///< "join": the destination is an owner, and gets the points written meanwhile.
+  kCatchUp,   ///< Merges until the destination has every value.
+  kMerge,     ///< Merges or compares owners: kDrop, kRepair and kCompare.
+  kRetire,    ///< The copy is disowned, and is merged into the owners.
+  kDelete,    ///< The copy was verified, and its files may be gone already.
+  kDiscard,   ///< Undoes kCopy: deletes the destination's unfinished copy.
+  kWithdraw,  ///< "unjoin", undoes kAdmit: the destination is disowned again, and is retired.
   kFinished,
 };
 
@@ -94,6 +95,21 @@ struct ShardTask {
   std::uint64_t missing_values = 0;       ///< Written by merges; for kCompare, found missing.
   std::uint64_t differing_values = 0;     ///< On two owners with different values.
   friend bool operator==(const ShardTask&, const ShardTask&) = default;
+};
+
+/// Why a node may hold a copy of a shard that it does not own.
+enum class CopyOrigin : std::uint32_t {
+  kFormerOwner = 1,  ///< A job disowned the node. Late writes can still reach the copy.
+  kUnfinished,       ///< A job began to fill the copy, which never became an owner's.
+  kSurplus,          ///< As kUnfinished, but the copy has values that its source lacks.
+};
+
+struct CopyRecord {
+  ShardId shard{};
+  NodeId node{};
+  CopyOrigin origin = CopyOrigin::kFormerOwner;
+  std::int64_t recorded_at = 0;  ///< The leader's wall clock, in Unix nanoseconds.
+  friend bool operator==(const CopyRecord&, const CopyRecord&) = default;
 };
 
 struct NodeLabel {

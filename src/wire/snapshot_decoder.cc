@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "model/copy_records.h"
 #include "model/events/event_history.h"
 #include "wire/schema/data_conversions.h"
 #include "wire/schema/snapshot_layouts.h"
@@ -65,6 +66,8 @@ class StateBuilder {
         return Decode(field.bytes, &shard_job_.emplace());
       case RecordKind::kShardTask:
         return TakeShardTask(field.bytes);
+      case RecordKind::kCopyRecord:
+        return TakeCopyRecord(field.bytes);
       case RecordKind::kLease:
         return TakeLease(field.bytes);
       case RecordKind::kRemovalJob:
@@ -87,6 +90,9 @@ class StateBuilder {
     CloseShardJob();
     if (placement_) private_state_->placement = std::make_shared<model::Placement>(*placement_);
     if (shard_jobs_) private_state_->shard_jobs = std::make_shared<model::ShardJobs>(*shard_jobs_);
+    if (!copy_records_.by_copy.empty()) {
+      private_state_->copy_records = std::make_shared<model::CopyRecords>(copy_records_);
+    }
     private_state_->feature_level = level;
     private_state_->removals = model::Ref(std::move(removals_));
     private_state_->leases = model::Ref(std::move(leases_));
@@ -222,6 +228,13 @@ class StateBuilder {
     return {};
   }
 
+  [[nodiscard]] Status TakeCopyRecord(std::string_view bytes) {
+    model::CopyRecord record;
+    if (Status status = Decode(bytes, &record); !status) return status;
+    copy_records_.Set(record);
+    return {};
+  }
+
   void CloseShardJob() {
     if (shard_jobs_ && shard_job_) shard_jobs_->jobs.emplace_back(std::move(*shard_job_));
     shard_job_.reset();
@@ -279,6 +292,7 @@ class StateBuilder {
   std::optional<model::RetentionPolicy> policy_;
   std::vector<model::ShardGroup> groups_;
   model::EventHistory events_;
+  model::CopyRecords copy_records_;
   std::optional<model::Placement> placement_;
   std::optional<model::ShardJobs> shard_jobs_;
   std::optional<model::ShardJob> shard_job_;  ///< The job that the next tasks belong to.

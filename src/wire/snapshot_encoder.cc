@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "base/planted.h"
+#include "model/copy_records.h"
 #include "model/events/event_history.h"
 #include "wire/schema/data_conversions.h"
 #include "wire/schema/snapshot_layouts.h"
@@ -75,6 +76,9 @@ void WriteShardJobs(const model::PrivateState& state, RecordWriter& writer) {
   if (state.placement) {
     writer.Write(RecordKind::kPlacement, [&](auto& out) { EncodeMessage(*state.placement, out); });
   }
+  model::CopyRecordsOf(state).by_copy.ForEach([&](const auto&, const model::CopyRecord& record) {
+    writer.Write(RecordKind::kCopyRecord, [&](auto& out) { EncodeMessage(record, out); });
+  });
   if (!state.shard_jobs) return;
   writer.Write(RecordKind::kShardJobs, [&](auto& out) { EncodeMessage(*state.shard_jobs, out); });
   for (const model::Ref<model::ShardJob>& job : state.shard_jobs->jobs) {

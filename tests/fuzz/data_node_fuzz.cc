@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "fuzz_target.h"
 #include "datanode/data_node_rpc.h"
+#include "fuzz_target.h"
 #include "wire/data_node_codec.h"
 
 namespace almanac::fuzz {

@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "fuzz_target.h"
 #include "server/announcements/announcement.h"
-#include "server/api/shards/job_parameters.h"
 #include "server/api/access/user_operation.h"
+#include "server/api/shards/job_parameters.h"
 #include "server/membership/peer/membership_json.h"
 
 namespace almanac::fuzz {

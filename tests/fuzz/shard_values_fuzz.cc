@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "fuzz_target.h"
 #include "datanode/node_json.h"
+#include "fuzz_target.h"
 #include "testing/data_node/points.h"
 #include "wire/data_node_codec.h"
 #include "wire/point_codec.h"

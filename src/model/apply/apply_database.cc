@@ -84,6 +84,7 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext&) {
   const Users users_before = draft.state.users;
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
+  draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
   KeepMetaNodeOrder(draft);
   return KeepAccess(draft, users_before);
 }

@@ -116,6 +116,7 @@ Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext&
   if (std::erase_if(next.nodes, has_id) == 0) return Rejected(text::kNodeNotFound);
   draft.state.data_nodes = Ref<NodeList>(std::move(next));
   DropNodeMarks(draft, command.id);
+  DropCopyRecords(draft, command.id);
 
   std::optional<ShardId> left_orphan;
   draft.TransformShardGroups(

@@ -70,7 +70,7 @@ void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry) {
   draft.internal.shard_jobs = std::make_shared<const ShardJobs>(std::move(next));
 }
 
-bool IsWellFormedTask(const ShardTask& task) {
+bool IsWellFormedTask(const ShardTask& task, FeatureLevel level) {
   switch (task.kind) {
     case TaskKind::kMove:
     case TaskKind::kAdd:
@@ -80,6 +80,8 @@ bool IsWellFormedTask(const ShardTask& task) {
     case TaskKind::kDrop:
     case TaskKind::kRetire:
       return task.source != NodeId();
+    case TaskKind::kErase:
+      return task.source != NodeId() && level >= FeatureLevel::kShardFiles;
     case TaskKind::kRepair:
     case TaskKind::kCompare:
       return true;
@@ -88,12 +90,13 @@ bool IsWellFormedTask(const ShardTask& task) {
 }
 
 /// Empty if the job may start.
-std::string WhyJobCannotStart(const ShardJobs& jobs, const StartJob& command) {
+std::string WhyJobCannotStart(const ShardJobs& jobs, const StartJob& command, FeatureLevel level) {
   if (command.tasks.size() > kTasksPerJobMax) {
     return "a job can have at most " + std::to_string(kTasksPerJobMax) + " tasks";
   }
   if (command.grace < 0 || command.request.size() > limits::kRequestNameBytesMax ||
-      !std::ranges::all_of(command.tasks, IsWellFormedTask)) {
+      !std::ranges::all_of(command.tasks,
+                           [&](const ShardTask& task) { return IsWellFormedTask(task, level); })) {
     return "the job is malformed";
   }
   std::size_t active = 1;
@@ -138,7 +141,8 @@ Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry
   for (const Ref<ShardJob>& job : jobs.jobs) {
     if (!command.request.empty() && job->request == command.request) return {"", job->id.value()};
   }
-  if (std::string why = WhyJobCannotStart(jobs, command); !why.empty()) {
+  if (std::string why = WhyJobCannotStart(jobs, command, draft.internal.feature_level);
+      !why.empty()) {
     return Rejected(std::move(why));
   }
   std::vector<Ref<ShardTask>> tasks;
@@ -210,11 +214,38 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   if (command.owners) {
     if (Outcome changed = ApplyTo(draft, *command.owners, entry); !changed.ok()) return changed;
   }
+  if (command.to == TaskStep::kCopy) {
+    RecordCopy(draft, task.shard, task.destination, CopyOrigin::kUnfinished, entry);
+  } else if (command.from == TaskStep::kCopy && command.to == TaskStep::kFinished) {
+    // Every other end of a copy passes through kDiscard.
+    RecordCopy(draft, task.shard, task.destination, CopyOrigin::kSurplus, entry);
+  }
   task.step = command.to;
   task.result = command.result;
   task.detail = ClippedJobText(command.detail);
   task.missing_values = command.missing_values;
   task.differing_values = command.differing_values;
+  job->tasks.Set(command.task, Ref<ShardTask>(std::move(task)));
+  StoreJob(draft, std::move(*job), entry);
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const RefillReplica& command, const EntryContext& entry) {
+  auto job = ActiveJob(draft, command.job);
+  if (!job) return job.error();
+  if (command.task >= job->tasks.size()) return Rejected("task not found");
+  ShardTask task = *job->tasks.at(command.task);
+  if (task.kind != TaskKind::kRepair || task.step != TaskStep::kMerge ||
+      task.result != TaskResult::kNone || command.source == command.destination) {
+    return Rejected("the task is no running repair");
+  }
+  const ChangeShardOwners disown{.shard = task.shard,
+                                 .remove = command.destination,
+                                 .required = {command.source, command.destination}};
+  if (Outcome changed = ApplyTo(draft, disown, entry); !changed.ok()) return changed;
+  task.source = command.source;
+  task.destination = command.destination;
+  task.step = TaskStep::kClear;
   job->tasks.Set(command.task, Ref<ShardTask>(std::move(task)));
   StoreJob(draft, std::move(*job), entry);
   return {};

@@ -178,6 +178,7 @@ Outcome ApplyTo(Draft& draft, const UpdateDataNode& command, const EntryContext&
                        command.tcp_address)) {
     return Rejected(text::kNodeNotFound);
   }
+  DropCopyRecords(draft, command.id);  // Another process, with any files, takes over the id.
   return {};
 }
 

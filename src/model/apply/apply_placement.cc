@@ -140,6 +140,8 @@ Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryConte
   }
   draft.advances_index = adds || removals > 0;
   if (adds) ApplyTo(draft, CopyShardOwner{command.shard, command.add}, entry);
+  if (removals > 0)
+    RecordCopy(draft, command.shard, command.remove, CopyOrigin::kFormerOwner, entry);
   for (; removals > 0; --removals) {
     ApplyTo(draft, RemoveShardOwner{command.shard, command.remove}, entry);
   }

@@ -58,6 +58,7 @@ Outcome ApplyTo(Draft& draft, const DropShard& command, const EntryContext& entr
 }
 
 Outcome ApplyTo(Draft& draft, const CopyShardOwner& command, const EntryContext&) {
+  DropCopyRecord(draft, command.id, command.node_id);
   EditGroupOf(draft, command.id, [&](ShardGroup&, auto shard) {
     if (shard->owners.Contains(command.node_id)) return false;
     std::vector<ShardOwner> owners = shard->owners.list();

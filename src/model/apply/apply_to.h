@@ -41,6 +41,7 @@ Outcome ApplyTo(Draft& draft, const RemoveShardOwner& command, const EntryContex
 Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetJobState& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RefillReplica& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const CancelTask& command, const EntryContext& entry);
 
 // apply_placement.cc
@@ -51,6 +52,13 @@ Outcome ApplyTo(Draft& draft, const SetNodeDraining& command, const EntryContext
 Outcome ApplyTo(Draft& draft, const SetZoneLabel& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetBarrier& command, const EntryContext& entry);
 void DropNodeMarks(Draft& draft, NodeId node);
+
+// apply_copy_records.cc
+Outcome ApplyTo(Draft& draft, const ForgetCopies& command, const EntryContext& entry);
+void RecordCopy(Draft& draft, ShardId shard, NodeId node, CopyOrigin origin,
+                const EntryContext& entry);
+void DropCopyRecord(Draft& draft, ShardId shard, NodeId node);
+void DropCopyRecords(Draft& draft, NodeId node);
 
 // apply_query.cc
 Outcome ApplyTo(Draft& draft, const CreateContinuousQuery& command, const EntryContext& entry);

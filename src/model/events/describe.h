@@ -64,7 +64,7 @@ void ForEachPair(const List& before, const List& after, const Visit& visit) {
 using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
-               RaiseFeatureLevel, ReorderMetaNodes, SetBarrier>;
+               RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);

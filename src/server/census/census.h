@@ -19,9 +19,9 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
+#include "datanode/data_node_rpc.h"
 #include "server/announcements/announcement_table.h"
 #include "server/census/census_report.h"
-#include "datanode/data_node_rpc.h"
 #include "store/store.h"
 
 namespace almanac::server {

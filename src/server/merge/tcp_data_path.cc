@@ -12,8 +12,8 @@
 #include "base/os/waiting.h"
 #include "base/text/base64.h"
 #include "datanode/diagnosis.h"
-#include "server/merge/merge_pass.h"
 #include "datanode/node_json.h"
+#include "server/merge/merge_pass.h"
 
 namespace almanac::server {
 namespace {

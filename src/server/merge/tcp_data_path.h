@@ -9,12 +9,12 @@
 #include <cstdint>
 #include <string>
 
+#include "datanode/node_link.h"
+#include "datanode/throttle.h"
 #include "http/client/byte_stream.h"
 #include "http/client/client.h"
 #include "server/merge/data_path.h"
-#include "datanode/node_link.h"
 #include "server/merge/shard_copy.h"
-#include "datanode/throttle.h"
 
 namespace almanac::server {
 

@@ -15,11 +15,11 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/thread.h"
-#include "model/node.h"
 #include "datanode/data_node_rpc.h"
 #include "datanode/data_node_status.h"
-#include "server/shards/orders/shard_moves.h"
+#include "model/node.h"
 #include "server/membership/member.h"
+#include "server/shards/orders/shard_moves.h"
 #include "store/store.h"
 
 namespace almanac::server {

@@ -71,7 +71,7 @@ class LayoutBuilder {
       if (at == positions_.end()) return;
       layout_.nodes[at->second].pending_bytes += sign * static_cast<std::int64_t>(task.bytes);
     };
-    if (task.step < model::TaskStep::kJoin) add(task.destination, 1);
+    if (task.step < model::TaskStep::kAdmit) add(task.destination, 1);
     const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
     if (leaves && task.step < model::TaskStep::kRetire) add(task.source, -1);
   }
@@ -88,7 +88,7 @@ class LayoutBuilder {
       }
     }
     const bool has_joined =
-        task.step == model::TaskStep::kJoin || task.step == model::TaskStep::kCatchUp;
+        task.step == model::TaskStep::kAdmit || task.step == model::TaskStep::kCatchUp;
     const auto destination = positions_.find(task.destination);
     if (has_joined && destination != positions_.end() && layout_.nodes[destination->second].is_up) {
       joined_.insert(task.shard);

@@ -34,7 +34,7 @@ bool HasBarrier(const model::Cluster& cluster) {
 /// A join is completed even in a paused job, because until then queries lack points.
 bool IsTaskPaused(const model::ShardJob& job, const model::ShardTask& task) {
   return job.state == model::JobState::kPaused && task.result == model::TaskResult::kNone &&
-         task.step != model::TaskStep::kJoin;
+         task.step != model::TaskStep::kAdmit;
 }
 
 void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& command) {

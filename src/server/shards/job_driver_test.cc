@@ -104,7 +104,7 @@ TEST(JobDriver, RunsTheTasksOfOneShardInOrder) {
 
 TEST(JobDriver, CancellingAddsNoOwnerAndCleansUp) {
   for (const TaskStep step :
-       {TaskStep::kClear, TaskStep::kCopy, TaskStep::kJoin, TaskStep::kCatchUp}) {
+       {TaskStep::kClear, TaskStep::kCopy, TaskStep::kAdmit, TaskStep::kCatchUp}) {
     InWorld([&](World& world) {
       const ShardId shard = world.AddShard({kA}, 10);
       const JobId id = StartMove(world, shard);
@@ -116,7 +116,7 @@ TEST(JobDriver, CancellingAddsNoOwnerAndCleansUp) {
       EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
       EXPECT_FALSE(Holds(world, kB, shard));
       // Only an owner can have received a client's point.
-      EXPECT_EQ(world.node(kA).copies[shard].points.contains(999), step >= TaskStep::kJoin);
+      EXPECT_EQ(world.node(kA).copies[shard].points.contains(999), step >= TaskStep::kAdmit);
     });
   }
 }
@@ -125,7 +125,7 @@ TEST(JobDriver, APausedJobStandsStillAndSurvivesASnapshot) {
   InWorld([](World& world) {
     const JobId id = StartMove(world, world.AddShard({kA}, 10));
     world.Commit(model::SetNodeLabels{kA, {{"az", "east"}}, {}});
-    AtStep(world, TaskStep::kJoin,
+    AtStep(world, TaskStep::kAdmit,
            [&] { world.Commit(model::SetJobState{id, JobState::kPaused}); });
     world.RunFor(seconds(20));
     EXPECT_EQ(TaskOf(world, id).step, TaskStep::kCatchUp);

@@ -59,7 +59,7 @@ class StepReplay {
         return Clear();
       case TaskStep::kCopy:
         return Copy();
-      case TaskStep::kJoin:
+      case TaskStep::kAdmit:
         return Join();
       case TaskStep::kCatchUp:
         return CatchUp();
@@ -70,7 +70,7 @@ class StepReplay {
         return Retire();
       case TaskStep::kDiscard:
         return Discard();
-      case TaskStep::kUnjoin:
+      case TaskStep::kWithdraw:
         return Unjoin();
       case TaskStep::kFinished:
         return;
@@ -112,7 +112,7 @@ class StepReplay {
       }
       break;
     }
-    Advance(TaskStep::kJoin, model::ChangeShardOwners{.shard = task_.shard, .add = target});
+    Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
   }
 
   /// Queries already read the destination, so this step waits for no other node.
@@ -299,7 +299,7 @@ class StepReplay {
     if (IsUndoing()) return false;
     const TaskStep step = task_.step;
     const bool copies = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kAdd;
-    const bool has_joined = step == TaskStep::kJoin || step == TaskStep::kCatchUp;
+    const bool has_joined = step == TaskStep::kAdmit || step == TaskStep::kCatchUp;
     const bool fills = copies && step <= TaskStep::kCopy;
     if (task_.result != TaskResult::kNone) {
       GiveUp(task_.result, task_.detail);
@@ -334,10 +334,10 @@ class StepReplay {
       return Finish(result, "the source was already disowned; the sweep will delete its files");
     }
     if (task_.step == TaskStep::kCopy) return Conclude(TaskStep::kDiscard, result, why, {});
-    const bool has_joined = task_.step == TaskStep::kJoin || task_.step == TaskStep::kCatchUp;
+    const bool has_joined = task_.step == TaskStep::kAdmit || task_.step == TaskStep::kCatchUp;
     if (!has_joined || !Owns(task_.destination) || !Owns(task_.source)) return Finish(result, why);
     // An incomplete copy must not answer queries. After a failure its files stay.
-    Conclude(result == TaskResult::kCancelled ? TaskStep::kUnjoin : TaskStep::kFinished, result,
+    Conclude(result == TaskResult::kCancelled ? TaskStep::kWithdraw : TaskStep::kFinished, result,
              why, Disown(task_.destination, {task_.source}, false));
   }
 
@@ -427,7 +427,7 @@ class StepReplay {
     return task_.kind == TaskKind::kRetire ? TaskStep::kRetire : TaskStep::kMerge;
   }
   [[nodiscard]] bool IsUndoing() const {
-    return task_.step == TaskStep::kDiscard || task_.step == TaskStep::kUnjoin;
+    return task_.step == TaskStep::kDiscard || task_.step == TaskStep::kWithdraw;
   }
   [[nodiscard]] bool IsRetiring() const {
     return task_.step == TaskStep::kRetire || task_.step == TaskStep::kDelete;

@@ -8,9 +8,9 @@
 
 #include <map>
 
+#include "datanode/data_node_rpc.h"
 #include "model/cluster.h"
 #include "model/shard_commands.h"
-#include "datanode/data_node_rpc.h"
 
 namespace almanac::server {
 

@@ -14,8 +14,8 @@
 
 #include "server/announcements/announcement_table.h"
 #include "server/census/census.h"
-#include "server/shards/orders/shard_moves.h"
 #include "server/merge/data_path.h"
+#include "server/shards/orders/shard_moves.h"
 
 namespace almanac::server {
 

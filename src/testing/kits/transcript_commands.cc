@@ -8,6 +8,7 @@
 #include <sstream>
 #include <string>
 
+#include "model/copy_records.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::model::transcript {
@@ -172,6 +173,13 @@ void Read(Line& l, RestoreNodeLabels& c) {
 }
 void Read(Line& l, SetNodeDraining& c) { c = {NodeId(l.Number("node")), l.Flag("draining")}; }
 void Read(Line& l, SetZoneLabel& c) { c = {l.Text("key")}; }
+void Read(Line& l, ForgetCopies& c) {
+  c.records.push_back({ShardId(l.Number("shard")), NodeId(l.Number("node")),
+                       ParseEnum<CopyOrigin>(l.Text("origin")), l.Time("at")});
+}
+void Read(Line& l, RefillReplica& c) {
+  c = {JobId(l.Number("job")), l.Number("task"), NodeId(l.Number("from")), NodeId(l.Number("to"))};
+}
 void Read(Line& l, SetBarrier& c) { c = {l.Number("token")}; }
 
 void Read(Line& l, RegisterMember& c) {

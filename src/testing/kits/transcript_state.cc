@@ -8,6 +8,7 @@
 
 #include "testing/kits/transcript_text.h"
 
+#include "model/copy_records.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
 
@@ -217,6 +218,11 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
     if (marks.has_unknown_copies) line += " unknown-copies=true";
     lines.push_back(line);
   }
+  CopyRecordsOf(cluster).by_copy.ForEach([&](const auto&, const CopyRecord& record) {
+    lines.push_back("copy" + Shown("shard", record.shard.value()) +
+                    Shown("node", record.node.value()) +
+                    Shown("origin", std::string(Name(record.origin))));
+  });
   for (const Ref<ShardJob>& job : JobsOf(cluster).jobs) {
     lines.push_back("job" + Shown("id", job->id.value()) +
                     Shown("kind", std::string(Name(job->kind))) +

@@ -25,6 +25,8 @@ template <>
 struct Value<model::TaskStep> : Varint<model::TaskStep> {};
 template <>
 struct Value<model::TaskResult> : Varint<model::TaskResult> {};
+template <>
+struct Value<model::CopyOrigin> : Varint<model::CopyOrigin> {};
 
 template <>
 struct Layout<model::ShardTask> {
@@ -138,6 +140,28 @@ template <>
 struct Layout<model::SetBarrier> {
   using T = model::SetBarrier;
   static constexpr auto kRows = std::tuple{Required(1, "token", &T::token)};
+};
+
+template <>
+struct Layout<model::CopyRecord> {
+  using T = model::CopyRecord;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "shard", &T::shard), Required(2, "node", &T::node),
+                 Required(3, "origin", &T::origin), Required(4, "recorded_at", &T::recorded_at)};
+};
+
+template <>
+struct Layout<model::ForgetCopies> {
+  using T = model::ForgetCopies;
+  static constexpr auto kRows = std::tuple{Repeated(1, "records", &T::records)};
+};
+
+template <>
+struct Layout<model::RefillReplica> {
+  using T = model::RefillReplica;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "job", &T::job), Required(2, "task", &T::task),
+                 Required(3, "source", &T::source), Required(4, "destination", &T::destination)};
 };
 
 // In a snapshot, jobs and tasks are records of their own.

@@ -42,6 +42,7 @@ enum class RecordKind : std::uint32_t {
   kShardJobs = 31,
   kShardJob = 32,
   kShardTask = 33,
+  kCopyRecord = 34,
   kAccount = 40,
   kRole = 41,
 };

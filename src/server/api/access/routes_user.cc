@@ -16,10 +16,10 @@
 #include "model/lookups.h"
 #include "server/api/access/access_json.h"
 #include "server/api/access/access_table.h"
+#include "server/api/access/user_operation.h"
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
-#include "server/api/access/user_operation.h"
 
 namespace almanac::server::routes {
 namespace {

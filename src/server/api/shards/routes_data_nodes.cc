@@ -9,8 +9,8 @@
 #include "http/url.h"
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
-#include "server/api/shards/orphaned_shards.h"
 #include "server/api/routes.h"
+#include "server/api/shards/orphaned_shards.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -7,13 +7,13 @@
 #include <ranges>
 #include <utility>
 
-#include "server/api/shards/job_parameters.h"
-#include "server/api/shards/jobs_json.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/job_parameters.h"
+#include "server/api/shards/jobs_json.h"
 #include "server/census/census.h"
-#include "server/shards/orders/self_healer.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/orders/self_healer.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server::routes {

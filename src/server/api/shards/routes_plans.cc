@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "model/placement.h"
-#include "server/api/shards/job_parameters.h"
-#include "server/api/shards/jobs_json.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/job_parameters.h"
+#include "server/api/shards/jobs_json.h"
 #include "server/shards/job_driver.h"
 #include "store/execute_and_wait.h"
 

@@ -11,8 +11,8 @@
 #include "base/planted.h"
 #include "server/membership/claim_guard.h"
 #include "server/membership/cluster_members.h"
-#include "server/membership/waiting.h"
 #include "server/membership/join/joiner_level.h"
+#include "server/membership/waiting.h"
 
 namespace almanac::server {
 namespace {

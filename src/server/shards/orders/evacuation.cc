@@ -11,9 +11,9 @@
 #include "model/placement.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
+#include "server/merge/data_path.h"
 #include "server/shards/orders/holdings.h"
 #include "server/shards/orders/shard_moves.h"
-#include "server/merge/data_path.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {

@@ -13,9 +13,9 @@
 
 #include "base/clock.h"
 #include "base/strong_id.h"
+#include "datanode/data_node_rpc.h"
 #include "model/shard_task.h"
 #include "server/census/census_report.h"
-#include "datanode/data_node_rpc.h"
 
 namespace almanac::server {
 

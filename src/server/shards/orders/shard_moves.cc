@@ -7,8 +7,8 @@
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
-#include "server/shards/orders/holdings.h"
 #include "server/merge/data_path.h"
+#include "server/shards/orders/holdings.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {

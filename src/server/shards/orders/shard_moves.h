@@ -20,8 +20,8 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/strong_id.h"
-#include "model/node.h"
 #include "datanode/data_node_rpc.h"
+#include "model/node.h"
 #include "store/store.h"
 
 namespace almanac::model {
