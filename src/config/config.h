@@ -56,6 +56,8 @@ struct MetaConfig {
   Duration idle_poll_time = std::chrono::microseconds(500);  ///< Accepted; has no effect.
   std::string raft_shared_secret;
   bool allow_insecure = false;
+  std::string new_user_rights = "admin";  ///< "admin" or "none".
+  std::vector<std::string> previous_shared_secrets;
   std::vector<std::string> allowed_hosts;
 };
 

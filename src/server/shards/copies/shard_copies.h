@@ -1,0 +1,167 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What shard jobs do to the copies of a shard: list, compare, merge, upload and delete them. A copy
+// is read only from its flushed files, never through its node's index.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "base/strong_id.h"
+#include "datanode/data_node_rpc.h"
+#include "server/merge/data_path.h"
+
+namespace almanac::server::copies {
+
+/// A shard as the metadata describes it. A copy whose paths or times differ is another shard's.
+struct ShardIdentity {
+  ShardId id;
+  std::string database;
+  std::string policy;
+  std::int64_t start = 0;  ///< Of its group, in Unix nanoseconds; inclusive.
+  std::int64_t end = 0;    ///< Exclusive, and not shortened by a truncation.
+};
+
+/// Two copies of one shard. Nodes are named by their TCP addresses.
+struct Pair {
+  ShardIdentity shard;
+  std::string source;
+  std::string destination;
+};
+
+enum class Outcome : std::uint8_t {
+  kDone,
+  /// The source has no such shard: it was never written, was dropped, or failed to open. Its
+  /// contents are unknown, not empty. Nothing was written.
+  kSourceUnlisted,
+  /// The source responds, but its cache cannot be flushed or its files cannot be streamed, as on a
+  /// full disk.
+  kSourceUnflushed,
+  kDestinationUnflushed,  ///< The same for the destination.
+  /// The destination lacks more than `MergeOptions::missing_max` values, or rejected values with
+  /// `partial write`. Only an upload can complete it.
+  kNeedsUpload,
+  /// Upload: the source has tombstones, which an upload would drop.
+  kTombstones,
+  /// Upload: the destination received the files, but did not take them in, as on a full disk.
+  kNotAccepted,
+  /// A node was unreachable or stalled, a stream was cut, or an upload was cut to let the
+  /// destination's writes continue. Repeating is safe.
+  kRetry,
+  /// Needs an operator: a damaged file, a copy of another shard, or a value that cannot be sent.
+  kRefused,
+  kStopped,
+};
+
+enum class Mode : std::uint8_t {
+  kCompare,     ///< Writes nothing.
+  kAddMissing,  ///< Writes the values that the destination lacks.
+  kSourceWins,  ///< Also overwrites the values that differ.
+  /// Writes what the source has flushed since it was last read, without a comparison. It only
+  /// shortens the time in which queries lack points, and proves nothing.
+  kTail,
+};
+
+struct MergeOptions {
+  Mode mode = Mode::kAddMissing;
+  /// The result will justify a deletion, so it rests only on whole passes over both copies.
+  bool is_proof = false;
+  /// Beyond this many missing values the merge stops with kNeedsUpload. 0: no limit.
+  std::uint64_t missing_max = 0;
+  /// Sets `is_explained`. For comparing a fresh upload, as the source, with its original.
+  bool explains_missing = false;
+};
+
+/// The counts are complete only with kDone.
+struct MergeReport {
+  Outcome outcome = Outcome::kRetry;
+  std::string reason{};  ///< For a person; names the node. Empty with kDone.
+  /// The destination had no copy, so a merge with values to write created it.
+  bool has_created = false;
+  /// Values of the source whose key and time the destination's flushed files lack. Writes in
+  /// flight are not counted, unless `is_proof` is set and they are still missing at the last look.
+  std::uint64_t missing = 0;
+  std::uint64_t differing = 0;  ///< The same key and time, with another value.
+  std::uint64_t written = 0;    ///< Only a later comparison proves that they arrived.
+  /// With `explains_missing`: tombstones seen on the destination cover every missing value.
+  bool is_explained = false;
+  /// Identifies the source's files that were read, for IsUnchanged().
+  std::string source_version{};
+
+  /// Each value of the source was in the destination's flushed files.
+  [[nodiscard]] bool IsSettled() const {
+    return outcome == Outcome::kDone && missing == 0 && written == 0;
+  }
+};
+
+struct UploadOptions {
+  /// Leave out the files that have tombstones instead of stopping with kTombstones.
+  bool omits_tombstoned = false;
+  /// Shards that the destination owns in current and future groups. They are created first,
+  /// because a node that creates a shard during an upload stops all its writes.
+  std::vector<ShardIdentity> upcoming{};
+  std::string destination_http{};  ///< For /debug/vars.
+};
+
+struct UploadReport {
+  Outcome outcome = Outcome::kRetry;
+  std::string reason{};
+  std::uint64_t bytes = 0;
+};
+
+/// Counters that an operation increases while it runs. Thread-safe.
+struct Progress {
+  std::atomic<std::uint64_t> bytes_read{0};
+  std::atomic<std::uint64_t> bytes_uploaded{0};
+  std::atomic<std::uint64_t> values_written{0};
+};
+
+/// Thread-safe. Every wait has a deadline, also on a frozen node, and every call returns within a
+/// second after `stop` is triggered. Only List() costs more as a node holds more shards.
+class ShardCopies {
+ public:
+  virtual ~ShardCopies() = default;
+
+  /// Whether the node's cached metadata contains `database`. An error: it did not respond.
+  [[nodiscard]] virtual Result<bool> KnowsDatabase(const std::string& node,
+                                                   const std::string& database,
+                                                   std::stop_token stop) = 0;
+  /// The node walks its queues without a lock, so ask at most about once a second.
+  [[nodiscard]] virtual HandoffQueues ListQueues(const std::string& http_address,
+                                                 std::stop_token stop) = 0;
+  /// kTimeout while the node receives an upload.
+  [[nodiscard]] virtual Result<std::map<ShardId, HeldShard>> List(const std::string& node,
+                                                                  std::stop_token stop) = 0;
+
+  /// Flushes and compares both copies, in bounded memory, and writes to the destination as the mode
+  /// says. A destination without a copy counts as empty.
+  [[nodiscard]] virtual MergeReport Merge(const Pair& pair, const MergeOptions& options,
+                                          Progress& progress, std::stop_token stop) = 0;
+
+  /// Creates the shard on the destination, which must have no copy, and relays the source's files
+  /// to it. Unless the outcome is kDone, the caller removes what the destination has. The caller
+  /// runs one upload or removal at a time on a node.
+  [[nodiscard]] virtual UploadReport Upload(const Pair& pair, const UploadOptions& options,
+                                            Progress& progress, std::stop_token stop) = 0;
+
+  /// Whether the copy, with its cache, still holds no value beyond those of `version`, which a
+  /// merge with `is_proof` returned.
+  [[nodiscard]] virtual Result<bool> IsUnchanged(const std::string& node,
+                                                 const ShardIdentity& shard,
+                                                 const std::string& version,
+                                                 std::stop_token stop) = 0;
+
+  /// Deletes the copy. Succeeds if the node has none.
+  [[nodiscard]] virtual Status Remove(const std::string& node, ShardId shard,
+                                      std::stop_token stop) = 0;
+};
+
+}  // namespace almanac::server::copies
