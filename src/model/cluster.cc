@@ -8,6 +8,7 @@
 #include "model/copy_records.h"
 #include "model/events/event_history.h"
 #include "model/placement.h"
+#include "model/restores.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::model {
@@ -56,6 +57,7 @@ Digest Cluster::full_digest() const {
   if (state.shard_jobs) builder.Add("jobs").Add(StateDigest(*state.shard_jobs));
   if (state.placement) builder.Add("placement").Add(StateDigest(*state.placement));
   if (state.copy_records) builder.Add("copies").Add(state.copy_records->by_copy.summary().Finish());
+  if (state.restores) builder.Add("restores").Add(StateDigest(*state.restores));
   if (!state.access.empty()) {
     builder.Add("access").Add(state.access.accounts.digest()).Add(state.access.roles.digest());
   }

@@ -30,6 +30,7 @@ namespace almanac::model {
 class EventHistory;
 struct CopyRecords;
 struct Placement;
+struct Restores;
 struct ShardJobs;
 
 /// What clients see: the protocol's Data. A plain value of shared parts; copying one costs no
@@ -68,6 +69,8 @@ struct PrivateState {
   std::shared_ptr<const EventHistory> events = nullptr;
   /// Null while empty; see CopyRecordsOf().
   std::shared_ptr<const CopyRecords> copy_records = nullptr;
+  /// Null before the first restore or complete backup; see RestoresOf().
+  std::shared_ptr<const Restores> restores = nullptr;
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.

@@ -18,6 +18,7 @@
 #include "base/strong_id.h"
 #include "model/access_commands.h"
 #include "model/feature_level.h"
+#include "model/restore_commands.h"
 #include "model/shard_commands.h"
 
 namespace almanac::model {
@@ -398,7 +399,8 @@ using Command = std::variant<
     RegisterMember, UpdateMember, ForgetMember, BeginRemoval, ConfirmMemberOut, FinishRemoval,
     AbandonRemoval, AcquireLease, RaiseFeatureLevel, ReorderMetaNodes, StartJob, SetJobState,
     ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels, RestoreNodeLabels, SetNodeDraining,
-    SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica>;
+    SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
+    BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup>;
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;

@@ -47,6 +47,7 @@ bool IsQuick(const model::Cluster& cluster, std::string_view payload) {
     case model::DropContinuousQuery::kType:
     case model::DropShard::kType:
     case model::DropSubscription::kType:
+    case model::HoldRestore::kType:
     case model::RemoveShardOwner::kType:
     case model::SetAdminPrivilege::kType:
     case model::SetDefaultRetentionPolicy::kType:

@@ -68,6 +68,13 @@ class StateBuilder {
         return TakeShardTask(field.bytes);
       case RecordKind::kCopyRecord:
         return TakeCopyRecord(field.bytes);
+      case RecordKind::kRestores:
+        return Decode(field.bytes, &restores_.emplace());
+      case RecordKind::kOpenRestore:
+        if (!restores_) return Damaged("open restore before the restores");
+        return Decode(field.bytes, &restores_->open.emplace_back());
+      case RecordKind::kRestorePlan:
+        return TakeRestorePlan(field.bytes);
       case RecordKind::kLease:
         return TakeLease(field.bytes);
       case RecordKind::kRemovalJob:
@@ -93,6 +100,7 @@ class StateBuilder {
     if (!copy_records_.by_copy.empty()) {
       private_state_->copy_records = std::make_shared<model::CopyRecords>(copy_records_);
     }
+    if (restores_) private_state_->restores = std::make_shared<model::Restores>(*restores_);
     private_state_->feature_level = level;
     private_state_->removals = model::Ref(std::move(removals_));
     private_state_->leases = model::Ref(std::move(leases_));
@@ -235,6 +243,14 @@ class StateBuilder {
     return {};
   }
 
+  [[nodiscard]] Status TakeRestorePlan(std::string_view bytes) {
+    if (!restores_ || restores_->open.empty()) return Damaged("plan outside a restore");
+    model::RestorePlan plan;
+    if (Status status = Decode(bytes, &plan); !status) return status;
+    restores_->open.back().plan = model::Ref(std::move(plan));
+    return {};
+  }
+
   void CloseShardJob() {
     if (shard_jobs_ && shard_job_) shard_jobs_->jobs.emplace_back(std::move(*shard_job_));
     shard_job_.reset();
@@ -293,6 +309,7 @@ class StateBuilder {
   std::vector<model::ShardGroup> groups_;
   model::EventHistory events_;
   model::CopyRecords copy_records_;
+  std::optional<model::Restores> restores_;
   std::optional<model::Placement> placement_;
   std::optional<model::ShardJobs> shard_jobs_;
   std::optional<model::ShardJob> shard_job_;  ///< The job that the next tasks belong to.

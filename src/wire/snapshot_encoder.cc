@@ -98,6 +98,14 @@ void WriteAccess(const model::Access& access, RecordWriter& writer) {
   });
 }
 
+void WriteRestores(const model::Restores& restores, RecordWriter& writer) {
+  writer.Write(RecordKind::kRestores, [&](auto& out) { EncodeMessage(restores, out); });
+  for (const model::OpenRestore& restore : restores.open) {
+    writer.Write(RecordKind::kOpenRestore, [&](auto& out) { EncodeMessage(restore, out); });
+    writer.Write(RecordKind::kRestorePlan, [&](auto& out) { EncodeMessage(*restore.plan, out); });
+  }
+}
+
 PrivateStateMessage MessageOf(const model::PrivateState& state) {
   return {state.group_id, state.cluster_time, state.next_raft_id, state.members->members,
           state.meta_node_order};
@@ -127,6 +135,7 @@ Status EncodeSnapshot(const model::Cluster& cluster, const SnapshotSink& sink) {
     writer.Write(RecordKind::kLease, [&](auto& out) { EncodeMessage(lease, out); });
   }
   WriteShardJobs(cluster.private_state(), writer);
+  if (const auto& restores = cluster.private_state().restores) WriteRestores(*restores, writer);
   for (const model::RemovalJob& job : cluster.private_state().removals->jobs) {
     writer.Write(RecordKind::kRemovalJob, [&](auto& out) { EncodeMessage(job, out); });
   }

@@ -247,6 +247,24 @@ Permissions OnExistingDatabases(const Draft& draft, const Permissions& saved) {
   return permissions;
 }
 
+Outcome AddSavedRole(Draft& draft, const Grantee& saved) {
+  ChangeAccess creation;
+  creation.name = saved.name;
+  creation.permissions = OnExistingDatabases(draft, saved.permissions);
+  return CreateRole(draft, creation);
+}
+
+Outcome AddSavedAccount(Draft& draft, const Grantee& saved) {
+  Grantee account{
+      saved.name, OnExistingDatabases(draft, saved.permissions), {}, saved.is_restricted};
+  for (const std::string& role : saved.roles) {
+    if (draft.internal.access.roles.Find(role) == nullptr) continue;
+    if (Outcome joined = JoinRole(account, role); !joined.ok()) return joined;
+  }
+  PutAccount(draft, std::move(account));
+  return {};
+}
+
 /// Without this, what a user inherited would count as direct once its account is gone.
 void KeepDirectGrantsOnly(Draft& draft) {
   draft.state.users.Transform([&](const User& user) -> std::optional<User> {
@@ -264,23 +282,35 @@ Outcome ApplyTo(Draft& draft, const RestoreAccess& command, const EntryContext&)
   KeepDirectGrantsOnly(draft);
   access = {};
   for (const Grantee& saved : command.roles) {
-    ChangeAccess creation;
-    creation.name = saved.name;
-    creation.permissions = OnExistingDatabases(draft, saved.permissions);
-    if (Outcome created = CreateRole(draft, creation); !created.ok()) return created;
+    if (Outcome added = AddSavedRole(draft, saved); !added.ok()) return added;
   }
   for (const Grantee& saved : command.accounts) {
     if (draft.state.users.Find(saved.name) == nullptr) continue;
-    Grantee account{
-        saved.name, OnExistingDatabases(draft, saved.permissions), {}, saved.is_restricted};
-    for (const std::string& role : saved.roles) {
-      if (access.roles.Find(role) == nullptr) continue;
-      if (Outcome joined = JoinRole(account, role); !joined.ok()) return joined;
-    }
-    PutAccount(draft, std::move(account));
+    if (Outcome added = AddSavedAccount(draft, saved); !added.ok()) return added;
   }
   draft.advances_index = true;
   return DeriveGrants(draft, [](const Grantee&) { return true; });
+}
+
+Outcome AddMissingUsers(Draft& draft, const FinishRestore& command, const EntryContext&) {
+  for (const Grantee& saved : command.roles) {
+    if (draft.internal.access.roles.Find(saved.name) != nullptr) continue;
+    if (Outcome added = AddSavedRole(draft, saved); !added.ok()) return added;
+  }
+  std::set<std::string> new_users;
+  for (const RestoredUser& saved : command.users) {
+    if (saved.name.empty()) return Rejected(text::kUsernameRequired);
+    if (draft.state.users.Find(saved.name) != nullptr) continue;
+    const Grantee direct{saved.name, OnExistingDatabases(draft, saved.grants), {}, false};
+    draft.state.users.Append(
+        WithDirectGrantsOnly({saved.name, saved.hash, saved.admin, {}, {}}, direct));
+    new_users.insert(saved.name);
+  }
+  for (const Grantee& saved : command.accounts) {
+    if (!new_users.contains(saved.name)) continue;
+    if (Outcome added = AddSavedAccount(draft, saved); !added.ok()) return added;
+  }
+  return DeriveGrants(draft, [&](const Grantee& each) { return new_users.contains(each.name); });
 }
 
 Outcome ApplyTo(Draft& draft, const ChangeAccess& command, const EntryContext& entry) {

@@ -35,6 +35,7 @@ RetentionPolicySpec AutoCreatedPolicy(const Draft& draft) {
 Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext& entry) {
   if (command.name.empty()) return Rejected(text::kDatabaseNameRequired);
   if (command.name.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
+  if (Outcome free = CheckNotBeingRestored(draft, command.name); !free.ok()) return free;
   NamedList<Database>& databases = draft.state.databases;
   std::optional<Ordinal> place = databases.OrdinalOf(command.name);
   Database database;
@@ -85,6 +86,7 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext&) {
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
+  if (Outcome kept = KeepRestores(draft); !kept.ok()) return kept;
   KeepMetaNodeOrder(draft);
   return KeepAccess(draft, users_before);
 }

@@ -60,6 +60,17 @@ void RecordCopy(Draft& draft, ShardId shard, NodeId node, CopyOrigin origin,
 void DropCopyRecord(Draft& draft, ShardId shard, NodeId node);
 void DropCopyRecords(Draft& draft, NodeId node);
 
+// apply_restore.cc
+Outcome ApplyTo(Draft& draft, const BeginRestore& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const HoldRestore& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const FinishRestore& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const AbortRestore& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RecordBackup& command, const EntryContext& entry);
+/// Rejects a name that an open restore has reserved.
+Outcome CheckNotBeingRestored(const Draft& draft, const std::string& database);
+/// After SetData: keeps the reservations of open restores, or rejects metadata that breaks one.
+Outcome KeepRestores(Draft& draft);
+
 // apply_query.cc
 Outcome ApplyTo(Draft& draft, const CreateContinuousQuery& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const DropContinuousQuery& command, const EntryContext& entry);
@@ -74,6 +85,8 @@ Outcome ApplyTo(Draft& draft, const SetAdminPrivilege& command, const EntryConte
 // apply_access.cc
 Outcome ApplyTo(Draft& draft, const ChangeAccess& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RestoreAccess& command, const EntryContext& entry);
+/// Adds the users and roles of a backup whose names are free.
+Outcome AddMissingUsers(Draft& draft, const FinishRestore& command, const EntryContext& entry);
 
 // apply_subscription.cc
 Outcome ApplyTo(Draft& draft, const CreateSubscription& command, const EntryContext& entry);

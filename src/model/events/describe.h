@@ -64,7 +64,8 @@ void ForEachPair(const List& before, const List& after, const Visit& visit) {
 using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
-               RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica>;
+               RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
+               HoldRestore>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -119,6 +120,12 @@ void Describe(EventScope& scope, const SetNodeLabels& command);
 void Describe(EventScope& scope, const RestoreNodeLabels& command);
 void Describe(EventScope& scope, const SetNodeDraining& command);
 void Describe(EventScope& scope, const SetZoneLabel& command);
+
+// describe_restores.cc
+void Describe(EventScope& scope, const BeginRestore& command);
+void Describe(EventScope& scope, const FinishRestore& command);
+void Describe(EventScope& scope, const AbortRestore& command);
+void Describe(EventScope& scope, const RecordBackup& command);
 
 template <typename T>
 concept DescribedCommand =

@@ -180,6 +180,47 @@ void Read(Line& l, ForgetCopies& c) {
 void Read(Line& l, RefillReplica& c) {
   c = {JobId(l.Number("job")), l.Number("task"), NodeId(l.Number("from")), NodeId(l.Number("to"))};
 }
+/// Each db=NAME has the policy "rp" with one group of `shards` shards, and one continuous query.
+void Read(Line& l, BeginRestore& c) {
+  c = {l.Text("source"),
+       "backup",
+       l.NumberOr("runner", 1),
+       l.MaybeDuration("hold").value_or(0),
+       {},
+       ReadNodes(l, "absent")};
+  const auto replicas = static_cast<std::uint32_t>(l.NumberOr("replicas", 1));
+  const std::uint64_t shards = l.NumberOr("shards", 1);
+  constexpr std::int64_t kGroupDuration = 3'600'000'000'000;
+  ShardId source;
+  for (const std::string& name : l.Texts("db")) {
+    RestoredGroup group{.end_time = kGroupDuration};
+    while (group.shards.size() < shards) group.shards.push_back({source = source.Next()});
+    c.databases.push_back(
+        {name, "rp", {{"rp", 0, kGroupDuration, replicas, {group}}}, {{"cq", "SELECT"}}});
+  }
+}
+void Read(Line& l, HoldRestore& c) {
+  c = {l.Number("id"), l.NumberOr("runner", 1), l.MaybeDuration("hold").value_or(0),
+       l.Flag("renewal")};
+}
+/// Every user and role gets the permissions, and every account has all the roles.
+void Read(Line& l, FinishRestore& c) {
+  c = {l.Number("id"), l.NumberOr("runner", 1)};
+  const Permissions permissions = ReadPermissions(l);
+  const std::vector<std::string> roles = l.Texts("role");
+  for (const std::string& name : l.Texts("user")) {
+    c.users.push_back({name, "saved", false, permissions});
+  }
+  for (const std::string& name : roles) c.roles.push_back({name, permissions, {}, false});
+  for (const std::string& name : l.Texts("account")) c.accounts.push_back({name, {}, roles, true});
+}
+void Read(Line& l, AbortRestore& c) {
+  c = {l.Number("id"), l.NumberOr("runner", 1), ReadNodes(l, "unreached")};
+}
+void Read(Line& l, RecordBackup& c) {
+  c = {l.Text("name"), l.MaybeText("selection").value_or(""), l.NumberOr("shards", 0),
+       l.NumberOr("bytes", 0), l.NumberOr("doubts", 0)};
+}
 void Read(Line& l, SetBarrier& c) { c = {l.Number("token")}; }
 
 void Read(Line& l, RegisterMember& c) {

@@ -10,6 +10,7 @@
 
 #include "model/copy_records.h"
 #include "model/placement.h"
+#include "model/restores.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::model::transcript {
@@ -223,6 +224,18 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
                     Shown("node", record.node.value()) +
                     Shown("origin", std::string(Name(record.origin))));
   });
+  const Restores& restores = RestoresOf(cluster);
+  if (restores.last_complete_backup != 0) {
+    lines.push_back("backup at=" + std::to_string(restores.last_complete_backup));
+  }
+  for (const OpenRestore& restore : restores.open) {
+    lines.push_back("restore" + Shown("id", restore.id) + Shown("runner", restore.runner));
+    ForEachRestoredShard(restore.plan->databases, [&](auto& database, auto&, auto& shard) {
+      std::string line = "reserved" + Shown("in", database.name) + Shown("shard", shard.id.value());
+      for (const NodeId owner : shard.owners) line += Shown("owner", owner.value());
+      lines.push_back(line);
+    });
+  }
   for (const Ref<ShardJob>& job : JobsOf(cluster).jobs) {
     lines.push_back("job" + Shown("id", job->id.value()) +
                     Shown("kind", std::string(Name(job->kind))) +

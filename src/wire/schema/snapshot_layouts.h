@@ -15,9 +15,11 @@
 #include "base/strong_id.h"
 #include "model/cluster.h"
 #include "model/node.h"
+#include "model/restores.h"
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/event_layouts.h"
+#include "wire/schema/restore_layouts.h"
 #include "wire/schema/shard_job_layouts.h"
 
 namespace almanac::wire {
@@ -45,6 +47,9 @@ enum class RecordKind : std::uint32_t {
   kCopyRecord = 34,
   kAccount = 40,
   kRole = 41,
+  kRestores = 50,
+  kOpenRestore = 51,
+  kRestorePlan = 52,
 };
 
 template <>
@@ -121,6 +126,36 @@ struct Layout<model::ClientSession> {
   static constexpr auto kRows = std::tuple{
       Required(1, "client", &T::client), Required(2, "last_used", &T::last_used),
       Required(3, "forgotten_below", &T::forgotten_below), Repeated(4, "outcomes", &T::outcomes)};
+};
+
+template <>
+struct Layout<model::Restores> {
+  using T = model::Restores;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "last_id", &T::last_id),
+                 Required(2, "last_complete_backup", &T::last_complete_backup)};
+};
+
+template <>
+struct Layout<model::OpenRestore> {
+  using T = model::OpenRestore;
+  static constexpr auto kRows = std::tuple{Required(1, "id", &T::id),
+                                           Required(2, "source", &T::source),
+                                           Required(3, "backup", &T::backup),
+                                           Required(4, "runner", &T::runner),
+                                           Required(5, "held_until", &T::held_until),
+                                           Required(6, "held_until_wall", &T::held_until_wall),
+                                           Required(7, "begun_at", &T::begun_at),
+                                           Required(8, "shards_after", &T::shards_after),
+                                           Required(9, "last_shard", &T::last_shard),
+                                           Required(10, "groups_after", &T::groups_after),
+                                           Required(11, "last_group", &T::last_group)};
+};
+
+template <>
+struct Layout<model::RestorePlan> {
+  using T = model::RestorePlan;
+  static constexpr auto kRows = std::tuple{Repeated(1, "databases", &T::databases)};
 };
 
 struct SnapshotEndMessage {
