@@ -16,6 +16,7 @@ pkg_check_modules(crypt REQUIRED IMPORTED_TARGET libcrypt)
 pkg_check_modules(deflate REQUIRED IMPORTED_TARGET libdeflate)
 if(PROJECT_IS_TOP_LEVEL)  # The client library needs none of these.
   find_package(ZLIB REQUIRED)
+  pkg_check_modules(snappy REQUIRED IMPORTED_TARGET snappy)
   find_package(tomlplusplus CONFIG REQUIRED)
   find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
   find_package(mimalloc CONFIG REQUIRED)
