@@ -725,6 +725,74 @@ paths:
         "409": {$ref: "#/components/responses/Error"}
         "500": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /restores:
+    get:
+      operationId: restores
+      summary: The open restores of points; with `id`, one restore and its shards.
+      x-right: admin
+      parameters:
+        - {name: id, in: query, schema: {type: integer}}
+      responses:
+        "200":
+          description: The leader's current state.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - {$ref: "#/components/schemas/OpenRestore"}
+                  - type: object
+                    required: [restores]
+                    properties: {restores: {type: array, items: {$ref: "#/components/schemas/OpenRestore"}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/Error"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: changeRestore
+      summary: Executes a BeginRestore, HoldRestore, FinishRestore or AbortRestore command of command.proto.
+      description: 404 if the restore is not open, 409 if a name is in use, and 423 if another process holds the restore.
+      x-right: admin
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: The restore has begun, or continues.
+          headers: *answered
+          content: {application/json: {schema: {type: object, required: [id], properties: {id: {type: integer}}}}}
+        "204": {description: Any other command was applied., headers: *answered}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/Error"}
+        "409": {$ref: "#/components/responses/Error"}
+        "423": {$ref: "#/components/responses/Error"}
+        "500": {$ref: "#/components/responses/Error"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /backups:
+    post:
+      operationId: recordBackup
+      summary: Records a finished backup of points as an event. Without doubts and a selection, it counts as complete.
+      x-right: admin
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [name, shards, bytes, doubts]
+              properties:
+                name: {type: string, description: The manifest's file name.}
+                shards: {type: integer}
+                bytes: {type: integer}
+                doubts: {type: integer}
+                selection: {type: string, description: What the backup was limited to.}
+      responses: *done
   /truncate-shards:
     post:
       operationId: truncateShards
@@ -1236,6 +1304,25 @@ components:
       properties: {error: {type: string}}
       additionalProperties: false
     Command: {type: string, contentMediaType: application/protobuf, description: Command of proto/.}
+    OpenRestore:
+      type: object
+      required: [id, backup, source, databases, begun, running]
+      properties:
+        id: {type: integer}
+        backup: {type: string}
+        source: {type: string, description: A digest of the backup and the options; a repetition has the same.}
+        databases: {type: array, items: {type: string}}
+        begun: {type: string, format: date-time}
+        running: {type: boolean, description: A process holds the restore.}
+        shards:
+          type: array
+          items:
+            type: object
+            required: [id, source, owners]
+            properties:
+              id: {type: integer}
+              source: {type: integer, description: The shard's id in the backup.}
+              owners: {type: array, items: {type: integer}}
     CommandResponse: {type: string, contentMediaType: application/protobuf, description: "Response of proto/: Error or Index."}
     State: {type: string, contentMediaType: application/protobuf, description: Data of proto/.}
     Time: {type: string, format: date-time}

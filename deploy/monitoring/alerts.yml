@@ -136,6 +136,18 @@ groups:
           description: Find the job, then run influxd-ctl jobs show ID to see what it waits for.
           command: influxd-ctl jobs
 
+      # For daily backups. Before the first backup, the time counts from the start of the oldest server.
+      - alert: AlmanacBackupMissing
+        expr: >-
+          time() - (max by (job) (almanac_last_complete_backup_timestamp_seconds != 0)
+          or min by (job) (almanac_start_time_seconds)) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no complete backup for over 26 hours"
+          description: A backup with doubts or of a selection does not count. Check the log of the scheduled backup.
+          command: influxd-ctl events -since 48h
+
       - alert: AlmanacCertificateExpiring
         expr: min by (job) (almanac_certificate_expiry_time_seconds) - time() < 14 * 86400
         for: 5m

@@ -49,8 +49,8 @@ constexpr std::size_t kPollBodyBytesMax = 4 * limits::kKiB;
 
 std::size_t BodyBytesMax(std::string_view path) {
   if (path == "/") return kPollBodyBytesMax;
-  return path == "/execute" || path == "/restore" ? limits::kExecuteBodyBytesMax
-                                                  : limits::kBodyBytesMax;
+  const bool has_metadata = path == "/execute" || path == "/restore" || path == "/restores";
+  return has_metadata ? limits::kExecuteBodyBytesMax : limits::kBodyBytesMax;
 }
 
 /// Of a Raft address that a member is about to move to.

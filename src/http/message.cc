@@ -38,6 +38,7 @@ constexpr Reason kReasons[] = {
     {414, "Request URI Too Long"},
     {415, "Unsupported Media Type"},
     {417, "Expectation Failed"},
+    {423, "Locked"},
     {429, "Too Many Requests"},
     {431, "Request Header Fields Too Large"},
     {500, "Internal Server Error"},

@@ -18,6 +18,7 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
+#include "model/restores.h"
 #include "testing/kits/samples.h"
 #include "wire/data_codec.h"
 #include "wire/schema/data_layouts.h"
@@ -98,6 +99,25 @@ TEST(SnapshotCodec, RestoringIsTheIdentity) {
   ExpectIdentity(*model::EmptyCluster());
   ExpectIdentity(*model::BootstrapCluster(model::GroupId{7}, "h:8091", "h:8089"));
   ExpectIdentity(*FullCluster());
+}
+
+TEST(SnapshotCodec, KeepsOpenRestoresAndTheLastBackup) {
+  const model::RestoredGroup group{
+      ShardGroupId(8), -3, 4, 0, {{ShardId(1), ShardId(6), {NodeId(2)}}}};
+  const model::Ref plan(
+      model::RestorePlan{{{"db", "rp", {{"rp", 1, 2, 3, {group}}}, {{"q", "t"}}}}});
+  model::PrivateState state;
+  state.feature_level = model::FeatureLevel::kShardFiles;
+  state.restores = std::make_shared<const model::Restores>(model::Restores{
+      9,
+      10,
+      {{1, "s", "b", 2, 3, 4, 11, ShardId(5), ShardId(6), ShardGroupId(7), ShardGroupId(8), plan},
+       {.id = 9}}});
+  const model::Cluster cluster({}, state);
+  ExpectIdentity(cluster);
+  for (const std::uint64_t id : {5U, 6U, 7U}) {
+    EXPECT_EQ(model::IsReservedByRestore(cluster, ShardId(id)), id == 6);
+  }
 }
 
 TEST(SnapshotCodec, TheEpochIsATimeLikeAnyOther) {

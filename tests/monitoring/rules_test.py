@@ -21,6 +21,7 @@ A, B, C = SERVERS = ("a:8091", "b:8091", "c:8091")
 NODE = 'id="4",address="d:8088"'
 LEADER = 'role="leader"'
 DAY = 86400
+LAST_BACKUP = "almanac_last_complete_backup_timestamp_seconds"
 
 Alert = collections.namedtuple("Alert", "name labels summary command")
 #: No alert fires until `quiet` minutes after the fault began; `alerts` fire a minute later.
@@ -56,6 +57,7 @@ def healthy():
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
+                (LAST_BACKUP, "", 1), ("almanac_start_time_seconds", "", 1),
                 ("almanac_job_stalled_seconds", "", 0), ("almanac_certificate_expiry_time_seconds", "", 90 * DAY)):
             values[metric, server, labels] = value
     for server in (B, C):
@@ -108,6 +110,8 @@ UNREACHABLE = Alert("AlmanacMemberUnreachable", {"address": C}, f"The leader can
                     "influxd-ctl raft")
 NODE_DOWN = Alert("AlmanacDataNodeDown", {"id": "4", "address": "d:8088"}, "Data node d:8088 is down",
                   "influxd-ctl show -v")
+NO_BACKUP = Alert("AlmanacBackupMissing", {}, "almanac has had no complete backup for over 26 hours",
+                  "influxd-ctl events -since 48h")
 LEADERLESS = fault("almanac_raft_has_leader", 0) | fault("almanac_raft_role", 0, [A], LEADER)
 C_LAGS = fault("almanac_raft_peer_lag_entries", 101, [A], peer(C))
 C_IS_SILENT = C_LAGS | fault("almanac_raft_peer_active", 0, [A], peer(C))
@@ -151,6 +155,8 @@ FIRING = {
     "stuck job": Case(fault("almanac_job_stalled_seconds", 3601), 4,
                       [Alert("AlmanacJobStuck", {}, "A shard job of almanac has made no progress for over an hour",
                              "influxd-ctl jobs")]),
+    "old backup": Case(fault(LAST_BACKUP, -2 * DAY), 4, [NO_BACKUP]),
+    "never a backup": Case(fault(LAST_BACKUP, 0) | fault("almanac_start_time_seconds", -2 * DAY, [A]), 4, [NO_BACKUP]),
     "shared certificate expiring": Case(fault("almanac_certificate_expiry_time_seconds", 13 * DAY + 600), 4,
                                         [expiring(f"expires in 13d 0h 0m 0s; renew it on {A} {B} {C}")]),
     "one certificate expired": Case(fault("almanac_certificate_expiry_time_seconds", 1, [B]), 4,
@@ -164,6 +170,8 @@ SILENT = {
     "rolling restart": elections(3)
     | {("up", server, ""): f"1+0x{BEFORE + 3 * n} 0 0 1+0x{AFTER}" for n, server in enumerate(SERVERS)},
     "data node restart": blip("almanac_data_node_up", 3, NODE),
+    "new cluster without a backup": fault(LAST_BACKUP, 0),
+    "old servers with a recent backup": fault("almanac_start_time_seconds", -9 * DAY),
     "idle disk": syncs(B, 0, 0),
     "a follower lists a removed node": {("almanac_data_node_up", C, 'id="5",address="e:8088"'): always(0)},
     "just within every limit": syncs(B, 995, 5) | fault("almanac_raft_peer_lag_entries", 100, [A], peer(C))

@@ -5,7 +5,7 @@ almanac_library(server_api
     api.cc call.cc caught_up.cc request_id.cc stall_guard.cc streamed_reply.cc
     access/access_json.cc access/access_table.cc access/routes_user.cc access/user_operation.cc
     metadata/routes_backup.cc metadata/routes_browse.cc metadata/routes_events.cc metadata/routes_execute.cc
-    metadata/routes_lease.cc metadata/routes_read.cc metadata/routes_snapshot.cc
+    metadata/routes_lease.cc metadata/routes_read.cc metadata/routes_restores.cc metadata/routes_snapshot.cc
     servers/routes_announce.cc servers/routes_leadership.cc servers/routes_membership.cc servers/routes_meta_nodes.cc
     servers/routes_operate.cc servers/routes_removal.cc
     shards/job_parameters.cc shards/jobs_json.cc shards/orphaned_shards.cc shards/routes_census.cc shards/routes_data_nodes.cc

@@ -6,6 +6,7 @@
 
 #include "http/message.h"
 #include "model/cluster.h"
+#include "server/api/metadata/routes_restores.h"
 #include "server/api/routes.h"
 
 namespace almanac::server {
@@ -49,6 +50,9 @@ const std::vector<Route>& Routes() {
       {"GET", "/events", Right::kMonitor, WhenClosing::k503, kDebug, routes::GetEvents},
       {"GET", "/backup-extras", Right::kAdmin, WhenClosing::k503, kDebug, routes::GetBackupExtras},
       {"POST", "/restore", Right::kAdmin, WhenClosing::k503, kInfo, routes::RestoreBackup},
+      {"GET", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ShowRestores},
+      {"POST", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ChangeRestore},
+      {"POST", "/backups", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportBackup},
       {"GET", "/ping", Right::kNone, WhenClosing::kServe, kDebug, routes::Ping},
       {"GET", "/status", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::GetStatus},
       {"GET", "/peers", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Peers},

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/gather.h"
 
+#include "model/events/event.h"
+#include "model/restores.h"
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"
 
@@ -21,6 +23,19 @@ std::vector<std::string> SilentNodes(const HealthSources& sources, const model::
   look(MetaNodesOf(cluster));
   look(cluster.public_state().data_nodes->nodes);
   return silent;
+}
+
+/// By the wall clock, because cluster time stands still on a follower while no entry arrives.
+std::vector<IdleRestore> IdleRestores(const model::Cluster& cluster, WallTime now) {
+  std::vector<IdleRestore> idle;
+  for (const model::OpenRestore& restore : model::RestoresOf(cluster).open) {
+    if (now.unix_nanos < restore.held_until_wall) continue;
+    idle.push_back({restore.id, model::EventText(restore.backup), {}});
+    for (const model::RestoredDatabase& database : restore.plan->databases) {
+      idle.back().databases.push_back(model::EventText(database.name));
+    }
+  }
+  return idle;
 }
 
 }  // namespace
@@ -50,6 +65,7 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
   facts.census = sources.census.report();
+  facts.idle_restores = IdleRestores(*view->cluster, sources.clock.WallNow());
   return facts;
 }
 

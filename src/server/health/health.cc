@@ -256,6 +256,9 @@ Health Assess(const HealthFacts& facts) {
       health.reasons.push_back(std::move(reason));
     }
   }
+  for (const IdleRestore& restore : facts.idle_restores) {
+    health.reasons.push_back(IdleRestoreReason(restore));
+  }
   for (const HealthReason& reason : health.reasons) {
     health.verdict = std::max(health.verdict, reason.verdict);
   }

@@ -40,6 +40,13 @@ struct MemberFact {
   bool is_empty = false;
 };
 
+/// A restore on which no process is working.
+struct IdleRestore {
+  std::uint64_t id = 0;
+  std::string backup;
+  std::vector<std::string> databases;
+};
+
 struct HealthFacts {
   bool has_started = false;
   NodeState state = NodeState::kNew;
@@ -59,6 +66,7 @@ struct HealthFacts {
   std::vector<std::string> silent_nodes;
   std::string upgrade_blockers;  ///< The members that keep the feature level from rising.
   std::shared_ptr<const CensusReport> census;  ///< May be null.
+  std::vector<IdleRestore> idle_restores;
 };
 
 struct HealthReason {

@@ -47,4 +47,15 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   return reasons;
 }
 
+HealthReason IdleRestoreReason(const IdleRestore& restore) {
+  const std::string id = std::to_string(restore.id);
+  std::string text = "restore " + id + " of " + restore.backup + " was left open";
+  if (!restore.databases.empty()) text += "; it reserves database " + restore.databases.front();
+  if (restore.databases.size() > 1) {
+    text += " and " + std::to_string(restore.databases.size() - 1) + " more";
+  }
+  return {Verdict::kDegraded, "restore-open", text,
+          "repeat the restore command, or run influxd-ctl restore -abort " + id};
+}
+
 }  // namespace almanac::server

@@ -16,4 +16,6 @@ namespace almanac::server {
 /// Lost replicas only degrade the verdict: this server still serves.
 [[nodiscard]] std::vector<HealthReason> ShardReasons(const CensusReport& report);
 
+[[nodiscard]] HealthReason IdleRestoreReason(const IdleRestore& restore);
+
 }  // namespace almanac::server

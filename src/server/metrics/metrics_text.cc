@@ -13,6 +13,7 @@
 #include <prometheus/text_serializer.h>
 
 #include "base/log_queue.h"
+#include "model/restores.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"
@@ -188,6 +189,10 @@ void AddState(const MetricsSources& from, const store::View& view, Families& to)
   to.Gauge("data_nodes", "Number of data nodes.",
            Number(cluster.public_state().data_nodes->nodes.size()));
   to.Gauge("databases", "Number of databases.", Number(cluster.public_state().databases.size()));
+  to.Gauge(
+      "last_complete_backup_timestamp_seconds",
+      "End of the last backup of all points without doubts, in Unix seconds; 0 before the first.",
+      static_cast<double>(model::RestoresOf(cluster).last_complete_backup) / 1e9);
   const auto under_way = std::ranges::count_if(RemovalsOf(cluster), IsUnderWay);
   to.Gauge("removals", "Meta node removals in progress.", static_cast<double>(under_way));
   to.Gauge("leases_held", "Leases that have not expired.", static_cast<double>(held));
