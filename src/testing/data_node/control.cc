@@ -28,7 +28,7 @@ json::object StateOf(DataNode& node) {
   json::array purged;
   for (const NodeId gone : node.purged()) purged.emplace_back(gone.value());
   json::array shards;
-  for (const ShardId shard : node.disk().Shards()) shards.emplace_back(shard.value());
+  for (const auto& [id, shard] : node.store().shards()) shards.emplace_back(id.value());
   return {{"id", node.view().own_id().value()},
           {"index", node.view().index().value()},
           {"servers", ServersOf(node.servers())},

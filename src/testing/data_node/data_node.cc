@@ -6,6 +6,8 @@
 
 #include <utility>
 
+#include "testing/data_node/peer_records.h"
+
 namespace almanac::testing {
 namespace {
 
@@ -22,17 +24,19 @@ DataNodeAnswer PlainDataNodeAnswer(dn::RecordType request,
 DataNode::DataNode(DataNodeSettings settings, DataNodeEffects& effects)
     : settings_(std::move(settings)),
       effects_(effects),
-      disk_(effects.files(), effects.clock(), settings_.meta_directory, settings_.data_directory),
+      disk_(effects.files(), settings_.meta_directory, settings_.data_directory),
+      store_(settings_, effects),
       caller_(settings_, effects),
       view_(settings_.tcp_address),
       sender_(servers_, caller_, view_, effects),
       poll_(PollLoop::Parts{servers_, caller_, view_, disk_, effects, journal_},
             [this] { OnSnapshot(); }),
       querier_(settings_, servers_, view_, caller_, effects),
-      writer_(settings_, view_, disk_, effects) {}
+      writer_(settings_, view_, disk_, store_, effects) {}
 
 Status DataNode::Start() {
   if (Status opened = disk_.Open(); !opened) return opened;
+  store_.Open();
   auto servers = disk_.LoadServers();
   if (!servers) return tl::unexpected(servers.error());
   servers_ = std::move(*servers);
@@ -56,6 +60,8 @@ void DataNode::WhenServing(Task task) {
 }
 
 void DataNode::Handle(const DataNodeRequest& request, Answered done) {
+  if (request.type == kStatementRecord) return TakeStatement(request.message, done);
+  if (request.type == kCountRecord) return CountForPeer(request.message, done);
   requests_.push_back(request);
   switch (request.type) {
     case dn::RecordType::kWriteShard:
@@ -73,7 +79,7 @@ void DataNode::Handle(const DataNodeRequest& request, Answered done) {
     case dn::RecordType::kRemoveShard:
       return Remove(request.message, done);
     case dn::RecordType::kListShards:
-      return List(done);
+      return store_.WhenIdle([this, done] { List(done); });
     case dn::RecordType::kJoinCluster:
       return Join(request.message, std::move(done));
     case dn::RecordType::kLeaveCluster:

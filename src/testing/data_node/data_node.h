@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A data node as metadata servers see one: it joins, polls, announces itself, takes leases, makes
-// shard groups for its writes, copies and removes shards, and leaves. It stores, counts and reads
-// out points.
+// shard groups for its writes, copies and removes shards, and leaves. It stores points in TSM
+// files, and counts and deletes them.
 //
 // Layer: testing. Behaviour only: what it does to the world goes through DataNodeEffects, what
 // others ask of it comes in by its calls.
@@ -90,6 +90,10 @@ class DataNode {
   void Write(PointBatch batch, const Done& done);
   /// Reads each shard from one owner: this node if it is one, otherwise the first that answers.
   void Count(const PointSelection& selection, const Counted& done);
+  /// Executes a statement for which IsDeleteStatement() holds on every data node. It changes no
+  /// metadata.
+  void DeleteEverywhere(const std::string& statement, const std::string& database,
+                        const Done& done);
   void Execute(const model::Command& command, Done done) {
     sender_.Execute(command, std::move(done));
   }
@@ -98,7 +102,7 @@ class DataNode {
   [[nodiscard]] const DataNodeSettings& settings() const { return settings_; }
   [[nodiscard]] const MetadataView& view() const { return view_; }
   [[nodiscard]] const PollLoop& poll() const { return poll_; }
-  [[nodiscard]] DataNodeDisk& disk() { return disk_; }
+  [[nodiscard]] ShardStore& store() { return store_; }
   [[nodiscard]] const std::vector<std::string>& servers() const { return servers_; }
   /// What happened to it, in order: for people.
   [[nodiscard]] const std::vector<std::string>& journal() const { return journal_; }
@@ -135,23 +139,29 @@ class DataNode {
   void List(const Answered& done);
   void Remove(const std::string& message, const Answered& done);
   void Copy(const std::string& message, const Answered& done);
-  void EndCopy();
   void PurgeHandoff(const std::string& message, const Answered& done);
   void Backup(const std::string& message, const Answered& done);
   // Contents (data_node_contents.cc).
-  void ReadValues(const std::string& message, const Answered& done);
   void ListMeasurements(const std::string& message, const Answered& done);
-  void ListTagKeys(const std::string& message, const Answered& done);
   void TakePoints(const std::string& message, const Answered& done);
+  void TakeStatement(const std::string& message, const Answered& done);
+  void CountForPeer(const std::string& message, const Answered& done);
+  void CountHere(ShardId id, const PointSelection& selection, const Counted& done);
+  // Reads through the index (read_filter.cc).
+  void ReadValues(const std::string& message, const Answered& done);
+  void ListTagKeys(const std::string& message, const Answered& done);
+  // Deletes (data_node_deletes.cc).
+  void DeleteHere(const std::string& text, const std::string& database, const Done& done);
   // Points (data_node_points.cc).
   void WriteToShards(const PointBatch& batch, const Done& done);
-  void CountRemote(const std::shared_ptr<Counting>& counting, std::size_t owner);
+  void CountNext(const std::shared_ptr<Counting>& counting, std::size_t owner);
 
   const DataNodeSettings settings_;
   DataNodeEffects& effects_;
   std::vector<std::string> servers_;
   std::vector<std::string> journal_;
   DataNodeDisk disk_;
+  ShardStore store_;
   MetaCaller caller_;
   MetadataView view_;
   CommandSender sender_;
@@ -161,11 +171,12 @@ class DataNode {
   DataNodeScript script_;
   bool is_serving_ = false;
   std::vector<Task> until_serving_;
-  int copies_under_way_ = 0;
-  std::vector<Answered> listings_behind_copies_;
   std::vector<NodeId> purged_;
   std::vector<DataNodeRequest> requests_;
 };
+
+/// Whether the statement deletes points, a policy or a database.
+[[nodiscard]] bool IsDeleteStatement(std::string_view statement);
 
 /// An answer that reports failure, or success without a body.
 [[nodiscard]] DataNodeAnswer PlainDataNodeAnswer(wire::data_node::RecordType request,

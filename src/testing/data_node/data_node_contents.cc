@@ -5,9 +5,9 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/text/hex.h"
-#include "model/lookups.h"
+#include "base/numbers.h"
 #include "testing/data_node/data_node.h"
+#include "testing/data_node/peer_records.h"
 
 namespace almanac::testing {
 
@@ -16,56 +16,63 @@ namespace dn = wire::data_node;
 void DataNode::TakePoints(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeWriteShardRequest(message);
   if (!request) return done({});
-  std::vector<std::string> lines;
+  std::vector<Point> points;
   for (const std::string& bytes : request->points) {
-    const auto values = dn::DecodePoint(bytes).and_then(ValuesOf);
-    CHECK(values && !values->back().first.field.empty(), "a real node crashes on this point");
-    lines.push_back(HexEncode(bytes));
+    auto point = dn::DecodePoint(bytes);
+    const StoredValues values = point ? StoredValuesOf(*point) : StoredValues();
+    CHECK(
+        !values.empty() && values.back().first != point->series + std::string(tsm::kFieldSeparator),
+        "a real node crashes on this point");
+    points.push_back(std::move(*point));
   }
-  const bool is_dropped =
-      !disk_.Holds(request->shard) && (request->database.empty() || request->policy.empty());
-  const Status written = is_dropped ? Status() : disk_.Write(request->shard, lines);
-  const auto answer =
-      written ? dn::WriteShardAnswer{} : dn::WriteShardAnswer{1, written.error().message};
-  done({dn::EncodeAnswer(answer), {}});
-}
-
-void DataNode::ReadValues(const std::string& message, const Answered& done) {
-  const auto request = dn::DecodeReadShardRequest(message);
-  if (!request) return done({});
-  std::optional<std::string> error;
-  if (view_.FindDatabase(request->database) == nullptr) {
-    error = dn::kNoDatabaseError;
-  } else if (view_.ResolvePolicy(request->database, request->policy).empty()) {
-    error = "invalid retention policy";
-  }
-  DataNodeAnswer answer = PlainDataNodeAnswer(dn::RecordType::kReadShard, error);
-  if (!error && !request->shards.empty() && disk_.Holds(request->shards.front())) {
-    answer.bytes += disk_.Contents(request->shards.front()).EncodeStream(request->span);
-  }
-  done(std::move(answer));
+  store_.Write({request->shard, request->database, request->policy}, std::move(points),
+               [done](const Status& written) {
+                 done({OutcomeRecord(dn::RecordType::kWriteShard, written), {}});
+               });
 }
 
 void DataNode::ListMeasurements(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeMeasurementNamesRequest(message);
   if (!request) return done({});
-  std::set<std::string> names;
-  for (const ShardId shard : disk_.Shards()) {
-    const model::ShardView place = view_.FindShard(shard);
-    if (place && place.database->name == request->database) {
-      names.merge(disk_.Contents(shard).Measurements());
+  store_.WhenUnlocked([this, database = request->database, done] {
+    std::set<std::string> names;
+    for (const auto& [id, shard] : store_.shards()) {
+      if (shard.place().database != database) continue;
+      for (const auto& series : shard.index().series())
+        names.insert(ParseSeries(series).measurement);
     }
-  }
-  dn::MeasurementNamesAnswer answer;
-  answer.names.assign(names.begin(), names.end());
-  done({dn::EncodeAnswer(answer), {}});
+    dn::MeasurementNamesAnswer answer;
+    answer.names.assign(names.begin(), names.end());
+    done({dn::EncodeAnswer(answer), {}});
+  });
 }
 
-void DataNode::ListTagKeys(const std::string& message, const Answered& done) {
-  const auto request = dn::DecodeTagKeysRequest(message);
-  if (!request || request->shards.empty()) return done({});
-  const std::string keys = disk_.Contents(request->shards.front()).TagKeysJson();
-  done({dn::EncodeAnswer(dn::TagKeysAnswer{keys, std::nullopt}), {}});
+void DataNode::TakeStatement(const std::string& message, const Answered& done) {
+  const std::vector<std::string> texts = TextsIn(message, 2);
+  DeleteHere(texts[0], texts[1], [done](const Status& deleted) {
+    done({OutcomeRecord(kStatementRecord, deleted), {}});
+  });
+}
+
+void DataNode::CountForPeer(const std::string& message, const Answered& done) {
+  const std::vector<std::string> texts = TextsIn(message, 3);
+  CountHere(ShardId(ParseUnsigned(texts[0]).value_or(0)), {"", "", texts[1], texts[2]},
+            [done](const Result<std::uint64_t>& count) {
+              done({std::to_string(count.value_or(0)), {}});
+            });
+}
+
+void DataNode::CountHere(ShardId id, const PointSelection& selection, const Counted& done) {
+  store_.WithShard(id, [selection, done](const StoredShard* shard) {
+    std::uint64_t count = 0;
+    for (const auto& [key, by_time] : shard == nullptr ? KeyedValues() : shard->Query()) {
+      const auto [series, field] = SplitKey(key);
+      if (field == selection.field && ParseSeries(series).measurement == selection.measurement) {
+        count += by_time.size();
+      }
+    }
+    done(count);
+  });
 }
 
 }  // namespace almanac::testing

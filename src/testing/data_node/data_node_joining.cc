@@ -127,7 +127,7 @@ void DataNode::Leave(Instant deadline, Answered done) {
 }
 
 void DataNode::Reset() {
-  disk_.Wipe();
+  store_.Wipe();
   if (const Status purged = writer_.PurgeAll(); !purged) journal_.push_back(purged.error().message);
   view_.Forget();
   poll_.Restart();

@@ -5,8 +5,10 @@
 #include <map>
 #include <utility>
 
+#include "base/numbers.h"
 #include "model/lookups.h"
 #include "testing/data_node/data_node.h"
+#include "testing/data_node/peer_records.h"
 
 namespace almanac::testing {
 
@@ -37,12 +39,12 @@ void DataNode::Write(PointBatch batch, const Done& done) {
 }
 
 void DataNode::WriteToShards(const PointBatch& batch, const Done& done) {
-  std::map<ShardId, std::pair<model::Shard, std::vector<std::string>>> by_shard;
+  std::map<ShardId, std::pair<model::Shard, std::vector<Point>>> by_shard;
   for (const Point& point : batch.points) {
     const auto& shards = view_.FindGroup(batch.database, batch.policy, point.time)->shards;
     const model::Shard& shard = shards[ShardPosition(point, shards.size())];
     by_shard[shard.id].first = shard;
-    by_shard[shard.id].second.push_back(ShardContents::LineOf(point));
+    by_shard[shard.id].second.push_back(point);
   }
   if (by_shard.empty()) return done({});
   // The first failure or the last success ends the write.
@@ -61,7 +63,7 @@ void DataNode::WriteToShards(const PointBatch& batch, const Done& done) {
 struct DataNode::Counting {
   PointSelection selection;
   Counted done;
-  std::vector<model::Shard> remote;  ///< Shards not read yet; the last one is next.
+  std::vector<model::Shard> unread;  ///< Shards not read yet; the last one is next.
   std::uint64_t total = 0;
 };
 
@@ -78,34 +80,34 @@ void DataNode::Count(const PointSelection& selection, const Counted& done) {
   const auto counting = std::make_shared<Counting>(Counting{selection, done, {}, 0});
   const auto visit = [&](const model::ShardGroup& group) {
     for (const model::Shard& shard : group.shards) {
-      if (shard.owners.Contains(view_.own_id())) {
-        counting->total += disk_.Contents(shard.id).Count(selection.measurement, selection.field);
-      } else if (!shard.owners.empty()) {
-        counting->remote.push_back(shard);
-      }
+      if (!shard.owners.empty()) counting->unread.push_back(shard);
     }
   };
   model::ForEachGroupIn(policy->shard_groups, model::kMinTime, model::kMaxTime, visit);
-  CountRemote(counting, 0);
+  CountNext(counting, 0);
 }
 
-void DataNode::CountRemote(const std::shared_ptr<Counting>& counting, std::size_t owner) {
-  if (counting->remote.empty()) return counting->done(counting->total);
-  const model::Shard& shard = counting->remote.back();
-  const wire::data_node::BackupShardRequest request{shard.id, std::nullopt};
-  effects_.Dial(view_.TcpAddressOf(shard.owners[owner].node_id),
-                wire::data_node::kHeaderByte + wire::data_node::EncodeRequest(request),
-                [this, counting, owner](const Result<std::string>& content) {
-                  if (content) {
-                    counting->total += ShardContents::Parse(*content).Count(
-                        counting->selection.measurement, counting->selection.field);
-                    counting->remote.pop_back();
-                    return CountRemote(counting, 0);
-                  }
-                  if (owner + 1 < counting->remote.back().owners.size()) {
-                    return CountRemote(counting, owner + 1);
-                  }
-                  counting->done(tl::unexpected(content.error()));
+void DataNode::CountNext(const std::shared_ptr<Counting>& counting, std::size_t owner) {
+  if (counting->unread.empty()) return counting->done(counting->total);
+  const model::Shard& shard = counting->unread.back();
+  const PointSelection& selection = counting->selection;
+  const Counted add = [this, counting, owner](const Result<std::uint64_t>& count) {
+    if (count) {
+      counting->total += *count;
+      counting->unread.pop_back();
+      return CountNext(counting, 0);
+    }
+    if (owner + 1 < counting->unread.back().owners.size()) return CountNext(counting, owner + 1);
+    counting->done(count);
+  };
+  if (shard.owners.Contains(view_.own_id())) return CountHere(shard.id, selection, add);
+  const std::string record = TextsRecord(
+      kCountRecord, {std::to_string(shard.id.value()), selection.measurement, selection.field});
+  effects_.Dial(view_.TcpAddressOf(shard.owners[owner].node_id), PeerCall(record),
+                [add](const Result<std::string>& text) {
+                  if (!text) return add(tl::unexpected(text.error()));
+                  if (const auto count = ParseUnsigned(*text)) return add(*count);
+                  add(Fail(ErrorCode::kUnavailable, "the owner sent no count"));
                 });
 }
 

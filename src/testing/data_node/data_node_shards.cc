@@ -14,23 +14,24 @@ namespace {
 namespace dn = wire::data_node;
 namespace json = boost::json;
 
-constexpr std::string_view kPoints = "points";
+std::optional<std::string> ErrorOf(const Status& status) {
+  return status ? std::nullopt : std::optional(status.error().message);
+}
 
 }  // namespace
 
 void DataNode::List(const Answered& done) {
-  if (copies_under_way_ > 0) return listings_behind_copies_.push_back(done);
   if (script_.list_error) {
     return done({dn::EncodeAnswer(dn::ListShardsAnswer{"null", script_.list_error}), {}});
   }
   json::object shards;
-  for (const ShardId shard : disk_.Shards()) {
-    shards[std::to_string(shard.value())] =
+  for (const auto& [id, shard] : store_.shards()) {
+    shards[std::to_string(id.value())] =
         json::object{{"id", view_.own_id().value()},
                      {"tcpAddr", settings_.tcp_address},
-                     {"state", "hot"},
-                     {"last-modified", FormatGoTime(disk_.LastModified(shard))},
-                     {"size", disk_.Size(shard)},
+                     {"state", shard.is_cold() ? "cold" : "hot"},
+                     {"last-modified", FormatGoTime(shard.LastModified())},
+                     {"size", shard.Size()},
                      {"err", ""}};
   }
   for (const auto& [shard, text] : script_.listed) {
@@ -42,9 +43,13 @@ void DataNode::List(const Answered& done) {
 void DataNode::Remove(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeRemoveShardRequest(message);
   if (!request) return done({});
-  std::optional<std::string> error = script_.remove_error;
-  if (!error && !disk_.Drop(request->shard) && !script_.is_obliging) error = "shard not found";
-  done(PlainDataNodeAnswer(dn::RecordType::kRemoveShard, error));
+  const auto answer = [done](const std::optional<std::string>& error) {
+    done(PlainDataNodeAnswer(dn::RecordType::kRemoveShard, error));
+  };
+  if (script_.remove_error) return answer(script_.remove_error);
+  store_.Remove(request->shard, [this, answer](const Status& removed) {
+    answer(script_.is_obliging ? std::nullopt : ErrorOf(removed));
+  });
 }
 
 void DataNode::Copy(const std::string& message, const Answered& done) {
@@ -54,44 +59,34 @@ void DataNode::Copy(const std::string& message, const Answered& done) {
     done(PlainDataNodeAnswer(dn::RecordType::kCopyShard, error));
   };
   if (script_.copy_error) return answer(script_.copy_error);
-  const ShardId shard = request->shard;
-  const auto restore = [this, shard, answer](std::string_view content) {
-    const Status held = disk_.Hold(shard, content);
-    answer(held ? std::nullopt : std::optional(held.error().message));
+  const ShardPlace place{request->shard, request->database, request->policy};
+  const Done report = [answer](const Status& status) { answer(ErrorOf(status)); };
+  if (script_.is_obliging) return store_.Write(place, {{"m", "v=1", 0}}, report);
+  const Done fetch = [this, copy = *request, report](const Status& locked) {
+    if (!locked) return report(locked);
+    effects_.Dial(
+        copy.host,
+        dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{copy.shard, copy.since}),
+        [this, shard = copy.shard, report](const Result<std::string>& tar) {
+          // An empty response counts as a copy, of nothing.
+          const Status restored = store_.EndUpload(shard, tar.value_or(""));
+          report(tar ? restored : tl::unexpected(tar.error()));
+        });
   };
-  if (script_.is_obliging) return restore(kPoints);
-  // Made before anything has come, and kept if nothing does.
-  if (!disk_.Holds(shard)) {
-    if (const Status made = disk_.Hold(shard, ""); !made) return answer(made.error().message);
-  }
-  ++copies_under_way_;
-  effects_.Dial(request->host,
-                dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, request->since}),
-                [this, answer, restore](const Result<std::string>& stream) {
-                  if (!stream) {
-                    answer(stream.error().message);
-                  } else if (stream->empty()) {
-                    // Nothing at all counts as a copy, of nothing.
-                    answer(std::nullopt);
-                  } else {
-                    // Replaces the shard's one file, as a real node replaces files of the same
-                    // name.
-                    restore(*stream);
-                  }
-                  EndCopy();
-                });
-}
-
-void DataNode::EndCopy() {
-  if (--copies_under_way_ > 0) return;
-  for (const Answered& done : std::exchange(listings_behind_copies_, {})) List(done);
+  // The shard is created before anything has arrived, and kept if nothing does.
+  store_.Create(place, [this, place, fetch](const Status& created) {
+    if (!created) return fetch(created);
+    store_.BeginUpload(place.id, fetch);
+  });
 }
 
 void DataNode::Backup(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeBackupShardRequest(message);
   if (!request) return done({});
-  // The connection's end is all that the other side hears of a shard that isn't there.
-  done({disk_.Read(request->shard).value_or(""), {}});
+  store_.WithShard(request->shard, [since = request->since, done](StoredShard* shard) {
+    // An error shows only as an empty response.
+    done({shard == nullptr ? "" : shard->Backup(since.value_or(-1)).value_or(""), {}});
+  });
 }
 
 void DataNode::PurgeHandoff(const std::string& message, const Answered& done) {

@@ -442,9 +442,9 @@ TEST_F(DataNodeSection9, P7SuccessesHaveNoValue) {
       Send(Record(dn::EncodeRequest(dn::CopyShardRequest{"d2:8088", "db", "rp", ShardId(3), {}})));
   auto [asked, heard] = world_.TakeDial();
   EXPECT_EQ(asked, Record(dn::EncodeRequest(dn::BackupShardRequest{ShardId(3), {}})));
-  heard("content");
+  heard(std::string(tsm::TarEndMark()));
   EXPECT_EQ(copy.All(), "\x22" + nothing);
-  EXPECT_EQ(node_->disk().Read(ShardId(3)), "content");
+  EXPECT_TRUE(node_->store().shards().contains(ShardId(3)));
   const Port& leave = Send(Record(dn::EncodeBareRequest(dn::RecordType::kLeaveCluster)));
   world_.Take("/?index=3").done(Snapshot{.index = MetaIndex(4)}.Respond());
   world_.Advance(milliseconds(100));
@@ -476,13 +476,13 @@ TEST_F(DataNodeSection9, P8AnOlderStateIsTakenAsWell) {
 
 TEST_F(DataNodeSection9, LeavesWithItsPollOutstandingAndComesBackAsAGhostIfThatIsAnswered) {
   StartJoined();
-  ASSERT_TRUE(node_->disk().Hold(ShardId(1), "points"));
+  node_->store().Create({ShardId(1), "db", "rp"}, [](const Status& made) { EXPECT_TRUE(made); });
   const Port& leave = Send(Record(dn::EncodeBareRequest(dn::RecordType::kLeaveCluster)));
   world_.Take("/?index=3").done(Snapshot{.index = MetaIndex(4)}.Respond());
   world_.Advance(milliseconds(100));
   EXPECT_TRUE(leave.is_ended);
   EXPECT_EQ(ClientJson(), "{\"MetaServers\":null}\n");
-  EXPECT_TRUE(node_->disk().Shards().empty());
+  EXPECT_TRUE(node_->store().shards().empty());
   HeldCall outstanding = world_.Take("m1:8091/?index=4");
   outstanding.done(Snapshot{.index = MetaIndex(5)}.Respond());
   EXPECT_EQ(ClientJson(), "{\"MetaServers\":[\"m1:8091\",\"m2:8091\"]}\n");
@@ -518,8 +518,7 @@ TEST_F(DataNodeSection9, BelievesAnEmptyStreamToBeACopy) {
       Send(Record(dn::EncodeRequest(dn::CopyShardRequest{"d2:8088", "db", "rp", ShardId(3), {}})));
   world_.TakeDial().second("");
   EXPECT_EQ(port.All(), "\x22" + std::string(8, '\0'));
-  EXPECT_TRUE(node_->disk().Holds(ShardId(3)));
-  EXPECT_EQ(node_->disk().Size(ShardId(3)), 0U);
+  EXPECT_EQ(node_->store().shards().at(ShardId(3)).Size(), 0U);
 }
 
 TEST_F(DataNodeSection9, UnpacksWhatComesPacked) {

@@ -158,14 +158,18 @@ TEST_P(LiveDataNodeTest, JoinsSaysSoAndLeaves) {
 TEST_P(LiveDataNodeTest, CopiesShardsFromAnotherAndLosesThem) {
   const auto source = StartNode();
   const auto target = StartNode();
-  source->Ask([](DataNode& n) { EXPECT_TRUE(n.disk().Hold(ShardId(7), "content")); });
+  source->Ask([](DataNode& n) {
+    n.store().Write({ShardId(7), "db", "rp"}, {{"m", "v=1i", 5}},
+                    [](const Status& written) { EXPECT_TRUE(written); });
+  });
   const Status copied = rpc_->CopyShard(AddressOf(*target),
                                         {AddressOf(*source), "db", "rp", ShardId(7), std::nullopt});
   ASSERT_TRUE(copied) << copied.error().message;
-  EXPECT_EQ(target->Ask([](DataNode& n) { return n.disk().Read(ShardId(7)); }), "content");
+  EXPECT_EQ(target->Ask([](DataNode& n) { return n.store().shards().at(ShardId(7)).Query(); }),
+            (KeyedValues{{"m#!~#v", {{5, {tsm::ValueType::kInteger, 1, ""}}}}}));
   const auto listed = rpc_->ListShards(AddressOf(*target));
   ASSERT_TRUE(listed) << listed.error().message;
-  EXPECT_EQ(listed->at(ShardId(7)).size_bytes, 7U);
+  EXPECT_GT(listed->at(ShardId(7)).size_bytes, 0U);
   EXPECT_TRUE(rpc_->RemoveShard(AddressOf(*target), ShardId(7)));
   const Status again = rpc_->RemoveShard(AddressOf(*target), ShardId(7));
   ASSERT_FALSE(again);

@@ -62,6 +62,13 @@ std::vector<std::string> MetadataView::MetaServers() const {
   return servers;
 }
 
+std::vector<std::string> MetadataView::DataAddresses() const {
+  std::vector<std::string> addresses;
+  if (cluster_ == nullptr) return addresses;
+  for (const model::Node& node : state().data_nodes->nodes) addresses.push_back(node.tcp_address);
+  return addresses;
+}
+
 std::string MetadataView::TcpAddressOf(NodeId node) const {
   if (cluster_ == nullptr) return {};
   for (const model::Node& known : cluster_->public_state().data_nodes->nodes) {

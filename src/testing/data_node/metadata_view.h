@@ -49,6 +49,8 @@ class MetadataView {
   [[nodiscard]] bool has_snapshot() const { return cluster_ != nullptr; }
   [[nodiscard]] bool has_continuous_query() const;
   [[nodiscard]] std::vector<std::string> MetaServers() const;
+  /// The TCP addresses of all data nodes.
+  [[nodiscard]] std::vector<std::string> DataAddresses() const;
   /// Empty: there is no such node.
   [[nodiscard]] std::string TcpAddressOf(NodeId node) const;
   /// The live group that a point of that time goes into; null: none. Valid until the next Take().

@@ -38,6 +38,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   node.http_address = Advertised(live->http_bind, hostname);
   node.meta_directory = Text(table, "meta", "dir", "");
   node.data_directory = Text(table, "data", "dir", "");
+  node.has_persistent_index = Text(table, "data", "index-version", "") == "tsi1";
   node.meta_scheme = Flag(table, "meta", "meta-tls-enabled") ? "https" : "http";
   live->trusts_anybody =
       Flag(table, "meta", "meta-insecure-tls") || Flag(table, "coordinator", "https-insecure-tls");

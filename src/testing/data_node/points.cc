@@ -161,6 +161,35 @@ Result<PointValues> ValuesOf(const Point& point) {
   return values;
 }
 
+StoredValues StoredValuesOf(const Point& point) {
+  using enum tsm::ValueType;
+  constexpr tsm::ValueType kTypes[] = {kFloat,    kFloat,   kFloat, kInteger,
+                                       kUnsigned, kBoolean, kString};
+  StoredValues values;
+  for (auto& [column, value] : ValuesOf({"m", point.fields, 0}).value_or(PointValues())) {
+    values.emplace_back(
+        point.series + std::string(tsm::kFieldSeparator) + column.field,
+        StoredValue{kTypes[static_cast<int>(value.type)], value.number, value.text});
+  }
+  return values;
+}
+
+Series ParseSeries(std::string_view key) {
+  Series series{Unescaped(TakeName(&key, ","), ", "), {}};
+  while (TakeByte(&key, ',')) {
+    const std::string tag = Unescaped(TakeName(&key, "="), ", =");
+    TakeByte(&key, '=');
+    series.tags[tag] = Unescaped(TakeName(&key, ","), ", =");
+  }
+  return series;
+}
+
+std::pair<std::string, std::string> SplitKey(std::string_view key) {
+  const std::size_t end = std::min(key.size(), key.find(tsm::kFieldSeparator));
+  const std::size_t field = std::min(key.size(), end + tsm::kFieldSeparator.size());
+  return {std::string(key.substr(0, end)), std::string(key.substr(field))};
+}
+
 std::size_t ShardPosition(const Point& point, std::size_t shard_count) {
   std::uint64_t hash = kFnvOffset;
   for (const char byte : point.series) hash = (hash ^ static_cast<std::uint8_t>(byte)) * kFnvPrime;

@@ -8,12 +8,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/error.h"
+#include "tsm/block.h"
 #include "wire/point_codec.h"
 
 namespace almanac::testing {
@@ -34,6 +36,27 @@ using PointValues = std::vector<std::pair<wire::data_node::Column, FieldValue>>;
 
 /// One entry for each field. kInvalid if the series key or a field is malformed.
 [[nodiscard]] Result<PointValues> ValuesOf(const Point& point);
+
+struct StoredValue {
+  tsm::ValueType type = tsm::ValueType::kFloat;
+  std::uint64_t number = 0;  ///< As in tsm::Column.
+  std::string text;
+  friend bool operator==(const StoredValue&, const StoredValue&) = default;
+};
+/// With their TSM keys.
+using StoredValues = std::vector<std::pair<std::string, StoredValue>>;
+
+/// One entry for each field; none if a field is malformed. The series key is taken verbatim.
+[[nodiscard]] StoredValues StoredValuesOf(const Point& point);
+
+/// The names in a series key, without escapes.
+struct Series {
+  std::string measurement;
+  std::map<std::string, std::string> tags;
+};
+[[nodiscard]] Series ParseSeries(std::string_view key);
+/// The series key and the field of a TSM key.
+[[nodiscard]] std::pair<std::string, std::string> SplitKey(std::string_view key);
 
 /// The position of the point's shard among the `shard_count` shards of a group, as real nodes
 /// compute it.

@@ -2,8 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "testing/data_node/rpc_session.h"
 
+#include <boost/json.hpp>
+
 #include <array>
 #include <utility>
+
+#include "base/log.h"
+#include "http/json.h"
+#include "testing/data_node/peer_records.h"
 
 namespace almanac::testing {
 namespace {
@@ -13,6 +19,16 @@ namespace dn = wire::data_node;
 constexpr std::int64_t kMessageBytesMax = std::int64_t{1} << 30;
 constexpr std::size_t kHeadBytesMax = 64 * 1024;
 constexpr std::size_t kLengthBytes = 8;
+constexpr std::size_t kSegmentBytesMax = 64 * 1024;
+constexpr char kSnapshotterByte = 3;
+constexpr char kDatabaseRequest = 3;
+constexpr char kUploadRequest = 7;
+
+/// Requests after which the connection stays open for another.
+bool IsRepeatable(dn::RecordType type) {
+  return type == dn::RecordType::kWriteShard || type == dn::RecordType::kMeasurementNames ||
+         type == kStatementRecord;
+}
 
 /// Requests that are the type byte alone.
 bool IsBare(dn::RecordType type) {
@@ -23,7 +39,8 @@ std::optional<dn::RecordType> KnownType(char byte) {
   using enum dn::RecordType;
   for (const dn::RecordType type :
        std::array{kWriteShard, kMeasurementNames, kTagKeys, kReadShard, kBackupShard, kCopyShard,
-                  kRemoveShard, kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff}) {
+                  kRemoveShard, kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff,
+                  kStatementRecord, kCountRecord}) {
     if (static_cast<char>(type) == byte) return type;
   }
   return std::nullopt;
@@ -54,7 +71,12 @@ void RpcSession::Advance() {
 }
 
 bool RpcSession::Step() {
+  if (upload_) {
+    if (IsWholeTar(buffer_)) EndUpload();
+    return false;
+  }
   if (buffer_.empty()) return false;
+  if (buffer_.front() == kSnapshotterByte) return StepSnapshotter();
   return buffer_.front() == dn::kHeaderByte ? StepRecord() : StepHttp();
 }
 
@@ -105,29 +127,88 @@ bool RpcSession::StepRecord() {
     length = static_cast<std::size_t>(told);
     if (buffer_.size() - head < length) return false;
   }
-  Run({*type, buffer_.substr(head, length)});
+  DataNodeRequest request{*type, buffer_.substr(head, length)};
+  buffer_.erase(1, head + length - 1);
+  Run(std::move(request));
   return false;
+}
+
+bool RpcSession::StepSnapshotter() {
+  if (buffer_.size() < 2) return false;
+  if (buffer_[1] == kDatabaseRequest) {
+    if (buffer_.find('\n') != std::string::npos) AnswerDatabaseRequest();
+  } else if (buffer_[1] != kUploadRequest) {
+    HangUp();
+  } else if (buffer_.size() >= 2 + kLengthBytes) {
+    const std::int64_t shard = LengthIn(std::string_view(buffer_).substr(2, kLengthBytes));
+    buffer_.erase(0, 2 + kLengthBytes);
+    BeginUpload(ShardId(static_cast<std::uint64_t>(shard)));
+  }
+  return false;
+}
+
+void RpcSession::AnswerDatabaseRequest() {
+  boost::system::error_code error;
+  const boost::json::value request = boost::json::parse(buffer_.substr(2), error);
+  if (error || !request.is_object()) return HangUp();
+  const std::string name = http::JsonText(request.as_object(), "BackupDatabase");
+  if (node_.view().FindDatabase(name) == nullptr) return HangUp();
+  boost::json::array paths;
+  for (const auto& [id, shard] : node_.store().shards()) {
+    if (shard.place().database == name) paths.emplace_back(shard.place().Path());
+  }
+  Answer({"{\"Paths\":" + (paths.empty() ? "null" : boost::json::serialize(paths)) + "}\n", {}});
+}
+
+void RpcSession::BeginUpload(ShardId shard) {
+  is_answering_ = true;
+  node_.store().BeginUpload(shard, [self = shared_from_this(), shard](const Status& locked) {
+    if (!locked) return self->Answer({});
+    self->is_answering_ = false;
+    self->upload_ = shard;
+    if (self->is_closed_) return self->EndUpload();
+    self->Advance();
+  });
+}
+
+void RpcSession::EndUpload() {
+  const std::optional<ShardId> shard = std::exchange(upload_, std::nullopt);
+  if (!shard) return;
+  // The sender learns nothing of the outcome.
+  if (const Status restored = node_.store().EndUpload(*shard, buffer_); !restored) {
+    log::Warn("upload failed", {{"error", restored.error().message}});
+  }
+  Answer({});
+}
+
+void RpcSession::OnEnd() {
+  Close();
+  EndUpload();
 }
 
 void RpcSession::Run(DataNodeRequest request) {
   is_answering_ = true;
-  node_.Handle(request, [self = shared_from_this()](DataNodeAnswer answer) {
-    self->Answer(std::move(answer));
+  node_.Handle(request, [self = shared_from_this(), type = request.type](DataNodeAnswer answer) {
+    const bool is_last = !IsRepeatable(type) || answer.bytes.empty();
+    self->Answer(std::move(answer), is_last);
   });
 }
 
-void RpcSession::Answer(DataNodeAnswer answer) {
+void RpcSession::Answer(DataNodeAnswer answer, bool is_last) {
   if (is_closed_) {
     // Whom it answers has gone; what it was to do afterwards is done all the same.
     if (answer.after_sent) answer.after_sent();
     return;
   }
   std::string_view rest = answer.bytes;
-  for (const std::size_t size : {std::size_t{1}, kLengthBytes, answer.bytes.size()}) {
+  for (std::size_t size = 1; !rest.empty(); size = size == 1 ? kLengthBytes : kSegmentBytesMax) {
     const std::string_view segment = rest.substr(0, size);
-    if (segment.empty()) break;
     output_.Send(std::string(segment));
     rest.remove_prefix(segment.size());
+  }
+  if (!is_last) {
+    is_answering_ = false;
+    return Advance();
   }
   is_closed_ = true;
   output_.End(std::move(answer.after_sent));

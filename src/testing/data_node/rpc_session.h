@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One connection to the TCP port of a fake data node, bytes in and segments out: the cluster's RPC
-// behind a first byte of 2, HTTP behind any other.
+// behind a first byte of 2, the snapshotter behind 3, and HTTP behind any other.
 //
 // Layer: testing.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,6 +34,8 @@ class RpcSession : public std::enable_shared_from_this<RpcSession> {
   RpcSession(DataNode& node, SessionOutput& output) : node_(node), output_(output) {}
 
   void OnBytes(std::string_view bytes);
+  /// The peer has closed its side. An upload ends with what has arrived.
+  void OnEnd();
   /// The connection is gone: nothing more is sent.
   void Close() { is_closed_ = true; }
 
@@ -42,13 +45,18 @@ class RpcSession : public std::enable_shared_from_this<RpcSession> {
   [[nodiscard]] bool Step();
   [[nodiscard]] bool StepHttp();
   [[nodiscard]] bool StepRecord();
+  [[nodiscard]] bool StepSnapshotter();
+  void AnswerDatabaseRequest();
+  void BeginUpload(ShardId shard);
+  void EndUpload();
   void Run(DataNodeRequest request);
-  void Answer(DataNodeAnswer answer);
+  void Answer(DataNodeAnswer answer, bool is_last = true);
   void HangUp();
 
   DataNode& node_;
   SessionOutput& output_;
   std::string buffer_;
+  std::optional<ShardId> upload_;  ///< The shard that this session has locked.
   bool is_answering_ = false;
   bool is_closed_ = false;
 };

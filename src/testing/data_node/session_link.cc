@@ -95,7 +95,7 @@ void SessionLink::End(Task after) {
 
 void SessionLink::Finish() {
   is_finished_ = true;
-  session_->Close();
+  session_->OnEnd();
   loop_.Unwatch(socket_.get());
   socket_.Close();
   const Task after = std::exchange(after_, {});

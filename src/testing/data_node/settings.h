@@ -18,14 +18,16 @@ namespace almanac::testing {
 
 struct DataNodeSettings {
   std::string meta_directory;  ///< Of client.json.
-  std::string data_directory;  ///< One file a shard.
-  std::string tcp_address;     ///< As others reach it: host:port.
+  std::string data_directory;
+  std::string tcp_address;  ///< As others reach it: host:port.
   std::string http_address;
   std::string version = "1.8.11-c1.2.0";
   /// 0: it never does.
   Duration announce_interval = std::chrono::seconds(3);
   Duration retention_interval = std::chrono::minutes(30);
   Duration continuous_query_interval = std::chrono::seconds(1);
+  /// The index is tsi1, not inmem.
+  bool has_persistent_index = false;
   bool has_handoff = true;
   Duration handoff_interval = std::chrono::seconds(1);
   /// With `requires_authentication`, /debug/vars needs an admin.

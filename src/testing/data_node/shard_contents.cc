@@ -77,18 +77,6 @@ std::string TrailerRecord() {
   return StreamRecord(2, R"({"scanned-bytes":["0"],"scanned-values":["0"]})");
 }
 
-std::string ShardContents::LineOf(const Point& point) { return HexEncode(dn::EncodePoint(point)); }
-
-ShardContents ShardContents::Parse(std::string_view file) {
-  ShardContents contents;
-  while (!file.empty()) {
-    const std::string_view line = file.substr(0, file.find('\n'));
-    file.remove_prefix(std::min(file.size(), line.size() + 1));
-    if (const auto point = HexDecode(line).and_then(dn::DecodePoint)) (void)contents.Add(*point);
-  }
-  return contents;
-}
-
 Status ShardContents::Add(const Point& point) {
   const auto values = ValuesOf(point);
   if (!values) return tl::unexpected(values.error());
@@ -105,14 +93,6 @@ Status ShardContents::Add(const Point& point) {
     columns_[column][point.time] = value;
   }
   return {};
-}
-
-std::uint64_t ShardContents::Count(std::string_view measurement, std::string_view field) const {
-  std::uint64_t count = 0;
-  for (const auto& [column, values] : columns_) {
-    if (column.measurement == measurement && column.field == field) count += values.size();
-  }
-  return count;
 }
 
 std::set<std::string> ShardContents::Measurements() const {

@@ -23,17 +23,12 @@ class ShardContents {
  public:
   using Columns = std::map<wire::data_node::Column, std::map<std::int64_t, FieldValue>>;
 
-  /// A point as a line of a shard file or a handoff queue, without the line break.
-  [[nodiscard]] static std::string LineOf(const Point& point);
-  /// The contents of a shard file. Skips lines that are no points, such as a torn write.
-  [[nodiscard]] static ShardContents Parse(std::string_view file);
-
   /// Replaces values of the same column and time. kRejected, without a change, if a field has
   /// another type in this shard.
   [[nodiscard]] Status Add(const Point& point);
 
   [[nodiscard]] const Columns& columns() const { return columns_; }
-  [[nodiscard]] std::uint64_t Count(std::string_view measurement, std::string_view field) const;
+  [[nodiscard]] auto& column(const wire::data_node::Column& name) { return columns_[name]; }
   [[nodiscard]] std::set<std::string> Measurements() const;
   /// As in TagKeysAnswer.
   [[nodiscard]] std::string TagKeysJson() const;

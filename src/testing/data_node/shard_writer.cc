@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "base/text/hex.h"
-#include "wire/data_node_codec.h"
+#include "testing/data_node/peer_records.h"
 
 namespace almanac::testing {
 namespace {
@@ -40,16 +40,6 @@ std::size_t RequiredWrites(Consistency consistency, std::size_t owners) {
   return consistency == Consistency::kQuorum ? owners / 2 + 1 : 1;
 }
 
-Status WriteOutcome(const Result<std::string>& record) {
-  if (!record) return tl::unexpected(record.error());
-  const auto answer = wire::data_node::DecodeWriteShardAnswer(
-      record->substr(std::min(record->size(), wire::data_node::kRecordHeadBytes)));
-  if (!answer) return tl::unexpected(answer.error());
-  if (answer->code == 0) return {};
-  const bool is_final = answer->message.starts_with("partial write");
-  return Fail(is_final ? ErrorCode::kRejected : ErrorCode::kUnavailable, answer->message);
-}
-
 /// Whether sending the points again could help.
 bool NeedsHandoff(const Status& sent) { return !sent && sent.error().code != ErrorCode::kRejected; }
 
@@ -63,7 +53,7 @@ Status ShardWriter::Start() {
   return {};
 }
 
-void ShardWriter::Write(const model::Shard& shard, const std::vector<std::string>& lines,
+void ShardWriter::Write(const model::Shard& shard, const std::vector<Point>& points,
                         Consistency consistency, Done done) {
   const std::size_t owners = shard.owners.size();
   if (owners == 0) return done(Fail(ErrorCode::kUnavailable, "write failed"));
@@ -71,12 +61,17 @@ void ShardWriter::Write(const model::Shard& shard, const std::vector<std::string
       WriteTally{RequiredWrites(consistency, owners), owners, 0, std::move(done)});
   effects_.RunAfter(kWriteTimeout,
                     [tally] { tally->Finish(Fail(ErrorCode::kTimeout, "timeout")); });
+  const auto add = [tally](const Status& result) { tally->Add(result); };
+  const model::ShardView place = view_.FindShard(shard.id);
+  const ShardPlace here{shard.id, std::string(place.database->name),
+                        std::string(place.policy->name)};
+  std::vector<std::string> lines;
+  for (const Point& point : points) lines.push_back(HexEncode(EncodePoint(point)));
   for (const model::ShardOwner& owner : shard.owners) {
     if (owner.node_id == view_.own_id()) {
-      tally->Add(disk_.Write(shard.id, lines));
+      store_.Write(here, points, add);
     } else {
-      WriteRemote({owner.node_id, shard.id}, lines, consistency,
-                  [tally](const Status& result) { tally->Add(result); });
+      WriteRemote({owner.node_id, shard.id}, lines, consistency, add);
     }
   }
 }
@@ -104,8 +99,8 @@ void ShardWriter::Send(const HandoffKey& key, const std::vector<std::string>& li
   wire::data_node::WriteShardRequest request{
       key.shard, {}, std::string(place.database->name), std::string(place.policy->name)};
   for (const std::string& line : lines) request.points.push_back(HexDecode(line).value_or(""));
-  effects_.Dial(address, wire::data_node::kHeaderByte + wire::data_node::EncodeRequest(request),
-                [done](const Result<std::string>& record) { done(WriteOutcome(record)); });
+  effects_.Dial(address, PeerCall(wire::data_node::EncodeRequest(request)),
+                [done](const Result<std::string>& record) { done(OutcomeIn(record)); });
 }
 
 Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string>& lines) {

@@ -17,6 +17,7 @@
 #include "testing/data_node/effects.h"
 #include "testing/data_node/metadata_view.h"
 #include "testing/data_node/settings.h"
+#include "testing/data_node/shard_store.h"
 
 namespace almanac::testing {
 
@@ -31,15 +32,14 @@ class ShardWriter {
 
   /// The arguments outlive the writer.
   ShardWriter(const DataNodeSettings& settings, const MetadataView& view, DataNodeDisk& disk,
-              DataNodeEffects& effects)
-      : settings_(settings), view_(view), disk_(disk), effects_(effects) {}
+              ShardStore& store, DataNodeEffects& effects)
+      : settings_(settings), view_(view), disk_(disk), store_(store), effects_(effects) {}
 
   /// Loads the queue and starts the retries.
   [[nodiscard]] Status Start();
-  /// `lines` are from ShardContents::LineOf(). Calls `done` as soon as enough owners have the
-  /// points, or after 10 s.
-  void Write(const model::Shard& shard, const std::vector<std::string>& lines,
-             Consistency consistency, Done done);
+  /// Calls `done` as soon as enough owners have the points, or after 10 s.
+  void Write(const model::Shard& shard, const std::vector<Point>& points, Consistency consistency,
+             Done done);
   [[nodiscard]] const HandoffQueues& queues() const { return queues_; }
   /// Deletes the points that are queued for one node.
   [[nodiscard]] Status Purge(NodeId node);
@@ -56,6 +56,7 @@ class ShardWriter {
   const DataNodeSettings& settings_;
   const MetadataView& view_;
   DataNodeDisk& disk_;
+  ShardStore& store_;
   DataNodeEffects& effects_;
   HandoffQueues queues_;
   std::set<HandoffKey> retrying_;

@@ -162,6 +162,13 @@ Result<model::Command> ParseWithGrants(std::string_view statement, const model::
   return model::SetPrivilege{w[1], w[0], held & (revokes_read ? kWritePrivilege : kReadPrivilege)};
 }
 
+DataNode::Done Responder(const ExchangePtr& exchange) {
+  return [exchange](const Status& done) {
+    if (!done) return RespondResult(*exchange, tl::unexpected(done.error()));
+    RespondResult(*exchange, boost::json::array());
+  };
+}
+
 void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exchange) {
   const http::Form given = http::ParseForm(exchange->request());
   const std::string_view statement = given.Get("q").value_or("");
@@ -176,6 +183,14 @@ void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exc
     return AnswerCount(node, *selection, exchange);
   }
   const auto command = ParseWithGrants(statement, node.view().state().users);
+  if (IsDeleteStatement(statement)) {
+    return node.DeleteEverywhere(
+        std::string(statement), database,
+        [&node, command, done = Responder(exchange)](const Status& deleted) {
+          if (!deleted || !command) return done(deleted);
+          node.Execute(*command, done);
+        });
+  }
   if (!command) return RespondError(*exchange, 400, command.error().message);
   // A real node sends no command for a database that its copy of the metadata already has.
   const auto* create = std::get_if<model::CreateDatabase>(&*command);
@@ -183,10 +198,7 @@ void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exc
       node.view().FindDatabase(create->name) != nullptr) {
     return RespondResult(*exchange, boost::json::array());
   }
-  node.Execute(*command, [exchange](const Status& done) {
-    if (!done) return RespondResult(*exchange, tl::unexpected(done.error()));
-    RespondResult(*exchange, boost::json::array());
-  });
+  node.Execute(*command, Responder(exchange));
 }
 
 /// One line of /debug/vars.
@@ -196,7 +208,7 @@ std::string Statistic(const std::string& key, std::string_view name,
   return "\"" + key + "\": " + boost::json::serialize(statistic);
 }
 
-void AnswerDebugVars(const DataNode& node, http::Exchange& exchange) {
+void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
   if (node.settings().guards_debug_vars) {
     const auto user = Authenticate(node, exchange.request());
     if (!user) return RespondError(exchange, 401, user.error().message);
@@ -216,6 +228,15 @@ void AnswerDebugVars(const DataNode& node, http::Exchange& exchange) {
     body += ",\n" + Statistic(std::string("hh_processor:").append(target).append("/" + shard),
                               "hh_processor", {{"node", target}, {"shardID", shard}}, values);
   }
+  for (const auto& [id, shard] : node.store().shards()) {
+    const ShardPlace& place = shard.place();
+    boost::json::object values;
+    values["writeOk"] = shard.log_writes();
+    const boost::json::object tags{{"database", place.database},
+                                   {"id", std::to_string(id.value())},
+                                   {"retentionPolicy", place.policy}};
+    body += ",\n" + Statistic("tsm1_wal:" + std::to_string(id.value()), "tsm1_wal", tags, values);
+  }
   http::Response response;
   response.status = 200;
   response.headers.Set("Content-Type", "application/json");
@@ -227,7 +248,9 @@ void AnswerDebugVars(const DataNode& node, http::Exchange& exchange) {
 
 void AnswerUser(DataNode& node, const std::shared_ptr<http::Exchange>& exchange) {
   const std::string& path = exchange->request().path;
-  if (path == "/debug/vars") return AnswerDebugVars(node, *exchange);
+  if (path == "/debug/vars") {
+    return node.store().WhenIdle([&node, exchange] { AnswerDebugVars(node, *exchange); });
+  }
   if (path != "/write" && path != "/query") return Respond(*exchange, 204, {});
   const auto user = Authenticate(node, exchange->request());
   if (!user) return RespondError(*exchange, 401, user.error().message);

@@ -122,7 +122,7 @@ void DataNodeTest::Start() {
 }
 
 void DataNodeTest::StartWithServers(const std::vector<std::string>& servers) {
-  DataNodeDisk disk(world_.files(), world_.clock(), "/meta", "/data");
+  DataNodeDisk disk(world_.files(), "/meta", "/data");
   ASSERT_TRUE(disk.Open());
   ASSERT_TRUE(disk.SaveServers(servers));
   Start();

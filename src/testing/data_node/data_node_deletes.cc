@@ -1,0 +1,111 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The statements that delete points or shards. Every data node executes them.
+#include <charconv>
+#include <memory>
+#include <span>
+
+#include "testing/data_node/data_node.h"
+#include "testing/data_node/influxql.h"
+#include "testing/data_node/peer_records.h"
+
+namespace almanac::testing {
+namespace {
+
+/// What a statement deletes: points, or else whole shards. An empty policy matches all.
+struct DeleteStatement {
+  std::string database;
+  std::string policy{};
+  std::optional<PointDeletion> points{};
+};
+
+/// Reads conditions such as `time >= 5` and `host = 'a'`, joined by AND.
+std::optional<PointDeletion> WithConditions(PointDeletion deletion,
+                                            std::span<const std::string> words) {
+  while (words.size() >= 3) {
+    const bool is_inclusive = words[2] == "=";
+    const std::size_t length = is_inclusive ? 4 : 3;
+    if (words.size() < length) return std::nullopt;
+    const std::string& operand = words[length - 1];
+    std::int64_t time = 0;
+    std::from_chars(operand.data(), operand.data() + operand.size(), time);
+    if (words[0] != "time") {
+      deletion.tags[words[0]] = operand;
+    } else if (words[1] == "<") {
+      deletion.times.last = is_inclusive ? time : time - 1;
+    } else if (words[1] == ">") {
+      deletion.times.first = is_inclusive ? time : time + 1;
+    } else {
+      deletion.times = {time, time};
+    }
+    if (words.size() == length) return deletion;
+    words = words.subspan(length + 1);
+  }
+  return std::nullopt;
+}
+
+std::optional<DeleteStatement> ParseDelete(std::string_view text, const std::string& database) {
+  std::vector<std::string> w;
+  const auto is = [&](std::string_view pattern) { return MatchInfluxql(text, pattern, &w); };
+  if (is("DROP DATABASE ?")) return DeleteStatement{w[0]};
+  if (is("DROP RETENTION POLICY ? ON ?")) return DeleteStatement{w[1], w[0]};
+  if (is("DROP MEASUREMENT ?") || is("DELETE FROM ?") || is("DROP SERIES FROM ?")) {
+    return DeleteStatement{database, "", PointDeletion{w[0]}};
+  }
+  if (!is("DELETE FROM ? WHERE *") && !is("DROP SERIES FROM ? WHERE *")) return std::nullopt;
+  auto points = WithConditions(PointDeletion{w[0]}, std::span(w).subspan(1));
+  if (!points) return std::nullopt;
+  return DeleteStatement{database, "", std::move(points)};
+}
+
+/// A callback that passes the first error, or success, to `done` at its `count`th call.
+DataNode::Done AfterAll(std::size_t count, DataNode::Done done) {
+  const auto state = std::make_shared<std::pair<std::size_t, Status>>(count, Status());
+  return [state, done = std::move(done)](const Status& result) {
+    if (state->second) state->second = result;
+    if (--state->first == 0) done(state->second);
+  };
+}
+
+}  // namespace
+
+bool IsDeleteStatement(std::string_view statement) {
+  return ParseDelete(statement, "").has_value();
+}
+
+void DataNode::DeleteEverywhere(const std::string& statement, const std::string& database,
+                                const Done& done) {
+  std::vector<std::string> others = view_.DataAddresses();
+  std::erase(others, settings_.tcp_address);
+  const Done one_done = AfterAll(others.size() + 1, done);
+  for (const std::string& address : others) {
+    effects_.Dial(address, PeerCall(TextsRecord(kStatementRecord, {statement, database})),
+                  [one_done](const Result<std::string>& record) { one_done(OutcomeIn(record)); });
+  }
+  DeleteHere(statement, database, one_done);
+}
+
+void DataNode::DeleteHere(const std::string& text, const std::string& database, const Done& done) {
+  const auto statement = ParseDelete(text, database);
+  if (!statement) return done(Fail(ErrorCode::kInvalid, "unsupported statement: " + text));
+  std::vector<ShardId> chosen;
+  for (const auto& [id, shard] : store_.shards()) {
+    const bool is_in_policy =
+        statement->policy.empty() || statement->policy == shard.place().policy;
+    if (shard.place().database == statement->database && is_in_policy) chosen.push_back(id);
+  }
+  const Done one_done = AfterAll(chosen.size() + 1, done);
+  for (const ShardId id : chosen) {
+    if (!statement->points) {
+      store_.Remove(id, one_done);
+      continue;
+    }
+    store_.WithShard(id, [points = *statement->points, one_done](StoredShard* shard) {
+      one_done(shard == nullptr ? Status() : shard->Delete(points));
+    });
+  }
+  one_done({});
+}
+
+}  // namespace almanac::testing

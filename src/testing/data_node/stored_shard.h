@@ -1,0 +1,109 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// One copy of a shard on a fake data node: a cache with its log, flushed TSM files with their
+// tombstones, and an index. The directory is `<data>/<database>/<policy>/<id>`, as on a real node.
+//
+// Layer: testing.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/strong_id.h"
+#include "testing/data_node/settings.h"
+#include "testing/data_node/shard_index.h"
+#include "tsm/tar.h"
+
+namespace almanac::testing {
+
+struct ShardPlace {
+  ShardId id;
+  std::string database;
+  std::string policy;
+
+  /// Relative to the data directory.
+  [[nodiscard]] std::string Path() const {
+    return database + "/" + policy + "/" + std::to_string(id.value());
+  }
+};
+
+/// The points that DELETE, DROP SERIES or DROP MEASUREMENT removes.
+struct PointDeletion {
+  std::string measurement;
+  std::map<std::string, std::string> tags{};
+  tsm::TimeRange times{};
+};
+
+/// The disk counts as full while the data directory has a file named `full`. Thread-compatible.
+class StoredShard {
+ public:
+  /// The directory holds a shard if it has this file, the write-ahead log.
+  static constexpr std::string_view kLogFile = "_00001.wal";
+
+  /// Loads what the directory holds. `settings`, `files` and `clock` outlive the shard.
+  StoredShard(ShardPlace place, const DataNodeSettings& settings, FileSystem& files,
+              const Clock& clock);
+
+  /// kRejected if points were dropped for a type conflict. On a full disk the write fails, but its
+  /// points stay in the cache, and the log refuses all writes and flushes until a restart.
+  [[nodiscard]] Status Write(const std::vector<Point>& points);
+  /// Flushes the cache, and returns a tar of the files modified after `since`.
+  [[nodiscard]] Result<std::string> Backup(std::int64_t since);
+  /// Takes the shard's TSM files from a tar, and ignores tombstones and other paths. They replace
+  /// files of the same name. A tar that is cut between two files counts as complete.
+  [[nodiscard]] Status Restore(std::string_view tar);
+  [[nodiscard]] Status Delete(const PointDeletion& deletion);
+  /// Merges files, if there are many of one level or tombstones that are a second old.
+  [[nodiscard]] Status Compact();
+
+  /// The values that queries see.
+  [[nodiscard]] KeyedValues Query() const;
+  [[nodiscard]] ShardIndex& index() { return index_; }
+  [[nodiscard]] const ShardIndex& index() const { return index_; }
+  [[nodiscard]] const ShardPlace& place() const { return place_; }
+  [[nodiscard]] std::uint64_t Size() const;
+  [[nodiscard]] WallTime LastModified() const;
+  [[nodiscard]] bool is_cold() const { return cache_.empty() && flushed_.size() <= 1; }
+  /// Successful writes since the shard was opened. Restore() opens it again.
+  [[nodiscard]] std::uint64_t log_writes() const { return log_writes_; }
+
+ private:
+  struct Flushed {
+    std::uint64_t size = 0;
+    std::int64_t modified = 0;
+  };
+
+  [[nodiscard]] std::string PathOf(const tsm::FileName& name) const;
+  [[nodiscard]] Status CheckSpace() const;
+  [[nodiscard]] Status Flush();
+  [[nodiscard]] Status Put(const tsm::FileName& name, std::string_view bytes);
+  [[nodiscard]] Status RewriteLog();
+  [[nodiscard]] tsm::Tombstones TombstonesOf(tsm::FileName name) const;
+  [[nodiscard]] Status Read(const tsm::FileName& name, KeyedValues* out) const;
+  [[nodiscard]] KeyedValues AllValues() const;
+  [[nodiscard]] std::vector<tsm::FileName> PlanCompaction() const;
+
+  const ShardPlace place_;
+  const std::string directory_;
+  const std::string full_mark_;
+  FileSystem& files_;
+  const Clock& clock_;
+  ShardIndex index_;
+  std::map<tsm::FileName, Flushed> flushed_;  ///< With the tombstone files.
+  KeyedValues cache_;
+  std::uint64_t log_bytes_ = 0;
+  std::uint64_t log_writes_ = 0;
+  std::int64_t written_at_ = 0;
+  Instant deleted_at_;
+  bool is_log_broken_ = false;
+};
+
+/// Whether `bytes` are a tar with its end mark.
+[[nodiscard]] bool IsWholeTar(std::string_view bytes);
+
+}  // namespace almanac::testing
