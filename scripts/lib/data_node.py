@@ -19,11 +19,12 @@ import struct
 import subprocess
 import time
 import urllib.parse
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import process_cluster as pc
 import shard_rpc
+import tsm_files
 
 VARIABLE = "ALMANAC_DATA_NODE"
 FAKE_PROGRAM = "almanac-fake-data-node"
@@ -89,6 +90,8 @@ class Settings:
     handoff: bool = True
     #: Queues are sent within a second and disappear from /debug/vars within two, instead of a minute.
     quick_handoff: bool = False
+    #: The index type, inmem or tsi1.
+    index: str = "inmem"
     #: Further configuration values, which override the others.
     extra: Sections = dataclasses.field(default_factory=dict)
 
@@ -119,7 +122,8 @@ class DataNode:
             "meta": {"dir": self.meta_dir, "meta-tls-enabled": settings.meta_tls,
                      "meta-insecure-tls": settings.meta_tls, "meta-auth-enabled": bool(settings.meta_secret),
                      "meta-internal-shared-secret": settings.meta_secret},
-            "data": {"dir": self.data_dir, "wal-dir": os.path.join(self.root, "wal"), "query-log-enabled": False},
+            "data": {"dir": self.data_dir, "wal-dir": os.path.join(self.root, "wal"), "query-log-enabled": False,
+                     "index-version": settings.index},
             "coordinator": {"https-enabled": bool(certificate), "https-certificate": certificate,
                             "https-private-key": key, "https-insecure-tls": bool(certificate)},
             "hinted-handoff": {"dir": os.path.join(self.root, "hh"), "retry-max-interval": "1s",
@@ -277,6 +281,12 @@ class DataNode:
         return {(int(entry["tags"]["node"]), int(entry["tags"]["shardID"])) for entry in self._debug_vars().values()
                 if isinstance(entry, dict) and entry.get("name") == "hh_processor"}
 
+    def log_writes(self, shard: int) -> int:
+        """The successful writes to the copy since the node opened it."""
+        (count,) = [entry["values"]["writeOk"] for entry in self._debug_vars().values() if isinstance(entry, dict)
+                    and entry.get("name") == "tsm1_wal" and entry["tags"]["id"] == str(shard)]
+        return int(count)
+
     def _debug_vars(self) -> dict[str, Any]:
         status, body = self.request("GET", "/debug/vars", timeout=5)
         if status != 200:
@@ -290,20 +300,41 @@ class DataNode:
         listing = self._call(shard_rpc.LIST_SHARDS, None, error_field=2, timeout=timeout)
         return {int(shard): entry for shard, entry in json.loads(listing[1]).items()}
 
-    def read_shard(self, database: str, shard: int, policy: str = "rp") -> dict[shard_rpc.Place, shard_rpc.Value]:
-        """All values of the copy; none if the node does not list the shard."""
-        # Where a node repeats a place, the first value is the current one.
-        return dict(reversed(self.read_stream(database, shard, policy)))
+    def read_shard(self, database: str, shard: int, policy: str = "rp") -> dict[tsm_files.Place, tsm_files.Value]:
+        """All values in the copy's files, after a flush; none if the node does not list the shard."""
+        files = tsm_files.files_in(self.backup_shard(shard)) if self.flush_shard(shard) else {}
+        if foreign := [path for path in files if not path.startswith(f"{database}/{policy}/{shard}/")]:
+            raise RequestError(0, f"shard {shard} on {self.name} has the file {foreign[0]}")
+        return tsm_files.values_in(files)
 
-    def read_stream(self, database: str, shard: int,
-                    policy: str = "rp") -> list[tuple[shard_rpc.Place, shard_rpc.Value]]:
-        """The values of the copy as the node sends them."""
-        records = self._exchange(shard_rpc.READ_SHARD, shard_rpc.read_request(database, policy, shard), 60)
-        if records[0][1]:
-            raise RequestError(0, dict(shard_rpc.decode(records[0][1]))[1].decode())
-        if records[-1][0] != shard_rpc.TRAILER and (len(records) > 1 or shard in self.shards()):
-            raise RequestError(0, f"{self.name} did not send all of shard {shard}")
-        return list(shard_rpc.stream_values(message for kind, message in records if kind == shard_rpc.FRAMES))
+    def backup_shard(self, shard: int, since: int = -2**63) -> bytes:
+        """The tar of the files modified after `since`. It is empty after any error."""
+        with self._connect(60) as connection, connection.makefile("rb") as stream:
+            connection.sendall(_record(shard_rpc.BACKUP_SHARD, shard_rpc.encode((1, shard), (2, since))))
+            return stream.read()
+
+    def flush_shard(self, shard: int) -> bool:
+        """Makes the node write the copy's cached points to a file. False if it does not list the shard."""
+        def outcome() -> str:
+            # A backup flushes first. A node that skips the flush, because another one runs, has slept for a second.
+            began = time.monotonic()
+            if self.backup_shard(shard, since=2**62):
+                return "flushed" if time.monotonic() - began < 1 else ""
+            return "" if shard in self.shards() else "unlisted"
+        return bool(pc.wait_for(f"{self.name} flushes shard {shard}", outcome, 30, 0.1) == "flushed")
+
+    @contextlib.contextmanager
+    def upload(self, shard: int) -> Iterator[socket.socket]:
+        """A connection that takes a tar for an existing copy. Leaving the block waits until the node closes it."""
+        with self._connect(60) as connection:
+            connection.sendall(shard_rpc.UPLOAD + struct.pack(">Q", shard))
+            yield connection
+            with contextlib.suppress(ConnectionResetError):
+                connection.recv(1)
+
+    def execute_here(self, statement: str, database: str) -> None:
+        """Runs a deleting statement on this node alone, as if the others had missed it."""
+        self._call(shard_rpc.EXECUTE_STATEMENT, shard_rpc.encode((1, statement), (2, database)), error_field=2)
 
     def write_shard(self, database: str, shard: int, lines: Iterable[str | bytes], policy: str = "rp") -> None:
         """Writes to this copy alone, and creates it if necessary. Each line needs sorted tags and a time."""
@@ -314,20 +345,11 @@ class DataNode:
         request = shard_rpc.encode((1, source.tcp), (2, database), (3, policy), (4, shard), (5, 0))
         self._call(shard_rpc.COPY_SHARD, request, error_field=1, timeout=600)
 
-    def flush_shard(self, shard: int) -> None:
-        """Makes a real node write the copy's cached points to a new file. The fake has no cache."""
-        if self.program.is_real:
-            # A backup of the files changed after the year 2116 is empty, but flushes the cache first.
-            self._exchange(shard_rpc.BACKUP_SHARD, shard_rpc.encode((1, shard), (2, 2**62)), 60)
-
     def wipe_shard(self, shard: int) -> None:
         self._call(shard_rpc.REMOVE_SHARD, shard_rpc.encode((1, shard)), error_field=1)
 
     def shard_files(self, database: str, shard: int, policy: str = "rp") -> list[str]:
         """The paths of the copy's files, whether or not the node lists it."""
-        if not self.program.is_real:
-            paths = [os.path.join(self.data_dir, f"{shard}{suffix}") for suffix in ("", ".damaged")]
-            return list(filter(os.path.exists, paths))
         homes = [os.path.join(self.root, part, database, policy, str(shard)) for part in ("data", "wal")]
         return sorted(os.path.join(folder, name) for home in homes for folder, _, names in os.walk(home)
                       for name in names)
@@ -336,9 +358,6 @@ class DataNode:
         """Makes the copy of a stopped node fail to open. The node then omits it from its list; the points remain."""
         if self.alive() or not self.shard_files(database, shard, policy):
             raise pc.ClusterError(f"{self.name} must be stopped and hold shard {shard}")
-        if not self.program.is_real:
-            os.rename(os.path.join(self.data_dir, str(shard)), os.path.join(self.data_dir, f"{shard}.damaged"))
-            return
         partition = os.path.join(self.data_dir, database, policy, str(shard), "index", "0")
         os.makedirs(partition, exist_ok=True)
         with open(os.path.join(partition, "MANIFEST"), "w", encoding="utf-8") as file:
@@ -354,28 +373,29 @@ class DataNode:
             os.remove(os.path.join(self.meta_dir, "handoff"))  # The fake keeps its queues here.
 
     def _call(self, kind: int, message: bytes | None, error_field: int, timeout: float = 60) -> dict[int, bytes]:
-        fields = dict(shard_rpc.decode(self._exchange(kind, message, timeout)[0][1]))
+        fields = dict(shard_rpc.decode(self._exchange(kind, message, timeout)))
         if fields.get(error_field):
             raise RequestError(0, fields[error_field].decode("utf-8", "replace"))
         return fields
 
-    def _exchange(self, kind: int, message: bytes | None, timeout: float) -> list[tuple[int, bytes]]:
-        """Sends a request to the TCP port. Returns the type and message of each record of the response."""
+    def _connect(self, timeout: float) -> socket.socket:
         host, port = self.tcp.rsplit(":", 1)
         connection = socket.create_connection((host, int(port)), timeout)
-        if self.settings.tcp_tls:
-            connection = _trusting_context().wrap_socket(connection)
-        records: list[tuple[int, bytes]] = []
-        with connection, connection.makefile("rb") as stream:
-            counted = b"" if message is None else struct.pack(">q", len(message)) + message
-            connection.sendall(bytes([2, kind]) + counted)
-            while (kind == shard_rpc.READ_SHARD or not records) and len(head := stream.read(9)) == 9:
+        return _trusting_context().wrap_socket(connection) if self.settings.tcp_tls else connection
+
+    def _exchange(self, kind: int, message: bytes | None, timeout: float) -> bytes:
+        """Sends a request to the TCP port, and returns the message of the response."""
+        with self._connect(timeout) as connection, connection.makefile("rb") as stream:
+            connection.sendall(_record(kind, message))
+            if len(head := stream.read(9)) == 9:
                 (length,) = struct.unpack(">q", head[1:])
                 if len(body := stream.read(length)) == length:
-                    records.append((head[0], body))
-        if not records:
-            raise ConnectionError(f"{self.name} did not answer a request of type {kind}")
-        return records
+                    return body
+        raise ConnectionError(f"{self.name} did not answer a request of type {kind}")
+
+
+def _record(kind: int, message: bytes | None) -> bytes:
+    return bytes([2, kind]) + (b"" if message is None else struct.pack(">q", len(message)) + message)
 
 
 def _trusting_context() -> ssl.SSLContext:

@@ -3,7 +3,6 @@
 """The demo's act with data nodes (fake ones, see fake_data_node.py): they join and write, the leader dies and they go on,
 one is replaced and one leaves."""
 import os
-import shutil
 
 import process_cluster as pc
 import wire
@@ -52,7 +51,7 @@ def create_database(cluster):
 def replace(cluster, story, old, heir):
     known = old.node_id()
     old.stop()
-    shutil.copytree(old.data_dir, heir.data_dir, dirs_exist_ok=True)
+    heir.take_files(old.data_dir)
     operate(cluster, story, "update-data", old.tcp, heir.tcp)
     story.check(heir.node_id() == known, "%s has its disk and its id, %d" % (heir.tcp, known))
 

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A fake data node, run as a program (almanac-fake-data-node, src/testing/data_node) and looked into through its control
 port. The behaviour is all in there."""
+import glob
 import http.client
 import json
 import os
+import shutil
 import subprocess
 import urllib.parse
 
@@ -113,11 +115,16 @@ class FakeDataNode:
             return None
 
     def shards(self):
-        return sorted(int(name) for name in os.listdir(self.data_dir) if name.isdigit())
+        logs = glob.glob(os.path.join(glob.escape(self.data_dir), "*/*/*/*.wal"))
+        return sorted(int(os.path.basename(os.path.dirname(log))) for log in logs)
 
-    def hold(self, shard, content=b"points"):
-        with open(os.path.join(self.data_dir, str(shard)), "wb") as f:
-            f.write(content)
+    def take_files(self, directory):
+        """Restarts with a copy of another data directory in place of its own."""
+        self.stop()
+        shutil.rmtree(self.data_dir)
+        shutil.copytree(directory, self.data_dir)
+        self.start()
+        pc.wait_for("%s serves" % self.tcp, lambda: self.state()["is_serving"])
 
     # -- users
     def write(self, database, policy, nanos):

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 
 import data_node
 import process_cluster as pc
-import shard_rpc
+import tsm_files
 
 DAY = 86400 * 10**9
 SERIES = 16
@@ -20,7 +20,7 @@ BATCH = 10
 NUMBERS_MAX = 10**7
 
 
-def versions_in(copy: Mapping[shard_rpc.Place, shard_rpc.Value]) -> dict[int, int]:
+def versions_in(copy: Mapping[tsm_files.Place, tsm_files.Value]) -> dict[int, int]:
     """The version of each numbered point in the result of DataNode.read_shard()."""
     return dict(divmod(int(value), 10) for (series, _, _), value in copy.items() if series.startswith(b"load,"))
 

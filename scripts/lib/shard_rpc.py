@@ -9,15 +9,12 @@ import struct
 from collections.abc import Iterable, Iterator
 
 WRITE_SHARD, READ_SHARD, BACKUP_SHARD, COPY_SHARD, REMOVE_SHARD, LIST_SHARDS = 1, 17, 31, 33, 35, 37
-FRAMES, TRAILER = 1, 2
-COLUMN, FLOAT, INTEGER, UNSIGNED, BOOLEAN, STRING = 1, 2, 3, 4, 5, 6
+EXECUTE_STATEMENT = 3
+#: The first two bytes of an upload, which goes to the snapshotter.
+UPLOAD = bytes([3, 7])
 
 _READ_SOURCE = b"type.googleapis.com/com.github.influxdata.influxdb.services.storage.ReadSource"
 _YEAR_ONE_TO_EPOCH_SECONDS = 62135596800
-
-Value = float | int | bool | bytes
-#: Series key, field name and time.
-Place = tuple[bytes, bytes, int]
 
 
 def _varint(number: int) -> bytes:
@@ -29,7 +26,8 @@ def _varint(number: int) -> bytes:
     return bytes(out + bytes([number]))
 
 
-def _take_varint(data: bytes, at: int) -> tuple[int, int]:
+def take_varint(data: bytes, at: int) -> tuple[int, int]:
+    """The number at `at`, and the position behind it."""
     number = shift = 0
     while True:
         number |= (data[at] & 127) << shift
@@ -54,8 +52,8 @@ def decode(message: bytes) -> Iterator[tuple[int, bytes]]:
     """The length-delimited fields of a protobuf message. Skips varints; the protocol has no other kinds."""
     at = 0
     while at < len(message):
-        tag, at = _take_varint(message, at)
-        length, at = _take_varint(message, at)
+        tag, at = take_varint(message, at)
+        length, at = take_varint(message, at)
         if tag & 7 == 2:
             yield tag >> 3, message[at:at + length]
             at += length
@@ -77,35 +75,3 @@ def write_request(database: str, policy: str, shard: int, lines: Iterable[str | 
         texts = b"".join(struct.pack(">I", len(text)) + text for text in (parts[1], parts[2]))
         points.append((2, texts + struct.pack(">Bqih", 1, seconds + _YEAR_ONE_TO_EPOCH_SECONDS, nanos, -1)))
     return encode((1, shard), *points, (3, database), (4, policy))
-
-
-def _column(frame: bytes) -> tuple[bytes, bytes]:
-    tags = {tag[1]: tag.get(2, b"") for tag in (dict(decode(field)) for _, field in decode(frame))}
-    name, field = re.sub(rb"([, ])", rb"\\\1", tags.pop(b"_measurement")), tags.pop(b"_field")
-    pairs = sorted([re.sub(rb"([, =])", rb"\\\1", text) for text in pair] for pair in tags.items())
-    return b",".join([name, *(b"=".join(pair) for pair in pairs)]), field
-
-
-def _values(kind: int, field: bytes) -> Iterator[Value]:
-    if kind == STRING:
-        yield field
-    elif kind == FLOAT:
-        yield from (value for (value,) in struct.iter_unpack("<d", field))
-    else:
-        at = 0
-        while at < len(field):
-            number, at = _take_varint(field, at)
-            yield {INTEGER: number - (number >> 63 << 64), UNSIGNED: number, BOOLEAN: bool(number)}[kind]
-
-
-def stream_values(records: Iterable[bytes]) -> Iterator[tuple[Place, Value]]:
-    """The values in the records of type FRAMES, as the node sent them. A real node can repeat a place."""
-    series = field = b""
-    for kind, body in (part for record in records for _, frame in decode(record) for part in decode(frame)):
-        if kind == COLUMN:
-            series, field = _column(body)
-            continue
-        parts = list(decode(body))
-        times = [time for number, packed in parts if number == 1 for (time,) in struct.iter_unpack("<q", packed)]
-        values = [value for number, packed in parts if number == 2 for value in _values(kind, packed)]
-        yield from (((series, field, time), value) for time, value in zip(times, values, strict=True))

@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import shutil
+import tempfile
 import socket
 import struct
 import threading
@@ -254,8 +255,7 @@ class DataNodes(unittest.TestCase):
             node.write("db", "rp", AT)
             heir = cluster.new_data()
             node.stop()
-            shutil.rmtree(heir.data_dir)
-            shutil.copytree(node.data_dir, heir.data_dir)
+            heir.take_files(node.data_dir)
             cluster.must("update-data", node.tcp, heir.tcp)
             self.assertEqual(heir.node_id(), known)
             self.assertEqual(cluster.listed(), {heir.tcp: known})
@@ -285,10 +285,11 @@ class DataNodes(unittest.TestCase):
             self.assertIn(str(shard), refused[2].decode())
             self.assertIn(source.tcp, cluster.listed())
             # A source that has nothing ends the stream as if that were all.
-            os.remove(os.path.join(source.data_dir, str(shard)))
+            saved = shutil.copytree(source.data_dir, os.path.join(cluster.root, "saved"))
+            source.take_files(tempfile.mkdtemp(dir=cluster.root))
             self.assertNotEqual(cluster.ctl("copy-shard", source.tcp, target.tcp, str(shard), bind=bind).returncode, 0)
             self.assertEqual(self.owners_of(cluster, shard), [source.node_id()])
-            source.hold(shard)
+            source.take_files(saved)
             cluster.must("copy-shard", source.tcp, target.tcp, str(shard))
             self.assertEqual(target.shards(), sorted([shard, other]))
             self.assertEqual(sorted(self.owners_of(cluster, shard)), sorted([source.node_id(), target.node_id()]))

@@ -64,7 +64,7 @@ class Merges(unittest.TestCase):
     def two_nodes(self, index="inmem"):
         with kit.Cluster(1) as self.cluster:
             self.cluster.form()
-            settings = data_node.Settings(quick_handoff=True, extra={"data": {"index-version": index}})
+            settings = data_node.Settings(quick_handoff=True, index=index)
             yield self.cluster.join_data(2, settings)
 
     def shard_of(self, database, lines):
@@ -138,10 +138,6 @@ class Merges(unittest.TestCase):
             first.write_shard("db", shard, [f"m v=1i {START + 2 * n}" for n in range(1000)])
             first.flush_shard(shard)
             first.write_shard("db", shard, [f"m v=2i {START}", f"m v=2i {START + 1}"])
-            if scenario.REAL:
-                # The node sends the block of the file a second time, with the value that was overwritten.
-                sent = [value for (_, _, time), value in first.read_stream("db", shard) if time == START]
-                self.assertEqual(sent, [2, 1])
             second.wipe_shard(shard)
             self.assert_repairs(shard)
             copied = second.read_shard("db", shard)

@@ -31,8 +31,6 @@ class ShardCopies(unittest.TestCase):
         self.assertNotEqual(after["last-modified"], before["last-modified"])
         with self.assertRaisesRegex(data_node.RequestError, "partial write|type conflict"):
             node.write_shard("db", self.shard, ["m v=1i 5"])
-        with self.assertRaisesRegex(data_node.RequestError, "no database"):
-            node.read_shard("other", self.shard)
 
         node.wipe_shard(self.shard)
         self.assertEqual((node.shards(), node.read_shard("db", self.shard)), ({}, {}))

@@ -185,7 +185,7 @@ Series ParseSeries(std::string_view key) {
 }
 
 std::pair<std::string, std::string> SplitKey(std::string_view key) {
-  const std::size_t end = std::min(key.size(), key.find(tsm::kFieldSeparator));
+  const std::size_t end = std::min(key.size(), key.rfind(tsm::kFieldSeparator));
   const std::size_t field = std::min(key.size(), end + tsm::kFieldSeparator.size());
   return {std::string(key.substr(0, end)), std::string(key.substr(field))};
 }

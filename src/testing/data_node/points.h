@@ -55,7 +55,7 @@ struct Series {
   std::map<std::string, std::string> tags;
 };
 [[nodiscard]] Series ParseSeries(std::string_view key);
-/// The series key and the field of a TSM key.
+/// The series key and the field of a TSM key, whose field must not contain the separator.
 [[nodiscard]] std::pair<std::string, std::string> SplitKey(std::string_view key);
 
 /// The position of the point's shard among the `shard_count` shards of a group, as real nodes

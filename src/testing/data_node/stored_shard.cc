@@ -119,7 +119,8 @@ Status StoredShard::RewriteLog() {
 }
 
 Status StoredShard::Flush() {
-  if (is_log_broken_) return NoSpace();
+  // A flush closes the log, unless that is empty.
+  if (is_log_broken_ && log_bytes_ > 0) return NoSpace();
   if (cache_.empty()) return {};
   const std::uint64_t newest = flushed_.empty() ? 0 : flushed_.rbegin()->first.generation;
   const auto file = EncodeShardFile(cache_);

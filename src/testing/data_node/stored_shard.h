@@ -50,7 +50,7 @@ class StoredShard {
               const Clock& clock);
 
   /// kRejected if points were dropped for a type conflict. On a full disk the write fails, but its
-  /// points stay in the cache, and the log refuses all writes and flushes until a restart.
+  /// points stay in the cache, and the log stays broken until a restart.
   [[nodiscard]] Status Write(const std::vector<Point>& points);
   /// Flushes the cache, and returns a tar of the files modified after `since`.
   [[nodiscard]] Result<std::string> Backup(std::int64_t since);

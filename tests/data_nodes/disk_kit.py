@@ -1,0 +1,74 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Faults of a data node's disk and index, caused in the same way on the fake and on a real node."""
+import concurrent.futures
+import contextlib
+import ctypes
+import os
+import subprocess
+import unittest
+from collections.abc import Callable, Iterator, Sequence
+
+import scenario
+from scenario import data_node, pc
+
+DISK_BYTES = 48 << 20
+_CLONE_NEWNS = 0x20000
+
+
+def restart(node: data_node.DataNode, while_down: Callable[[], object] = lambda: None) -> None:
+    node.kill()
+    while_down()
+    node.start()
+
+
+def files_of(node: data_node.DataNode, database: str, shard: int, suffix: str) -> list[str]:
+    return [path for path in node.shard_files(database, shard) if path.endswith(suffix)]
+
+
+def empty_index(node: data_node.DataNode, database: str, shard: int) -> None:
+    """Truncates the log files of a tsi1 index. The points stay in the TSM files, but no query finds them."""
+    node.flush_shard(shard)
+    restart(node, lambda: [os.truncate(path, 0) for path in files_of(node, database, shard, ".tsl")])
+
+
+def write_during_removal(node: data_node.DataNode, database: str, removed: int, lines: Sequence[str]) -> None:
+    """Removes a copy, and meanwhile writes its series to another shard, whose index can then lose them."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        removal = pool.submit(node.wipe_shard, removed)
+        pc.wait_for("the removal begins", lambda: removed not in node.shards(), 30, 0.002)
+        node.write(database, lines)
+        removal.result()
+
+
+@contextlib.contextmanager
+def small_disk(node: data_node.DataNode) -> Iterator[None]:
+    """Prepares a node that has not started for fill(). A real one gets a tmpfs, which only this test can see."""
+    if not node.program.is_real:
+        yield
+        return
+    if ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
+        raise unittest.SkipTest("a real node's disk can be filled only with the right to mount a tmpfs")
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", node.root], check=True)
+    # The node must still be able to log, and to save its configuration and its list of servers.
+    outside = node.root + "-outside"
+    os.makedirs(os.path.join(outside, "meta"))
+    for name in ("meta", "log", "influxdb.conf"):
+        os.symlink(os.path.join(outside, name), os.path.join(node.root, name))
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", node.root], check=True)
+
+
+def fill(node: data_node.DataNode) -> None:
+    """The fake needs only the file's name."""
+    with open(os.path.join(node.data_dir, "full"), "wb", buffering=0) as file, contextlib.suppress(OSError):
+        for _ in range(DISK_BYTES // 4096 if scenario.REAL else 0):
+            file.write(bytes(4096))
+
+
+def free(node: data_node.DataNode) -> None:
+    """A log that has met the full disk stays broken until the node restarts."""
+    os.remove(os.path.join(node.data_dir, "full"))
