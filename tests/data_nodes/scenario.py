@@ -62,6 +62,9 @@ class Cluster(harness.Cluster):
             raise pc.ClusterError(f"influxd-ctl {' '.join(words)}: {done.stderr.strip()}")
         return str(done.stdout)
 
+    def write_command(self, kind: str, **fields: object) -> None:
+        pc.Writer(self.nodes).write(harness.wire.encode_command(harness.wire.command(kind, **fields)))
+
     def create_database(self, name: str, copies: int = 2, shard_duration: str = "1d") -> None:
         """Creates a database with the default policy "rp"; waits until running nodes know it."""
         running = [node for node in self.data if node.alive() and node.meta_servers()]
