@@ -14,6 +14,7 @@ constexpr unsigned kDialers = 16;
 constexpr std::size_t kDialsQueuedMax = 1024;
 constexpr std::chrono::seconds kDialPatience{30};
 constexpr std::chrono::seconds kConnectPatience{5};
+constexpr std::size_t kWriteBytesMax = 25'000'000;
 constexpr std::size_t kShardBytesMax = 64 * 1024 * 1024;
 
 /// The address that the node calls from, so that machines tell nodes of one test apart. Empty where
@@ -154,6 +155,7 @@ void LiveDataNode::OpenUsersPort() {
   options.address = settings_.http_bind.empty() ? settings_.node.http_address : settings_.http_bind;
   options.threads = 1;
   options.name = "data-users";
+  options.body_bytes_max = [](std::string_view) { return kWriteBytesMax; };
   auto users =
       http::Server::Listen(options, clock_, [this](std::shared_ptr<http::Exchange> exchange) {
         Post([exchange = std::move(exchange)](DataNode& node) { AnswerUser(node, exchange); });
