@@ -145,6 +145,7 @@ class DataNode {
   void ListMeasurements(const std::string& message, const Answered& done);
   void TakePoints(const std::string& message, const Answered& done);
   void TakeStatement(const std::string& message, const Answered& done);
+  void TellFieldType(const std::string& message, const Answered& done);
   void CountForPeer(const std::string& message, const Answered& done);
   void CountHere(ShardId id, const PointSelection& selection, const Counted& done);
   // Reads through the index (read_filter.cc).

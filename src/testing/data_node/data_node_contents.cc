@@ -48,15 +48,23 @@ void DataNode::ListMeasurements(const std::string& message, const Answered& done
 }
 
 void DataNode::TakeStatement(const std::string& message, const Answered& done) {
-  const std::vector<std::string> texts = TextsIn(message, 2);
-  DeleteHere(texts[0], texts[1], [done](const Status& deleted) {
+  DeleteHere(TextIn(message, 1), TextIn(message, 2), [done](const Status& deleted) {
     done({OutcomeRecord(kStatementRecord, deleted), {}});
   });
 }
 
+void DataNode::TellFieldType(const std::string& message, const Answered& done) {
+  store_.WithShard(ShardId(ParseUnsigned(TextIn(message, 1)).value_or(0)),
+                   [measurement = TextIn(TextIn(message, 2), 3), field = TextIn(message, 3),
+                    done](const StoredShard* shard) {
+                     if (shard == nullptr) return done({FieldTypeRecord(std::nullopt), {}});
+                     done({FieldTypeRecord(shard->index().TypeOf(measurement, field)), {}});
+                   });
+}
+
 void DataNode::CountForPeer(const std::string& message, const Answered& done) {
-  const std::vector<std::string> texts = TextsIn(message, 3);
-  CountHere(ShardId(ParseUnsigned(texts[0]).value_or(0)), {"", "", texts[1], texts[2]},
+  CountHere(ShardId(ParseUnsigned(TextIn(message, 1)).value_or(0)),
+            {"", "", TextIn(message, 2), TextIn(message, 3)},
             [done](const Result<std::uint64_t>& count) {
               done({std::to_string(count.value_or(0)), {}});
             });

@@ -3,8 +3,10 @@
 #include "testing/data_node/peer_records.h"
 
 #include <algorithm>
+#include <array>
 
 #include "wire/protobuf/backward_writer.h"
+#include "wire/protobuf/field_reader.h"
 
 namespace almanac::testing {
 
@@ -24,21 +26,20 @@ std::string TextsRecord(wire::data_node::RecordType type, const std::vector<std:
   return record.append(out.view());
 }
 
-std::vector<std::string> TextsIn(std::string_view message, std::size_t count) {
-  std::vector<std::string> texts(count);
-  for (std::string& text : texts) {
-    std::size_t at = 1;
-    std::size_t length = 0;
-    for (int shift = 0; at < message.size() && shift < 32; shift += 7) {
-      const auto byte = static_cast<std::uint8_t>(message[at++]);
-      length |= std::size_t{byte & 0x7FU} << shift;
-      if (byte < 0x80) break;
-    }
-    message.remove_prefix(std::min(at, message.size()));
-    text = message.substr(0, length);
-    message.remove_prefix(text.size());
+std::string TextIn(std::string_view message, std::uint32_t number) {
+  wire::FieldReader reader(message);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number != number) continue;
+    return field.type == wire::WireType::kVarint ? std::to_string(field.scalar)
+                                                 : std::string(field.bytes);
   }
-  return texts;
+  return {};
+}
+
+std::string FieldTypeRecord(std::optional<tsm::ValueType> type) {
+  constexpr std::array<char, 5> kNumbers{1, 2, 4, 3, 9};
+  const char number = type ? kNumbers.at(static_cast<std::size_t>(*type)) : '\0';
+  return {static_cast<char>(AnswerType(kFieldTypeRecord)), 0, 0, 0, 0, 0, 0, 0, 2, 1 << 3, number};
 }
 
 std::string OutcomeRecord(wire::data_node::RecordType request, const Status& outcome) {

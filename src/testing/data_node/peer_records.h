@@ -1,15 +1,18 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests that fake data nodes send to each other, and that the product never sends.
+// Records of a data node's TCP port for which wire has no codec.
 //
 // Layer: testing. Pure functions.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "tsm/block.h"
 #include "wire/data_node_codec.h"
 
 namespace almanac::testing {
@@ -19,6 +22,8 @@ inline constexpr auto kStatementRecord = static_cast<wire::data_node::RecordType
 /// In place of the iterators of real nodes: the shard, the measurement and the field. The response
 /// is the count as text.
 inline constexpr auto kCountRecord = static_cast<wire::data_node::RecordType>(21);
+/// MapType: the shard as a number, a message with the measurement as field 3, and the field.
+inline constexpr auto kFieldTypeRecord = static_cast<wire::data_node::RecordType>(27);
 
 /// All that a node sends for one request. The last byte is no record type, so the other node closes
 /// the connection after its response.
@@ -26,8 +31,10 @@ inline constexpr auto kCountRecord = static_cast<wire::data_node::RecordType>(21
 /// A record whose protobuf message has these texts as the fields 1, 2 and so on.
 [[nodiscard]] std::string TextsRecord(wire::data_node::RecordType type,
                                       const std::vector<std::string>& texts);
-/// The first `count` texts of such a message; missing ones are empty.
-[[nodiscard]] std::vector<std::string> TextsIn(std::string_view message, std::size_t count);
+/// Field `number` of a message: its bytes, or the decimal digits of a number. Empty if missing.
+[[nodiscard]] std::string TextIn(std::string_view message, std::uint32_t number);
+/// The response to MapType, with InfluxQL's number for the type; 0 means unknown.
+[[nodiscard]] std::string FieldTypeRecord(std::optional<tsm::ValueType> type);
 
 /// The response to WriteShard or ExecuteStatement.
 [[nodiscard]] std::string OutcomeRecord(wire::data_node::RecordType request, const Status& outcome);

@@ -27,7 +27,7 @@ constexpr char kUploadRequest = 7;
 /// Requests after which the connection stays open for another.
 bool IsRepeatable(dn::RecordType type) {
   return type == dn::RecordType::kWriteShard || type == dn::RecordType::kMeasurementNames ||
-         type == kStatementRecord;
+         type == kStatementRecord || type == kFieldTypeRecord;
 }
 
 /// Requests that are the type byte alone.
@@ -40,7 +40,7 @@ std::optional<dn::RecordType> KnownType(char byte) {
   for (const dn::RecordType type :
        std::array{kWriteShard, kMeasurementNames, kTagKeys, kReadShard, kBackupShard, kCopyShard,
                   kRemoveShard, kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff,
-                  kStatementRecord, kCountRecord}) {
+                  kStatementRecord, kCountRecord, kFieldTypeRecord}) {
     if (static_cast<char>(type) == byte) return type;
   }
   return std::nullopt;

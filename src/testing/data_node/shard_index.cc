@@ -76,6 +76,12 @@ Status ShardIndex::Save() {
           [&] { return OverwriteFile(files_, JoinPath(directory_, kFieldsFile), fields.str()); });
 }
 
+std::optional<tsm::ValueType> ShardIndex::TypeOf(const std::string& measurement,
+                                                 const std::string& field) const {
+  const auto found = types_.find({measurement, field});
+  return found == types_.end() ? std::nullopt : std::optional(found->second);
+}
+
 bool ShardIndex::Shows(const std::string& key) const {
   return series_.contains(SplitKey(key).first) && types_.contains(MeasurementAndField(key));
 }

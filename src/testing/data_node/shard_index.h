@@ -8,6 +8,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -31,6 +32,8 @@ class ShardIndex {
   [[nodiscard]] Status Save();
 
   [[nodiscard]] bool Shows(const std::string& key) const;
+  [[nodiscard]] std::optional<tsm::ValueType> TypeOf(const std::string& measurement,
+                                                     const std::string& field) const;
   [[nodiscard]] const std::set<std::string>& series() const { return series_; }
   /// It has to be built from the shard's values.
   [[nodiscard]] bool is_missing() const { return types_.empty(); }

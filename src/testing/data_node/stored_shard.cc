@@ -132,6 +132,9 @@ Status StoredShard::Flush() {
 
 Result<std::string> StoredShard::Backup(std::int64_t since) {
   if (const Status flushed = Flush(); !flushed) return tl::unexpected(flushed.error());
+  if (directories_.contains(std::to_string(++backups_) + ".tmp")) {
+    return Fail(ErrorCode::kExists, "the directory for the backup exists");
+  }
   // By name, so that a tombstone file precedes its TSM file.
   std::map<std::string, std::int64_t> chosen;
   for (const auto& [name, file] : flushed_) {
@@ -160,8 +163,14 @@ Status StoredShard::Restore(std::string_view tar) {
     if (!file) break;
     auto bytes = reader.ReadAll(tar.size());
     if (!bytes) return tl::unexpected(bytes.error());
+    if (!file->path.starts_with(place_.Path() + "/") || !file->path.ends_with("tsm")) continue;
+    if (!file->is_file) {
+      const std::string relative = file->path.substr(place_.Path().size() + 1);
+      directories_.insert(relative.substr(0, relative.find('/')));
+      continue;
+    }
     const auto name = tsm::ParseFileName(file->path);
-    if (!name || name->is_tombstone || !file->path.starts_with(place_.Path())) continue;
+    if (!name) continue;
     // A real node reads only the index here, so it accepts damaged blocks.
     if (const Status read = DecodeShardFile(*bytes, {}, &values); !read) {
       log::Warn("damaged file received", {{"error", read.error().message}});
@@ -171,7 +180,11 @@ Status StoredShard::Restore(std::string_view tar) {
   for (const auto& [name, bytes] : received) {
     if (Status stored = Put(name, bytes); !stored) return stored;
   }
-  return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] { log_writes_ = 0; });
+  return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] {
+    log_writes_ = 0;
+    backups_ = 0;
+    directories_.clear();
+  });
 }
 
 tsm::Tombstones StoredShard::TombstonesOf(tsm::FileName name) const {

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -100,6 +101,9 @@ class StoredShard {
   std::uint64_t log_writes_ = 0;
   std::int64_t written_at_ = 0;
   Instant deleted_at_;
+  /// Backup number n needs to create the directory `n.tmp`. Opening the shard resets both.
+  std::uint64_t backups_ = 0;
+  std::set<std::string> directories_;
   bool is_log_broken_ = false;
 };
 
