@@ -1,14 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// TOML text into the configuration. The only user of the TOML library.
-#include <algorithm>
-#include <array>
-
+// TOML text into the configuration.
 #include <toml++/toml.h>
 
 #include "base/go/go_duration.h"
 #include "base/text/ascii.h"
 #include "config/config.h"
+#include "config/toml_text.h"
 #include "config/value_rules.h"
 
 namespace almanac::server {
@@ -128,93 +126,13 @@ void ApplyTable(std::string_view section, const toml::table& table, Config* conf
   }
 }
 
-/// UTF-16 with a byte-order mark, as some editors write it, into UTF-8.
-Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
-  std::string out;
-  if (bytes.size() % 2 != 0) return Fail(ErrorCode::kInvalid, "UTF-16 text of odd length");
-  const auto unit = [&](std::size_t i) {
-    const auto a = static_cast<unsigned char>(bytes[i]);
-    const auto b = static_cast<unsigned char>(bytes[i + 1]);
-    return static_cast<std::uint32_t>(big_endian ? a << 8 | b : b << 8 | a);
-  };
-  for (std::size_t i = 0; i < bytes.size(); i += 2) {
-    std::uint32_t c = unit(i);
-    if (c >= 0xD800 && c < 0xDC00 && i + 3 < bytes.size()) {
-      c = 0x10000 + ((c - 0xD800) << 10) + (unit(i + 2) - 0xDC00);
-      i += 2;
-    }
-    if (c < 0x80) {
-      out += static_cast<char>(c);
-    } else if (c < 0x800) {
-      out += static_cast<char>(0xC0 | (c >> 6));
-      out += static_cast<char>(0x80 | (c & 0x3F));
-    } else if (c < 0x10000) {
-      out += static_cast<char>(0xE0 | (c >> 12));
-      out += static_cast<char>(0x80 | ((c >> 6) & 0x3F));
-      out += static_cast<char>(0x80 | (c & 0x3F));
-    } else {
-      out += static_cast<char>(0xF0 | ((c >> 18) & 0x07));
-      out += static_cast<char>(0x80 | ((c >> 12) & 0x3F));
-      out += static_cast<char>(0x80 | ((c >> 6) & 0x3F));
-      out += static_cast<char>(0x80 | (c & 0x3F));
-    }
-  }
-  return out;
-}
-
-/// What stands in comments may be in any encoding, and keeps no server from starting.
-std::string WithPlainComments(std::string_view text) {
-  constexpr std::array<std::string_view, 4> kQuotes = {"\"\"\"", "'''", "\"", "'"};
-  std::string out(text);
-  std::string_view open;  // The quote that ends the text that we are in.
-  bool is_comment = false;
-  for (std::size_t i = 0; i < out.size(); ++i) {
-    const std::string_view rest = std::string_view(out).substr(i);
-    if (is_comment) {
-      is_comment = out[i] != '\n';
-      const bool is_plain = (out[i] >= ' ' && out[i] < '\x7f') || out[i] == '\t';
-      if (!is_plain && out[i] != '\n' && out[i] != '\r') out[i] = '?';
-    } else if (open.empty()) {
-      is_comment = out[i] == '#';
-      const auto* quote =
-          std::ranges::find_if(kQuotes, [&](auto q) { return rest.starts_with(q); });
-      if (quote == kQuotes.end()) continue;
-      open = *quote;
-      i += open.size() - 1;
-    } else if (open.front() == '"' && out[i] == '\\') {
-      ++i;
-    } else if (rest.starts_with(open)) {
-      i += open.size() - 1;
-      open = "";
-    }
-  }
-  return out;
-}
-
 /// kInvalid where it is no TOML at all.
 Result<Findings> Read(std::string_view text, Config* config) {
-  std::string converted;
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
-    auto utf8 = FromUtf16(text.substr(2), text.front() == '\xfe');
-    if (!utf8) return tl::unexpected(utf8.error());
-    converted = std::move(*utf8);
-    text = converted;
-  } else if (text.starts_with("\xef\xbb\xbf")) {
-    text.remove_prefix(3);
-  }
-  try {
-    Findings findings;
-    ApplyTable("", toml::parse(WithPlainComments(text)), config, &findings);
-    return findings;
-  } catch (const toml::parse_error& e) {
-    // Of a number that is too large it quotes all, and that may be a secret without its quotes.
-    const std::string what(e.description());
-    const bool quotes_value = what.find("representable") != std::string::npos ||
-                              what.find("interpret") != std::string::npos;
-    return Fail(ErrorCode::kInvalid,
-                "line " + std::to_string(e.source().begin.line) + ": " +
-                    (quotes_value ? "invalid value; put strings in quotes" : what));
-  }
+  const auto table = ParseToml(text);
+  if (!table) return tl::unexpected(table.error());
+  Findings findings;
+  ApplyTable("", *table, config, &findings);
+  return findings;
 }
 
 }  // namespace

@@ -1,0 +1,61 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "config/toml_text.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "base/text/saved_text.h"
+
+namespace almanac::server {
+namespace {
+
+/// What stands in comments may be in any encoding, and keeps no server from starting.
+std::string WithPlainComments(std::string_view text) {
+  constexpr std::array<std::string_view, 4> kQuotes = {"\"\"\"", "'''", "\"", "'"};
+  std::string out(text);
+  std::string_view open;  // The quote that ends the text that we are in.
+  bool is_comment = false;
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    const std::string_view rest = std::string_view(out).substr(i);
+    if (is_comment) {
+      is_comment = out[i] != '\n';
+      const bool is_plain = (out[i] >= ' ' && out[i] < '\x7f') || out[i] == '\t';
+      if (!is_plain && out[i] != '\n' && out[i] != '\r') out[i] = '?';
+    } else if (open.empty()) {
+      is_comment = out[i] == '#';
+      const auto* quote =
+          std::ranges::find_if(kQuotes, [&](auto q) { return rest.starts_with(q); });
+      if (quote == kQuotes.end()) continue;
+      open = *quote;
+      i += open.size() - 1;
+    } else if (open.front() == '"' && out[i] == '\\') {
+      ++i;
+    } else if (rest.starts_with(open)) {
+      i += open.size() - 1;
+      open = "";
+    }
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<toml::table> ParseToml(std::string_view bytes) {
+  const auto text = DecodeSavedText(bytes);
+  if (!text) return tl::unexpected(text.error());
+  try {
+    return toml::parse(WithPlainComments(*text));
+  } catch (const toml::parse_error& e) {
+    // Of a number that is too large it quotes all, and that may be a secret without its quotes.
+    const std::string what(e.description());
+    const bool quotes_value = what.find("representable") != std::string::npos ||
+                              what.find("interpret") != std::string::npos;
+    return Fail(ErrorCode::kInvalid,
+                "line " + std::to_string(e.source().begin.line) + ": " +
+                    (quotes_value ? "invalid value; put strings in quotes" : what));
+  }
+}
+
+}  // namespace almanac::server
