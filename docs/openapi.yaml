@@ -707,6 +707,7 @@ paths:
     post:
       operationId: restoreBackup
       summary: SetData with the body's metadata; then the body's extras replace the cluster's.
+      description: The whole backup is checked first, so a 400 changes nothing.
       x-right: admin
       requestBody:
         required: true

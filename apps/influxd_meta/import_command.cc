@@ -10,7 +10,9 @@
 
 #include <unistd.h>
 
+#include "base/os/named_file.h"
 #include "base/text/base64.h"
+#include "credentials/saved_credential.h"
 #include "credentials/token.h"
 #include "daemon/tls_parts.h"
 #include "offline/import.h"
@@ -19,42 +21,16 @@
 namespace almanac::apps {
 namespace {
 
-/// The content of a file without its final line end.
-Result<std::string> ReadCredential(FileSystem& files, const std::string& path) {
-  auto text = ReadFile(files, path, 64 * limits::kKiB);
-  if (text && text->ends_with('\n')) text->pop_back();
-  if (text && text->ends_with('\r')) text->pop_back();
-  return text;
-}
-
-Result<std::string> SourceAuthorization(const ImportFlags& flags, const server::MetaConfig& meta,
-                                        const OfflineEnvironment& environment) {
+std::string SourceAuthorization(const ImportFlags& flags, const std::string& credential,
+                                const Clock& clock) {
   if (!flags.user.empty()) {
-    const auto password = ReadCredential(environment.files, flags.password_file);
-    if (!password) return Annotate(password.error(), "-pwd-file");
-    return "Basic " + Base64Encode(flags.user + ":" + *password, Base64::kStandard);
+    return "Basic " + Base64Encode(flags.user + ":" + credential, Base64::kStandard);
   }
-  Result<std::string> secret = meta.internal_shared_secret;
-  if (!flags.secret_file.empty()) secret = ReadCredential(environment.files, flags.secret_file);
-  if (!secret) return Annotate(secret.error(), "-secret-file");
-  if (secret->empty()) return std::string();
-  return credentials::InternalAuthorization(*secret, environment.clock.WallNow());
+  return credential.empty() ? "" : credentials::InternalAuthorization(credential, clock.WallNow());
 }
 
-Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::MetaConfig& meta,
-                                    const OfflineEnvironment& environment) {
-  auto authorization = SourceAuthorization(flags, meta, environment);
-  if (!authorization) return tl::unexpected(authorization.error());
-  const bool uses_tls = flags.uses_tls.value_or(meta.https_enabled);
-  http::ClientOptions options;
-  if (uses_tls) {
-    options.tls.insecure = flags.skips_verification || meta.https_insecure_tls;
-    options.tls.ca_file = flags.ca_file.empty() ? meta.https_ca_certificate : flags.ca_file;
-  }
-  const auto client = http::Client::Create(environment.clock, options);
-  if (!client) return tl::unexpected(client.error());
-  ImportSource source({flags.from, uses_tls, std::move(*authorization)}, **client,
-                      environment.clock);
+Result<wire::Backup> ReadSource(ImportSource source, const ImportFlags& flags,
+                                const OfflineEnvironment& environment) {
   if (flags.is_forced && !flags.is_dry_run) {
     auto state = source.Read();
     if (!state) return tl::unexpected(state.error());
@@ -64,6 +40,42 @@ Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::Meta
   if (!reading) return tl::unexpected(reading.error());
   if (!reading->advice.empty()) environment.caller.Tell(reading->advice);
   return source.WithExtras(std::move(reading->state));
+}
+
+Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::MetaConfig& meta,
+                                    const OfflineEnvironment& environment) {
+  const std::string& file = flags.user.empty() ? flags.secret_file : flags.password_file;
+  Result<credentials::SavedCredential> credential =
+      credentials::SavedCredential{meta.internal_shared_secret, std::nullopt};
+  if (!file.empty()) credential = credentials::ReadCredential(environment.files, file);
+  if (!credential) {
+    return Annotate(credential.error(), flags.user.empty() ? "-secret-file" : "-pwd-file");
+  }
+  const bool uses_tls = flags.uses_tls.value_or(meta.https_enabled);
+  http::ClientOptions options;
+  if (uses_tls) {
+    auto ca_file =
+        RereadablePath(flags.ca_file.empty() ? meta.https_ca_certificate : flags.ca_file);
+    if (!ca_file) return tl::unexpected(ca_file.error());
+    options.tls.insecure = flags.skips_verification || meta.https_insecure_tls;
+    options.tls.ca_file = std::move(*ca_file);
+  }
+  const auto client = http::Client::Create(environment.clock, options);
+  if (!client) return tl::unexpected(client.error());
+  const auto read_with = [&](const std::string& value) {
+    SourceOptions source{flags.from, uses_tls,
+                         SourceAuthorization(flags, value, environment.clock)};
+    return ReadSource(ImportSource(std::move(source), **client, environment.clock), flags,
+                      environment);
+  };
+  auto backup = read_with(credential->value);
+  const auto is_refused = [&backup] {
+    return !backup && backup.error().code == ErrorCode::kUnauthenticated;
+  };
+  if (!is_refused() || !credential->verbatim) return backup;
+  backup = read_with(*credential->verbatim);
+  if (!is_refused()) environment.caller.Tell("warning: " + credentials::VerbatimWarning(file));
+  return backup;
 }
 
 /// Checks the meta directory or, if it is missing, the directory in which it would be created.

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "base/os/named_file.h"
 #include "model/apply/apply.h"
 #include "offline/read_only_files.h"
 #include "store/node_file.h"
@@ -117,7 +118,7 @@ std::string SummarizeMetadata(const model::PublicState& state) {
 }
 
 Result<wire::Backup> ReadBackupFile(FileSystem& files, const std::string& path) {
-  const auto bytes = ReadFile(files, path, kImportBytesMax);
+  const auto bytes = ReadNamedFile(files, path, kImportBytesMax);
   if (!bytes) return tl::unexpected(bytes.error());
   return wire::DecodeBackup(*bytes, path);
 }

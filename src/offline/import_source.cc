@@ -106,7 +106,8 @@ Result<std::string> ImportSource::Get(const std::string& path) {
   if (response->status == 401 || response->status == 403) {
     message += "; set internal-shared-secret to the old cluster's, or pass -secret-file";
   }
-  return Fail(ErrorCode::kUnavailable, is_meta ? message : Explain(message));
+  return Fail(response->status == 401 ? ErrorCode::kUnauthenticated : ErrorCode::kUnavailable,
+              is_meta ? message : Explain(message));
 }
 
 Result<model::PublicState> ImportSource::Read() {
@@ -131,7 +132,10 @@ Result<wire::Backup> ImportSource::WithExtras(model::PublicState state) {
   }
   auto extras = wire::DecodeBackupExtras(bytes);
   if (!extras) return Annotate(extras.error(), options_.address);
-  return wire::Backup{std::move(state), std::move(*extras)};
+  wire::Backup backup{std::move(state), std::move(*extras)};
+  const Status fits = wire::RehearseBackup(backup, "the response of " + options_.address);
+  if (!fits) return tl::unexpected(fits.error());
+  return backup;
 }
 
 Result<ImportSource::Role> ImportSource::ReadRole() {

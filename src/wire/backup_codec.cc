@@ -3,9 +3,12 @@
 #include "wire/backup_codec.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <utility>
 
+#include "base/limits.h"
+#include "model/apply/apply.h"
 #include "model/backup_extras.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
@@ -16,6 +19,25 @@ namespace almanac::wire {
 namespace {
 
 constexpr std::uint32_t kBackupExtraField = 1900;
+/// Roles, accounts, permissions, labels and their names. A record of two bytes decodes into a
+/// struct of up to 100, so this bounds the memory. It leaves room for model::kGrantsMax
+/// permissions.
+constexpr std::size_t kBackupRecordsMax = 2'000'000;
+/// Below a part's command: its body, the items of the body's lists, and the lists of each item.
+constexpr int kBackupRecordDepth = 3;
+/// What a log entry adds to its command.
+constexpr std::size_t kEntryContextBytes = 64 * limits::kKiB;
+
+/// Adds the length-delimited fields of `bytes` to `count`, and stops past the limit.
+void CountBackupRecords(std::string_view bytes, int depth, std::size_t* count) {
+  FieldReader reader(bytes);
+  Field field;
+  while (*count <= kBackupRecordsMax && reader.Next(&field)) {
+    if (field.type != WireType::kBytes) continue;
+    ++*count;
+    if (depth > 1) CountBackupRecords(field.bytes, depth - 1, count);
+  }
+}
 
 /// The first id or name that occurs twice, such as "data node 4"; empty if there is none. Protocol
 /// Buffers decode concatenated files as one message with the lists of both.
@@ -70,6 +92,7 @@ Result<std::vector<model::Command>> DecodeBackupExtras(std::string_view bytes) {
   std::vector<model::Command> extras = model::BackupExtras({});
   FieldReader reader(bytes);
   Field field;
+  std::size_t records = 0;
   while (reader.Next(&field)) {
     if (field.number != kBackupExtraField || field.type != WireType::kBytes) continue;
     // Checked first, because a command from the log is decoded without a limit on its memory.
@@ -78,12 +101,51 @@ Result<std::vector<model::Command>> DecodeBackupExtras(std::string_view bytes) {
     if (part == extras.end()) {
       return Fail(ErrorCode::kInvalid, "the backup has a part that this version cannot read");
     }
+    CountBackupRecords(field.bytes, kBackupRecordDepth, &records);
+    if (records > kBackupRecordsMax) {
+      return Fail(ErrorCode::kInvalid, "too many roles, permissions and labels: the limit is " +
+                                           std::to_string(kBackupRecordsMax) + " records");
+    }
     auto command = DecodeCommand(field.bytes, Source::kLog);
     if (!command) return Fail(ErrorCode::kInvalid, command.error().message);
     *part = std::move(*command);
   }
   if (!reader.error().empty()) return Fail(ErrorCode::kInvalid, std::string(reader.error()));
   return extras;
+}
+
+Status RehearseBackup(const Backup& backup, const std::string& origin) {
+  if (EncodeBackupExtras(backup.extras).empty()) return {};
+  model::PublicState state = backup.state;
+  model::RemoveInheritedGrants(state, backup.extras);
+  const auto empty = model::BootstrapCluster({}, "", "", model::kSupportedLevel);
+  auto cluster = std::make_shared<const model::Cluster>(std::move(state), empty->private_state());
+  for (const model::Command& command : backup.extras) {
+    model::Applied applied = model::Apply(cluster, command, {});
+    if (!applied.outcome.ok()) {
+      return Fail(ErrorCode::kInvalid,
+                  origin + " cannot be loaded: " + applied.outcome.error.substr(0, limits::kKiB));
+    }
+    cluster = std::move(applied.next);
+  }
+  return {};
+}
+
+Status CheckFitsLog(const Backup& backup, const std::string& origin) {
+  const std::string command =
+      EncodeCommand(model::SetData{std::make_shared<const model::PublicState>(backup.state)});
+  const std::size_t bytes = command.size() + EncodeBackupExtras(backup.extras).size();
+  const std::size_t bytes_max = limits::kExecuteBodyBytesMax - kEntryContextBytes;
+  std::string cause;
+  if (bytes > bytes_max) {
+    cause = std::to_string(bytes) + " bytes, and the limit is " + std::to_string(bytes_max);
+  } else if (const auto decoded = DecodeCommand(command, Source::kClient); !decoded) {
+    cause = decoded.error().message;
+  } else {
+    return {};
+  }
+  return Fail(ErrorCode::kInvalid, origin + " is too large for a running cluster (" + cause +
+                                       "); load it with influxd-meta import");
 }
 
 Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
@@ -115,7 +177,10 @@ Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
   }
   auto extras = DecodeBackupExtras(bytes);
   if (!extras) return Annotate(extras.error(), origin);
-  return Backup{std::move(*state), std::move(*extras)};
+  Backup backup{std::move(*state), std::move(*extras)};
+  if (const Status fits = RehearseBackup(backup, origin); !fits)
+    return tl::unexpected(fits.error());
+  return backup;
 }
 
 }  // namespace almanac::wire

@@ -32,12 +32,19 @@ struct Backup {
 [[nodiscard]] std::string EncodeBackupExtras(const std::vector<model::Command>& extras);
 
 /// The command for every part, also for those that `bytes` lacks. Other fields are skipped.
-/// kInvalid for a command that belongs to no part.
+/// kInvalid for a command that belongs to no part, or for too many records.
 [[nodiscard]] Result<std::vector<model::Command>> DecodeBackupExtras(std::string_view bytes);
 
+/// Applies the extras to a copy of the state, so that every limit of the model is checked before a
+/// restore or an import changes anything. kInvalid names `origin` and the limit.
+[[nodiscard]] Status RehearseBackup(const Backup& backup, const std::string& origin);
+
+/// kInvalid unless a running cluster can take the backup, which must fit into one log entry.
+[[nodiscard]] Status CheckFitsLog(const Backup& backup, const std::string& origin);
+
 /// Decodes a backup and checks that a cluster can run on it. `origin` names the file or server in
-/// errors. kInvalid: not metadata, truncated, or with a duplicate id or name. kPrecondition: empty,
-/// or without password hashes.
+/// errors. kInvalid: not metadata, truncated, with a duplicate id or name, or past a limit.
+/// kPrecondition: empty, or without password hashes.
 [[nodiscard]] Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin);
 
 }  // namespace almanac::wire

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/os/await.h"
+#include "base/os/named_file.h"
 #include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
@@ -54,10 +55,16 @@ class RestoreRun {
       : invocation_(invocation),
         flags_(flags),
         backup_(std::move(backup.state)),
-        extras_(wire::EncodeBackupExtras(backup.extras)) {}
+        extra_commands_(std::move(backup.extras)),
+        extras_(wire::EncodeBackupExtras(extra_commands_)) {}
 
   CommandResult Run() {
     if (auto read = ReadLive(); !read) return read;
+    if (live_.is_almanac) {
+      const Status fits =
+          wire::CheckFitsLog({RestoredState(live_.state, backup_), extra_commands_}, "the backup");
+      if (!fits) return NotRestored(fits.error().message);
+    }
     static_cast<void>(ListNewLosses());
     if (losses_.empty()) invocation_.out() << Verb() << "drop nothing from the running cluster\n";
     if (flags_.dry_run) {
@@ -237,6 +244,7 @@ class RestoreRun {
   Invocation& invocation_;
   const CommandFlags& flags_;
   const model::PublicState backup_;
+  const std::vector<model::Command> extra_commands_;
   const std::string extras_;  ///< Encoded, as is live_extras_.
   std::string live_extras_;
   CurrentMetadata live_;
@@ -252,7 +260,8 @@ CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
   }
   CHECK(invocation.environment().files != nullptr);
   const std::string& path = arguments[0];
-  const auto bytes = ReadFile(*invocation.environment().files, path, client::kSnapshotBytesMax);
+  const auto bytes =
+      ReadNamedFile(*invocation.environment().files, path, client::kSnapshotBytesMax);
   if (!bytes) {
     return NotRestored(bytes.error().message, "name a .meta file that influxd-ctl backup wrote");
   }

@@ -12,37 +12,40 @@
 #include "server/api/routes.h"
 #include "store/execute_and_wait.h"
 #include "wire/backup_codec.h"
-#include "wire/data_codec.h"
 #include "wire/response_codec.h"
 
 namespace almanac::server::routes {
 namespace {
 
 /// Returns the outcome of SetData. The extras follow it, because they refer to its nodes and users.
+/// The whole backup is checked before the first command.
 Result<store::Executed> RestoreWithExtras(const Call& call) {
   store::Store& store = call.context().store;
-  auto state = wire::DecodeData(call.request().body);
-  if (!state) return Fail(ErrorCode::kInvalid, state.error().message);
-  const auto extras = wire::DecodeBackupExtras(call.request().body);
-  if (!extras) return tl::unexpected(extras.error());
-  for (const model::Command& command : *extras) {
+  const std::string origin = "the backup";
+  auto backup = wire::DecodeBackup(call.request().body, origin);
+  if (!backup) return Fail(ErrorCode::kInvalid, backup.error().message);
+  if (const Status fits = wire::CheckFitsLog(*backup, origin); !fits) {
+    return tl::unexpected(fits.error());
+  }
+  auto& [state, extras] = *backup;
+  for (const model::Command& command : extras) {
     const Status open = store.CheckFeature(model::RequiredLevel(command));
     if (!open) return tl::unexpected(open.error());
   }
-  model::RemoveInheritedGrants(*state, *extras);
+  model::RemoveInheritedGrants(state, extras);
   const auto execute = [&](const model::Command& command) {
     return store::ExecuteAndWait(store, call.context().clock, command, call.origin());
   };
   // SetData does not alter users who have an account, so the accounts go first.
   if (auto reset = execute(model::RestoreAccess{}); !reset) return reset;
   auto restored =
-      execute(model::SetData{std::make_shared<const model::PublicState>(std::move(*state))});
+      execute(model::SetData{std::make_shared<const model::PublicState>(std::move(state))});
   if (!restored) {
     return Fail(
         ErrorCode::kUnknownOutcome,
         "roles and permissions were emptied, but SetData failed: " + restored.error().message);
   }
-  for (const model::Command& command : *extras) {
+  for (const model::Command& command : extras) {
     const auto executed = execute(command);
     if (executed && executed->outcome.ok()) continue;
     return Fail(ErrorCode::kUnknownOutcome,
