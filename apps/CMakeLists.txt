@@ -36,6 +36,7 @@ add_custom_command(TARGET influxd-meta POST_BUILD
   WORKING_DIRECTORY ${share} VERBATIM)
 add_custom_command(TARGET influxd-ctl POST_BUILD
   COMMAND sh -c "\"$0\" manual | gzip -9n > influxd-ctl.1.gz && \"$0\" completion > influxd-ctl" $<TARGET_FILE:influxd-ctl>
+  COMMAND sh -c "\"$0\" completion zsh > _influxd-ctl" $<TARGET_FILE:influxd-ctl>
   COMMAND ${CMAKE_COMMAND} -E create_symlink influxd-ctl.1.gz ${share}/influxd_ctl.1.gz
   COMMAND ${CMAKE_COMMAND} -E create_symlink influxd-ctl ${share}/influxd_ctl
   WORKING_DIRECTORY ${share} VERBATIM)

@@ -84,6 +84,7 @@ install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl.1.gz ${CMAKE_BINARY_DIR}/sha
         DESTINATION share/man/man1 COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl ${CMAKE_BINARY_DIR}/share/influxd_ctl
         DESTINATION share/bash-completion/completions COMPONENT tool)
+install(FILES ${CMAKE_BINARY_DIR}/share/_influxd-ctl DESTINATION share/zsh/vendor-completions COMPONENT tool)
 
 install(FILES ${CMAKE_BINARY_DIR}/bundle/libalmanac.a DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/almanac DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)

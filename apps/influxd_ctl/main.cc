@@ -12,6 +12,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "apps/version.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/os/posix_file_system.h"
@@ -82,6 +83,9 @@ int main(int argc, char** argv) {
       .end_on_interrupt = EndOnInterrupt,
       .variable = FindVariable,
       .set_echo = ::isatty(STDIN_FILENO) != 0 ? SetEcho : nullptr,
+      .version = almanac::apps::kVersion,
+      .build = std::string("git: ") + almanac::apps::kBranch + " " + almanac::apps::kCommit +
+               ", build: C++20 " + almanac::apps::kPlatform,
   };
   return almanac::ctl::Run(std::vector<std::string>(argv + (argc > 0 ? 1 : 0), argv + argc),
                            environment);

@@ -23,11 +23,12 @@ const FlagSpec<CommandFlags> kWaitFlag = {
     &CommandFlags::wait};
 
 constexpr std::array kOurCommands = {
-    "user",   "role",   "backup", "check-config",    "completion", "config",  "health",
-    "leases", "manual", "raft",   "transfer-leader", "watch",      "restore", "events"};
+    "user",   "role", "backup",          "check-config", "completion", "config", "health", "leases",
+    "manual", "raft", "transfer-leader", "watch",        "restore",    "events", "version"};
 
-constexpr std::array kCommandsWithAdmin = {"check-config", "completion", "config", "manual",
-                                           "remove-meta",  "show",       "token"};
+constexpr std::array kLocalCommands = {"check-config", "completion", "config",
+                                       "manual",       "token",      "version"};
+constexpr std::array kCommandsWithAdmin = {"remove-meta", "show"};
 
 /// Texts that are for a file or a shell have one form.
 bool IsDocument(const Command& command) {
@@ -49,7 +50,7 @@ std::vector<Command> MakeCommands() {
        "check a configuration file of influxd-meta without starting it",
        {},
        CheckConfig},
-      {"completion", "", "print a completion script for bash", {}, PrintCompletion},
+      {"completion", "[bash|zsh]", "print a completion script (default bash)", {}, PrintCompletion},
       {"config", "", "show this tool's settings and their sources", {}, ShowConfig},
       {"copy-shard",
        "<srcAddr> <destAddr> <shardID>",
@@ -64,6 +65,8 @@ std::vector<Command> MakeCommands() {
          "only events of the last 24h, for example, or from an RFC 3339 time on",
          &CommandFlags::since},
         {"database", "name", "only events of this database", &CommandFlags::database},
+        {"action", "name", "only events of this action (user.drop) or kind of object (user)",
+         &CommandFlags::action},
         {"follow", "", "then print new events, until Ctrl-C", &CommandFlags::follow}},
        ShowEvents},
       {"health", "", "show a meta node's health and advice; exit 0 if it is ready", {}, ShowHealth},
@@ -91,7 +94,7 @@ std::vector<Command> MakeCommands() {
        "remove a data node from the cluster",
        {{"force", "", "remove it without a merge, even if it is unreachable or has an only copy",
          &CommandFlags::force},
-        {"y", "", "accepted for symmetry; this command never asks", &CommandFlags::yes}},
+        {"y", "", "with -force on a terminal, do not ask for confirmation", &CommandFlags::yes}},
        RemoveData,
        &kRemoveDataChange},
       {"remove-meta",
@@ -108,7 +111,8 @@ std::vector<Command> MakeCommands() {
        "<srcAddr> <shardID>",
        "merge a data node's copy of a shard into the other owners, then delete it",
        {{"force", "", "delete it without a merge, even if it is the only copy",
-         &CommandFlags::force}},
+         &CommandFlags::force},
+        {"y", "", "with -force on a terminal, do not ask for confirmation", &CommandFlags::yes}},
        RemoveShard,
        &kRemoveShardChange},
       {"restore",
@@ -162,6 +166,7 @@ std::vector<Command> MakeCommands() {
        UpdateData,
        &kUpdateDataChange},
       UserCommand(),
+      {"version", "", "print the version of this tool", {}, PrintVersion},
       {"watch", "", "print metadata changes as they happen, until Ctrl-C", {}, Watch},
   };
   for (Command& command : commands) {
@@ -172,7 +177,8 @@ std::vector<Command> MakeCommands() {
       return std::ranges::find(names, command.name) != names.end();
     };
     command.is_ours = is_in(kOurCommands);
-    command.takes_admin = is_in(kCommandsWithAdmin);
+    command.is_local = is_in(kLocalCommands);
+    command.takes_admin = command.is_local || is_in(kCommandsWithAdmin);
     if (!IsDocument(command)) command.flags.push_back(kOutputFlag);
   }
   for (Command& command : JobCommands()) {

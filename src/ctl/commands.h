@@ -94,6 +94,7 @@ struct CommandFlags {
   bool cancel = false;
   bool all = false;
   std::string since;
+  std::string action;
   std::string database;
   bool follow = false;
   std::string shards_policy;
@@ -122,6 +123,8 @@ struct Change {
   /// For -dry-run: only reads.
   tl::expected<Plan, CommandError> (*plan)(Invocation& invocation, const CommandFlags& flags,
                                            const Arguments& arguments);
+  /// With -force it can give up points of the data node that its first argument names.
+  bool force_loses_points = false;
 };
 
 struct Command {
@@ -133,6 +136,7 @@ struct Command {
   const Change* change = nullptr;  ///< Null: it changes nothing.
   bool is_ours = false;            ///< The original has none of that name.
   bool takes_admin = false;        ///< It asks the admin service too, or nobody at all.
+  bool is_local = false;           ///< It sends no request.
 };
 
 [[nodiscard]] const std::vector<Command>& Commands();
@@ -154,6 +158,8 @@ CommandResult PrintCompletion(Invocation& invocation, const CommandFlags& flags,
                               const Arguments& arguments);
 CommandResult PrintManual(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments);
+CommandResult PrintVersion(Invocation& invocation, const CommandFlags& flags,
+                           const Arguments& arguments);
 CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments);
 CommandResult RemoveMeta(Invocation& invocation, const CommandFlags& flags,

@@ -1,6 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Errors as people and as programs read them.
+#include <algorithm>
+#include <array>
 #include <ostream>
 
 #include "ctl/commands.h"
@@ -25,6 +27,8 @@ bool IsRecorded(const Invocation& invocation, const Refusal& refusal) {
   }
 }
 
+constexpr std::array<std::string_view, 1> kProfileFlag = {"profile"};
+
 /// Where a server is up and only TLS is in the way; else empty.
 std::string TlsStep(const Invocation& invocation, const Refusal& refusal) {
   const std::string& program = invocation.environment().program;
@@ -37,10 +41,14 @@ std::string TlsStep(const Invocation& invocation, const Refusal& refusal) {
   if (found.uses_tls && !flags.bind_tls) {
     return "use HTTPS: " + program + " -bind-tls" + invocation.Given(kTlsFlags) + rest;
   }
-  if (!found.uses_tls && flags.bind_tls) return "use HTTP: " + program + rest;
+  if (!found.uses_tls && flags.bind_tls) {
+    const bool is_flag = std::ranges::find(flags.named, "bind-tls") != flags.named.end();
+    return "use HTTP: " + program + (is_flag ? "" : " -bind-tls=false") +
+           invocation.Given(kProfileFlag) + rest;
+  }
   if (!found.uses_tls || flags.insecure) return "";
-  return "to trust the certificate's authority: SSL_CERT_FILE=<path> " + program + " -bind-tls" +
-         rest + "; to skip verification, add -k";
+  return "to trust the certificate's authority: " + program + " -bind-tls -ca-file <path>" +
+         invocation.Given(kProfileFlag) + rest + "; to skip verification, add -k";
 }
 
 constexpr std::string_view kByPassword = " -auth-type basic -user <name> -pwd-file <path>";

@@ -11,8 +11,10 @@
 #include "base/go/go_duration.h"
 #include "base/os/await.h"
 #include "base/text/base64.h"
+#include "credentials/saved_credential.h"
 #include "credentials/token.h"
 #include "ctl/json_answers.h"
+#include "ctl/new_password.h"
 #include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
 #include "ctl/refusals.h"
@@ -78,40 +80,6 @@ bool HasMetaNode(const ShownCluster& cluster, const std::string& address) {
 
 }  // namespace
 
-const FlagTable<GlobalFlags>& GlobalFlagTable() {
-  static const FlagTable<GlobalFlags> table = {
-      {"bind", "host:port", "HTTP address of a meta node (default localhost:8091)",
-       &GlobalFlags::bind},
-      {"bind-tls", "", "use HTTPS", &GlobalFlags::bind_tls},
-      {"k", "", "skip certificate verification (with -bind-tls)", &GlobalFlags::insecure},
-      {"auth-type", "none|basic|jwt",
-       "authentication method (default: basic with -user or -pwd, jwt with -secret, else none)",
-       &GlobalFlags::auth_type},
-      {"user", "name", "user name, for basic or jwt", &GlobalFlags::user},
-      {"pwd", "password", "password for basic (or set INFLUXD_CTL_PWD)", &GlobalFlags::password},
-      {"secret", "text",
-       "key that signs jwt tokens: shared-secret with -user, else internal-shared-secret (or set "
-       "INFLUXD_CTL_SECRET)",
-       &GlobalFlags::secret},
-      {"pwd-file", "path", "read the password from a file", &GlobalFlags::password_file},
-      {"secret-file", "path", "read the secret from a file", &GlobalFlags::secret_file},
-      {"admin", "host:port", "use this admin service (default for influxd_ctl: localhost:8084)",
-       &GlobalFlags::admin},
-      {"timeout", "duration",
-       "request timeout (default 1m15s; 24h for copy-shard and remove-shard)",
-       &GlobalFlags::timeout},
-      {"config", "path", "ignored; accepted for compatibility", &GlobalFlags::config},
-  };
-  return table;
-}
-
-Result<AuthType> ParseAuthType(std::string_view text) {
-  if (http::EqualsIgnoreCase(text, "none")) return AuthType::kNone;
-  if (http::EqualsIgnoreCase(text, "basic")) return AuthType::kBasic;
-  if (http::EqualsIgnoreCase(text, "jwt")) return AuthType::kJwt;
-  return Fail(ErrorCode::kInvalid, "invalid -auth-type: " + std::string(text));
-}
-
 void Invocation::Authorize(http::Headers& headers) const {
   if (auth_ == AuthType::kBasic) {
     headers.Set("Authorization",
@@ -145,10 +113,36 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question,
   return http::Fetch(client_, std::move(request));
 }
 
+Result<http::ClientResponse> Invocation::SendAuthorized(const Question& question,
+                                                        const std::string& address,
+                                                        const std::string& path,
+                                                        const std::string& body,
+                                                        Deadline deadline) {
+  auto response = SendOnce(question, address, path, body, deadline);
+  const auto is_refused = [&response] { return response && response->status == 401; };
+  if (!is_refused() || question.is_anonymous || auth_ == AuthType::kNone) return response;
+  const bool is_password = auth_ == AuthType::kBasic;
+  const std::string& file = is_password ? flags_.password_file : flags_.secret_file;
+  if (file.empty() || std::exchange(has_doubted_file_, true)) return response;
+  std::string& credential = is_password ? flags_.password : flags_.secret;
+  if (flags_.verbatim_credential) {
+    credential.swap(*flags_.verbatim_credential);
+    response = SendOnce(question, address, path, body, deadline);
+    if (response && !is_refused()) Warn(credentials::VerbatimWarning(file));
+    if (!is_refused()) return response;
+    credential.swap(*flags_.verbatim_credential);
+  }
+  if (const std::string_view doubt = WhyDoubtful(credential); !doubt.empty()) {
+    Warn("the " + std::string(is_password ? "password" : "secret") + " in " + file + " " +
+         std::string(doubt));
+  }
+  return response;
+}
+
 Status Invocation::CheckListed(const std::string& by, const std::string& address,
                                Deadline deadline) {
   if (auth_ == AuthType::kNone || by == address) return {};
-  const auto listed = SendOnce(Question{}, by, "/show-cluster", "", deadline);
+  const auto listed = SendAuthorized(Question{}, by, "/show-cluster", "", deadline);
   const auto cluster =
       listed ? ParseCluster(listed->body) : Result<ShownCluster>(tl::unexpected(listed.error()));
   if (!cluster || listed->status != 200) {
@@ -220,7 +214,7 @@ tl::expected<http::ClientResponse, Refusal> Invocation::Attempt(const Question& 
   std::string path = question.path;
   const std::string body = question.body.empty() ? Encode(question.form) : question.body;
   for (int redirects = 0; redirects <= kRedirectsMax; ++redirects) {
-    auto response = SendOnce(question, address, path, body, deadline);
+    auto response = SendAuthorized(question, address, path, body, deadline);
     const Destination to{environment_.clock, address, WantedAt(question, address)};
     if (!response) {
       return tl::unexpected(WithKnownOutcome(question, RefusalOf(to, response.error())));
@@ -320,7 +314,10 @@ void Invocation::PrintAnswer() {
 }
 
 bool Invocation::Confirm(std::string_view question) {
-  std::ostream& there = output_ == Output::kText ? environment_.out : environment_.err;
+  return Confirm(question, output_ == Output::kText ? environment_.out : environment_.err);
+}
+
+bool Invocation::Confirm(std::string_view question, std::ostream& there) {
   there << PrintableText(question) << " [y/N]: " << std::flush;
   const auto answer = ReadAnswer(environment_.in);
   if (!answer) environment_.err << "no input, which counts as no; -y answers yes\n";

@@ -8,6 +8,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <optional>
 #include <ostream>
 #include <span>
@@ -29,9 +30,12 @@
 namespace almanac::ctl {
 
 struct GlobalFlags {
+  /// A comma-separated list until ChooseServer() has run; commands see one address.
   std::string bind = "localhost:8091";
   bool bind_tls = false;
   bool insecure = false;
+  std::string ca_file;
+  std::string profile;
   std::string auth_type = "none";
   std::string user;
   std::string password;
@@ -41,18 +45,14 @@ struct GlobalFlags {
   std::string admin;   ///< The admin service to ask; empty: the meta server of `bind`.
   Duration timeout{};  ///< Zero: each request's own patience.
   std::string config;  ///< Accepted and unused, as in the original.
-  std::vector<std::string> named = {};  ///< The flags that were given.
+  std::vector<std::string> named = {};  ///< The flags that a suggested command repeats.
+  /// By flag name: where a value that is not the default comes from, as `config` shows it.
+  std::map<std::string, std::string, std::less<>> sources = {};
+  /// credentials::SavedCredential::verbatim of the file that the authentication method uses.
+  std::optional<std::string> verbatim_credential = {};
 };
 
 [[nodiscard]] const FlagTable<GlobalFlags>& GlobalFlagTable();
-
-/// Replaces password and secret by what is in their files, where these are named; the error names
-/// the flag.
-[[nodiscard]] Status ReadSecrets(FileSystem* files, GlobalFlags* flags);
-
-/// Reads the file of one flag, without the line end that editors leave. An empty `path` is skipped.
-[[nodiscard]] Status ReadSecretFile(FileSystem* files, std::string_view flag,
-                                    const std::string& path, std::string* target);
 
 enum class AuthType { kNone, kBasic, kJwt };
 /// Without regard to case. kInvalid: "invalid -auth-type: x".
@@ -66,7 +66,7 @@ struct Environment {
   std::ostream& err;
   std::string program;   ///< The name that it was called by: influxd-ctl or influxd_ctl.
   std::string hostname;  ///< Of this machine.
-  std::string ca_file;   ///< Authorities to trust besides the system's; empty: none.
+  std::string ca_file;   ///< SSL_CERT_FILE. In an Invocation: the CA file in effect, or empty.
   /// Where -pwd and -secret are not given: arguments show in lists of processes.
   std::string password = {};
   std::string secret = {};
@@ -75,10 +75,18 @@ struct Environment {
   bool has_reader = false;
   /// From then on an interrupt is how the command ends, and no failure; null: nothing to be done.
   void (*end_on_interrupt)() = nullptr;
-  /// Reads an environment variable, for check-config; null: none is set.
-  std::optional<std::string> (*variable)(const std::string& name) = nullptr;
+  /// Reads an environment variable; null: none is set.
+  std::function<std::optional<std::string>(const std::string& name)> variable = nullptr;
   /// Turns the terminal's echo off and on; null: `in` is not a terminal.
   void (*set_echo)(bool is_on) = nullptr;
+  std::string version = {};  ///< "1.8.11-almanac0.1.0"
+  std::string build = {};    ///< The commit and the platform.
+
+  [[nodiscard]] std::optional<std::string> Variable(const std::string& name) const {
+    return variable ? variable(name) : std::nullopt;
+  }
+  /// Whether a person can see a question and answer it.
+  [[nodiscard]] bool is_interactive() const { return has_reader && set_echo != nullptr; }
 };
 
 using FormFields = std::vector<std::pair<std::string, std::string>>;
@@ -133,7 +141,8 @@ enum class Output { kText, kJson };
 
 // Flags that a suggested command must repeat: whom to ask, how to reach it, and who asks.
 inline constexpr std::array<std::string_view, 2> kPlaceFlags = {"bind", "admin"};
-inline constexpr std::array<std::string_view, 2> kTlsFlags = {"bind-tls", "k"};
+inline constexpr std::array<std::string_view, 4> kTlsFlags = {"bind-tls", "k", "ca-file",
+                                                              "profile"};
 inline constexpr std::array<std::string_view, 6> kUserFlags = {
     "auth-type", "user", "pwd", "secret", "pwd-file", "secret-file"};
 
@@ -158,6 +167,9 @@ class Invocation {
   /// Whether the admin service is asked, and its manners apply (contracts 23).
   [[nodiscard]] bool uses_admin() const { return !flags_.admin.empty(); }
   [[nodiscard]] const Environment& environment() const { return environment_; }
+
+  /// Replaces the list of -bind with one of its servers.
+  void UseServer(std::string address) { flags_.bind = std::move(address); }
 
   /// What runs, as it was typed: the command with its flags and arguments.
   void Begin(Output output, std::string command_line) {
@@ -221,6 +233,8 @@ class Invocation {
   /// Asks on stdout, or where -o json goes there on stderr, and reads one line; true for y or Y.
   /// Without any input nothing is confirmed, and stderr says so.
   [[nodiscard]] bool Confirm(std::string_view question);
+  /// The same, but asks on `there`.
+  [[nodiscard]] bool Confirm(std::string_view question, std::ostream& there);
 
  private:
   /// One attempt of Send(), with its redirects.
@@ -231,6 +245,13 @@ class Invocation {
                                                       const std::string& address,
                                                       const std::string& path,
                                                       const std::string& body, Deadline deadline);
+  /// SendOnce(). After the first 401, it also tries the verbatim bytes of the credential's file,
+  /// and warns of what may be wrong with that file.
+  [[nodiscard]] Result<http::ClientResponse> SendAuthorized(const Question& question,
+                                                            const std::string& address,
+                                                            const std::string& path,
+                                                            const std::string& body,
+                                                            Deadline deadline);
   [[nodiscard]] Result<std::string> FollowRedirect(const http::ClientResponse& response,
                                                    const std::string& from, Deadline deadline,
                                                    std::string* path);
@@ -241,7 +262,7 @@ class Invocation {
     return flags_.bind_tls != question.has_other_scheme ? "https" : "http";
   }
 
-  const GlobalFlags flags_;
+  GlobalFlags flags_;
   const AuthType auth_;
   const Environment environment_;
   http::Client& client_;
@@ -249,6 +270,7 @@ class Invocation {
   std::string command_line_;
   std::string answer_;
   bool has_waited_in_vain_ = false;  ///< For a starting server; one run waits only once.
+  bool has_doubted_file_ = false;    ///< A credential from a file has got a 401.
   std::ostream nowhere_{nullptr};
 };
 

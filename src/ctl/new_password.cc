@@ -3,14 +3,54 @@
 #include "ctl/new_password.h"
 
 #include <optional>
+#include <string_view>
 
+#include "base/check.h"
+#include "base/text/saved_text.h"
+#include "base/text/utf8.h"
+#include "credentials/saved_credential.h"
+#include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
 
 namespace almanac::ctl {
 namespace {
 
+/// bcrypt reads no more.
+constexpr std::size_t kNewPasswordBytesMax = 72;
+
+/// Why the server cannot store `password` as it is; empty if it can.
+std::string_view WhyNotStorable(std::string_view password) {
+  if (password.empty()) return "is empty";
+  if (password.size() > kNewPasswordBytesMax || !IsUtf8Text(password) ||
+      password.find('\0') != std::string_view::npos) {
+    return "must be valid UTF-8 of at most 72 bytes";
+  }
+  return "";
+}
+
+Result<std::string> ReadPasswordFile(FileSystem& files, const std::string& path) {
+  const auto saved = credentials::ReadCredential(files, path);
+  if (!saved) return Annotate(saved.error(), "-new-pwd-file");
+  const std::string subject = "-new-pwd-file: " + path + ": the new password ";
+  if (const std::string_view cause = WhyDoubtful(saved->value); !cause.empty()) {
+    return Fail(ErrorCode::kInvalid,
+                subject + std::string(cause) +
+                    (saved->value.empty()
+                         ? ""
+                         : "; correct the file or, if that is intended, use INFLUXD_CTL_NEW_PWD"));
+  }
+  if (const std::string_view cause = WhyNotStorable(saved->value); !cause.empty()) {
+    return Fail(ErrorCode::kInvalid, subject + std::string(cause));
+  }
+  return saved->value;
+}
+
 Result<std::string> PromptForPassword(const Environment& environment) {
-  if (environment.set_echo == nullptr) return ReadAnswer(environment.in).value_or("");
+  if (environment.set_echo == nullptr) {
+    const std::string line = ReadAnswer(environment.in).value_or("");
+    // A line of UTF-16 is cut within its line end. It stays as it is, and is refused.
+    return line.starts_with("\xef\xbb\xbf") ? DecodeSavedText(line) : Result<std::string>(line);
+  }
   const auto ask = [&](const char* prompt) {
     environment.err << prompt << std::flush;
     std::string answer = ReadAnswer(environment.in).value_or("");
@@ -25,29 +65,42 @@ Result<std::string> PromptForPassword(const Environment& environment) {
   return password;
 }
 
-Result<std::string> FindNewPassword(const Environment& environment, const std::string& file) {
-  if (!file.empty()) {
-    std::string password;
-    const Status read = ReadSecretFile(environment.files, "new-pwd-file", file, &password);
-    if (!read) return tl::unexpected(read.error());
-    return password;
-  }
-  if (environment.variable != nullptr) {
-    if (const auto password = environment.variable("INFLUXD_CTL_NEW_PWD")) return *password;
-  }
-  return PromptForPassword(environment);
-}
-
 }  // namespace
 
-Result<std::string> ReadNewPassword(const Environment& environment, const std::string& file) {
-  Result<std::string> password = FindNewPassword(environment, file);
-  if (password && password->empty()) {
-    return Fail(ErrorCode::kInvalid,
-                "the new password is empty; type it at the prompt, or use -new-pwd-file or "
-                "INFLUXD_CTL_NEW_PWD");
+std::string_view WhyDoubtful(std::string_view text) {
+  if (text.empty()) return "is empty";
+  if (text.find_first_of("\r\n") != std::string_view::npos) return "has more than one line";
+  for (const std::string_view space : {" ", "\t", "\u00a0"}) {
+    if (text.starts_with(space) || text.ends_with(space)) {
+      return "begins or ends with white space";
+    }
   }
-  return password;
+  return PrintableText(text) == text ? "" : "contains a control or invisible character";
+}
+
+bool IsUtf8Text(std::string_view text) {
+  while (!text.empty()) {
+    const std::size_t bytes = Utf8CharacterBytes(text);
+    if (bytes == 0) return false;
+    text.remove_prefix(bytes);
+  }
+  return true;
+}
+
+Result<std::string> ReadNewPassword(const Environment& environment, const std::string& file) {
+  if (!file.empty()) {
+    CHECK(environment.files != nullptr);
+    return ReadPasswordFile(*environment.files, file);
+  }
+  const auto variable = environment.Variable("INFLUXD_CTL_NEW_PWD");
+  Result<std::string> password =
+      variable ? Result<std::string>(*variable) : PromptForPassword(environment);
+  if (!password) return password;
+  const std::string_view cause = WhyNotStorable(*password);
+  if (cause.empty()) return password;
+  return Fail(ErrorCode::kInvalid,
+              "the new password " + std::string(cause) +
+                  "; type it at the prompt, or use -new-pwd-file or INFLUXD_CTL_NEW_PWD");
 }
 
 }  // namespace almanac::ctl

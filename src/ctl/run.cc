@@ -8,8 +8,13 @@
 #include <string_view>
 #include <utility>
 
+#include "base/os/named_file.h"
+#include "base/text/nearest_word.h"
 #include "ctl/commands.h"
 #include "ctl/commands/local_nodes.h"
+#include "ctl/connection/server_choice.h"
+#include "ctl/connection/settings.h"
+#include "ctl/dry_run/confirm_loss.h"
 #include "ctl/dry_run/plans.h"
 #include "ctl/flag_order.h"
 #include "ctl/lost_quorum.h"
@@ -25,10 +30,11 @@ constexpr std::string_view kAdminAddress = "localhost:8084";
 
 /// Flags that the reference lacks: ours, and those of the closed product that we do not support.
 /// Whoever uses one must not take an exit status of 0 for its effect.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kUnrecordedFlags = {
+constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kUnrecordedFlags = {
     {{"add-data", "-p"},
      {"join", "-p"},
      {"remove-data", "-y"},
+     {"remove-shard", "-y"},
      {"show", "-v"},
      {"show-shards", "-e"},
      {"show-shards", "-m"},
@@ -57,7 +63,10 @@ void PrintUsage(const Environment& environment) {
   PrintHelpLine("help [command]", "print this help, or the help for one command", out);
   out << "\nThe flags are:\n\n";
   PrintFlags(GlobalFlagTable(), out);
-  out << "\nMost commands also take -o json; \"help <command>\" lists the flags of a command.\n";
+  out << "\nEach flag has a variable, such as INFLUXD_CTL_BIND_TLS for -bind-tls; \"config\" shows "
+         "the "
+         "settings.\nMost commands also take -o json; \"help <command>\" lists the flags of a "
+         "command.\n";
 }
 
 void PrintCommandUsage(const Command& command, const Environment& environment, std::ostream& out) {
@@ -164,13 +173,14 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
   if (flags.output != "text" && flags.output != "json") {
     return NewError(CommandError{true, "invalid -o: " + flags.output, "use text or json"});
   }
-  const auto is_given = [&invocation](std::string_view flag) {
-    return std::ranges::find(invocation.flags().named, flag) != invocation.flags().named.end();
-  };
-  if (!command.takes_admin && is_given("admin") && !is_given("bind")) {
+  const auto& sources = invocation.flags().sources;
+  if (!command.takes_admin && sources.contains("admin") && !sources.contains("bind")) {
     return NewError(CommandError{
         true, "the admin service does not support this command",
         "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
+  }
+  if (!command.is_local && !(command.takes_admin && invocation.uses_admin())) {
+    if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
   if (flags.wait < Duration::zero()) {
@@ -185,6 +195,9 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
     const auto plan = command.change->plan(invocation, flags, arguments);
     return plan ? PrintPlan(invocation, command.name, *plan)
                 : CommandResult(NewError(plan.error()));
+  }
+  if (auto agreed = ConfirmLoss(invocation, *command.change, flags, arguments); !agreed) {
+    return agreed;
   }
   if (flags.wait == Duration::zero()) return RunChange(command, flags, arguments, invocation);
   const auto witnesses =
@@ -271,34 +284,51 @@ bool IsHelpAboutOne(const Arguments& arguments, std::size_t at) {
                                     : !IsNoName(arguments[at + 1]);
 }
 
-/// The method that the credential flags imply where -auth-type is not given.
-std::string ImpliedAuthType(const GlobalFlags& flags) {
-  const auto is_given = [&flags](std::string_view flag) {
-    return std::ranges::find(flags.named, flag) != flags.named.end();
-  };
-  if (is_given("auth-type")) return flags.auth_type;
-  if (is_given("pwd") || is_given("pwd-file")) return "basic";
-  if (is_given("secret") || is_given("secret-file")) return "jwt";
-  return is_given("user") ? "basic" : flags.auth_type;
+/// Whether the command prints the same with any settings, and so must work with broken ones.
+bool IgnoresSettings(const Arguments& words, std::size_t at) {
+  if (at == words.size() || IsNoName(words[at])) return true;
+  return words[at] == "version" || words[at] == "manual" || words[at] == "completion";
 }
 
 /// Checks -bind and -admin, and says on stderr what is wrong.
 bool HasValidAddresses(const GlobalFlags& flags, std::ostream& err) {
+  const auto origin = [&flags](const std::string& flag) {
+    const auto found = flags.sources.find(flag);
+    const bool is_flag = found == flags.sources.end() || found->second == "flag";
+    return is_flag ? std::string() : " (from " + found->second + ")";
+  };
   if (flags.bind.find("://") != std::string::npos) {
-    err << "invalid -bind " << flags.bind << ": write it as host:port; for HTTPS, add -bind-tls\n";
+    err << "invalid -bind " << flags.bind << origin("bind")
+        << ": write it as host:port; for HTTPS, add -bind-tls\n";
     return false;
   }
-  const auto is_valid = [&err](std::string_view flag, const CommandResult& checked) {
-    if (!checked) err << flag << ": " << PrintableText(checked.error().message) << "\n";
-    return checked.has_value();
+  const auto is_valid = [&](const std::string& flag, const CommandResult& checked) {
+    if (checked) return true;
+    err << "-" << flag << origin(flag) << ": " << PrintableText(checked.error().message) << "\n";
+    return false;
   };
-  return is_valid("-bind", CheckAddress(flags.bind, "8091")) &&
-         (flags.admin.empty() || is_valid("-admin", CheckAddress(flags.admin, "8084")));
+  for (const std::string& server : SplitServers(flags.bind)) {
+    if (!is_valid("bind", CheckAddress(server, "8091"))) return false;
+  }
+  return flags.admin.empty() || is_valid("admin", CheckAddress(flags.admin, "8084"));
+}
+
+void PrintUnknown(const std::string& name, const Environment& environment) {
+  environment.err << "unknown command \"" << name << "\"\n";
+  std::vector<std::string_view> names = {"help"};
+  for (const Command& command : Commands()) names.push_back(command.name);
+  // Scripts get the reference's exact response to a command in the wrong case, which is recorded.
+  const auto is_same = [&name](std::string_view each) {
+    return http::EqualsIgnoreCase(each, name);
+  };
+  if (!environment.has_reader && std::ranges::any_of(names, is_same)) return;
+  const std::string suggestion = SuggestWord(name, names);
+  if (!suggestion.empty()) environment.err << suggestion << "\n";
 }
 
 int RefuseUnknown(const std::string& name, bool is_admin, const Environment& environment) {
-  environment.err << "unknown command \"" << name << "\"\nRun '" << environment.program
-                  << " help' for usage\n\n\n";
+  PrintUnknown(name, environment);
+  environment.err << "Run '" << environment.program << " help' for usage\n\n\n";
   return is_admin ? 2 : 1;
 }
 
@@ -310,7 +340,7 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
     // The reference prints nothing more and exits with 0, so only a terminal gets this line.
     if (environment.has_reader && at + 2 == arguments.size() && arguments[at] == "help" &&
         !IsNoName(arguments[at + 1])) {
-      environment.err << "unknown command \"" << PrintableText(arguments[at + 1]) << "\"\n";
+      PrintUnknown(PrintableText(arguments[at + 1]), environment);
     }
     return 0;
   }
@@ -322,15 +352,22 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
                       at + 2 == arguments.size() ? environment.out : environment.err);
     return 0;
   }
+  const auto ca_file = RereadablePath(flags.ca_file);
+  if (!ca_file) {
+    environment.err << "-ca-file: " << ca_file.error().message << "\n";
+    return 1;
+  }
+  Environment effective = environment;
+  effective.ca_file = *ca_file;
   http::ClientOptions options;
   options.tls.insecure = flags.insecure;
-  options.tls.ca_file = environment.ca_file;
+  options.tls.ca_file = *ca_file;
   const auto client = http::Client::Create(environment.clock, options);
   if (!client) {
     environment.err << client.error().message << "\n";
     return 1;
   }
-  Invocation invocation(std::move(flags), auth, environment, **client);
+  Invocation invocation(std::move(flags), auth, effective, **client);
   const Arguments rest(arguments.begin() + static_cast<std::ptrdiff_t>(at) + 1, arguments.end());
   return RunCommand(*command, rest, invocation);
 }
@@ -338,10 +375,10 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
 }  // namespace
 
 int Run(const std::vector<std::string>& arguments, const Environment& environment) {
-  const Arguments words = OrderFlags(arguments);
+  const bool asks_version =
+      arguments == Arguments{"-version"} || arguments == Arguments{"--version"};
+  const Arguments words = asks_version ? Arguments{"version"} : OrderFlags(arguments);
   GlobalFlags flags;
-  flags.password = environment.password;
-  flags.secret = environment.secret;
   const bool is_admin_name = environment.program == kAdminName;
   if (is_admin_name) flags.admin = kAdminAddress;
   std::size_t at = 0;
@@ -357,7 +394,16 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
     environment.err << parsed.error().message << "\n";
     return is_admin_name ? 2 : 1;
   }
-  flags.auth_type = ImpliedAuthType(flags);
+  if (!IgnoresSettings(words, at)) {
+    const auto warnings = ApplySettings(environment, &flags);
+    if (!warnings) {
+      environment.err << PrintableText(warnings.error().message) << "\n";
+      return 2;
+    }
+    for (const std::string& warning : *warnings) {
+      if (environment.has_reader) environment.err << "warning: " << PrintableText(warning) << "\n";
+    }
+  }
   const auto auth = ParseAuthType(flags.auth_type);
   if (!auth) {
     environment.err << auth.error().message << "\n";
@@ -368,7 +414,7 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
     environment.err << "invalid -timeout: must not be negative\n";
     return 2;
   }
-  if (const Status read = ReadSecrets(environment.files, &flags); !read) {
+  if (const Status read = ReadSecrets(environment.files, *auth, &flags); !read) {
     environment.err << read.error().message << "\n";
     return 1;
   }

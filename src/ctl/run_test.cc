@@ -47,7 +47,7 @@ TEST(CtlHelp, ManualAndCompletionHaveTheSame) {
   const std::string completion = Call("influxd-ctl", {"completion"}).out;
   for (const Command& command : Commands()) {
     EXPECT_NE(manual.find("\n.SS " + Escaped(command.name)), std::string::npos) << command.name;
-    EXPECT_NE(completion.find("\n    " + std::string(command.name) + ") words="), std::string::npos)
+    EXPECT_NE(completion.find("\n    " + std::string(command.name) + ") flags="), std::string::npos)
         << command.name;
     for (const auto& flag : command.flags) {
       EXPECT_NE(manual.find("\n\\fB\\-" + Escaped(flag.name) + "\\fR"), std::string::npos);
@@ -172,10 +172,8 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
   for (const Command& command : Commands()) {
     const std::string name(command.name);
     // What asks nobody, and what looks for nodes at this machine's own ports.
-    const bool asks = name != "manual" && name != "completion" && name != "token" &&
-                      name != "config" && name != "check-config";
     // restore reads its file first; tests/cluster/restore_test.py covers its errors.
-    if (!asks || name == "leave" || name == "restore") continue;
+    if (command.is_local || name == "leave" || name == "restore") continue;
     std::vector<std::string> line = {"-bind", kNobody, name, "-o", "json"};
     if (name == "remove-meta") line.emplace_back("-y");
     if (const auto more = arguments.find(name); more != arguments.end()) {

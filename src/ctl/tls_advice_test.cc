@@ -39,7 +39,7 @@ TEST_F(CtlTls, NamesTheFlagThatAServerWithTlsNeeds) {
 TEST_F(CtlTls, NamesWhatMakesAnUnknownAuthorityKnown) {
   ExpectAdvice(
       Call("influxd-ctl", {"-bind-tls", "-bind", node_.address(), "show"}), "unknown authority",
-      "to trust the certificate's authority: SSL_CERT_FILE=<path> influxd-ctl -bind-tls -bind " +
+      "to trust the certificate's authority: influxd-ctl -bind-tls -ca-file <path> -bind " +
           node_.address() + " show; to skip verification, add -k");
 }
 

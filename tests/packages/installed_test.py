@@ -63,7 +63,7 @@ class Installed(unittest.TestCase):
         for path in ("bin/influxd-meta", "bin/influxd-ctl", "bin/influxd_ctl", "lib/systemd/system/influxd-meta.service",
                      "share/man/man8/influxd-meta.8.gz", "share/man/man1/influxd-ctl.1.gz",
                      "share/man/man1/influxd_ctl.1.gz", "share/bash-completion/completions/influxd-ctl",
-                     "share/bash-completion/completions/influxd_ctl",
+                     "share/bash-completion/completions/influxd_ctl", "share/zsh/vendor-completions/_influxd-ctl",
                      lib + "/libalmanac.a", lib + "/pkgconfig/almanac.pc", lib + "/cmake/almanac/almanac-config.cmake",
                      lib + "/cmake/almanac/almanac-config-version.cmake", "include/almanac/meta_client.h",
                      "share/doc/libalmanac-dev/main.cc", "share/doc/almanac-meta/copyright",

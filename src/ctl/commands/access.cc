@@ -10,7 +10,7 @@
 
 #include <boost/json.hpp>
 
-#include "base/text/utf8.h"
+#include "base/text/nearest_word.h"
 #include "ctl/new_password.h"
 #include "ctl/output/access_tables.h"
 #include "http/url.h"
@@ -41,17 +41,10 @@ constexpr auto kAccessVerbs = std::to_array<AccessVerb>({
     {"role", "remove-users", "remove-users", AccessOperands::kUsers, "Removed the users from"},
 });
 
-/// bcrypt reads no more.
-constexpr std::size_t kNewPasswordBytesMax = 72;
-
-/// The server would replace other bytes in a JSON string, and so store another name or password.
-bool IsUtf8Text(std::string_view text) {
-  while (!text.empty()) {
-    const std::size_t bytes = Utf8CharacterBytes(text);
-    if (bytes == 0) return false;
-    text.remove_prefix(bytes);
-  }
-  return true;
+/// "; did you mean x?", or nothing. It never repeats `typed`, which may be a misplaced password.
+std::string AccessSuggestion(std::string_view typed, const std::vector<std::string_view>& known) {
+  const std::string suggestion = SuggestWord(typed, known);
+  return suggestion.empty() ? "" : "; " + suggestion;
 }
 
 /// One run of either command.
@@ -66,7 +59,9 @@ class AccessRun {
       return each.word == word && (each.kind.empty() || each.kind == kind_);
     });
     const bool is_change = verb != kAccessVerbs.end();
-    if (!is_change && word != "list" && word != "show") return Misuse("unknown action: " + word);
+    if (!is_change && word != "list" && word != "show") {
+      return Misuse("unknown action: " + word + AccessSuggestion(word, AccessActions(kind_)));
+    }
     if (word != "list" && (arguments.size() < 2 || arguments[1].empty())) {
       return Misuse("the " + kind_ + " name is required");
     }
@@ -139,7 +134,9 @@ class AccessRun {
     for (const std::string& name : names) {
       const std::optional<model::Permission> permission = model::ParsePermission(name);
       if (!permission && name != "all") {
-        return NewError({true, "unknown permission",
+        return NewError({true,
+                         "unknown permission" +
+                             AccessSuggestion(name, model::PermissionNames(model::kAllPermissions)),
                          "use all, or any of " + model::PermissionList(model::kAllPermissions)});
       }
       bits |= permission ? model::BitOf(*permission) : model::kAllPermissions;
@@ -191,9 +188,6 @@ class AccessRun {
     if (sets_password) {
       const auto password = ReadNewPassword(invocation_.environment(), flags_.new_password_file);
       if (!password) return NewError(OperationError(password.error().message).value());
-      if (password->size() > kNewPasswordBytesMax || !IsUtf8Text(*password)) {
-        return NewError({false, "the new password must be valid UTF-8 of at most 72 bytes", ""});
-      }
       subject["password"] = *password;
     }
     boost::json::object request;
@@ -225,6 +219,20 @@ FlagTable<CommandFlags> ScopeFlags() {
 }
 
 }  // namespace
+
+std::vector<std::string_view> AccessActions(std::string_view kind) {
+  std::vector<std::string_view> words = {"list", "show"};
+  for (const AccessVerb& verb : kAccessVerbs) {
+    if (verb.kind.empty() || verb.kind == kind) words.push_back(verb.word);
+  }
+  return words;
+}
+
+bool TakesPermissions(std::string_view action) {
+  const auto* verb = std::ranges::find(kAccessVerbs, action, &AccessVerb::word);
+  return verb != kAccessVerbs.end() && (verb->operands == AccessOperands::kPermissions ||
+                                        verb->operands == AccessOperands::kOptionalPermissions);
+}
 
 Command UserCommand() {
   FlagTable<CommandFlags> table = ScopeFlags();

@@ -10,6 +10,11 @@
 
 namespace almanac::ctl {
 
+/// The actions of `kind`, which is "user" or "role".
+[[nodiscard]] std::vector<std::string_view> AccessActions(std::string_view kind);
+/// Whether permissions follow the name.
+[[nodiscard]] bool TakesPermissions(std::string_view action);
+
 /// Their rows of the command table.
 [[nodiscard]] Command UserCommand();
 [[nodiscard]] Command RoleCommand();

@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include "base/check.h"
+#include "base/os/named_file.h"
 #include "config/config.h"
 #include "ctl/commands.h"
 #include "http/url.h"
@@ -67,7 +68,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   const Environment& environment = invocation.environment();
   CHECK(environment.files != nullptr);
   const std::string& path = arguments[0];
-  const auto text = ReadFile(*environment.files, path, kConfigBytesMax);
+  const auto text = ReadNamedFile(*environment.files, path, kConfigBytesMax);
   if (!text) return NewError(OperationError(text.error().message).value());
   const std::vector<std::string> problems = ProblemsOf(*text, environment);
   invocation.SetAnswer(JsonObject().Text("file", path).Texts("problems", problems).ToString());

@@ -75,8 +75,10 @@ CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
   invocation.Report("Removed data node at " + address, JsonObject().Text("tcpAddr", address));
   // As recorded, it is not told: it goes on taking writes that nobody will find.
   if (flags.force && invocation.environment().has_reader && Probe(invocation, address, "data"))
-    invocation.Warn(address +
-                    " is still running and keeps its data; stop it and clear its directories");
+    invocation.Warn(
+        address +
+        " is still running, so stop it; its files may hold the only copy of some points, "
+        "so keep them until you have exported what you need with influx_inspect export");
   return {};
 }
 

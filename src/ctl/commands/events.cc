@@ -49,8 +49,9 @@ class EventReader {
  public:
   EventReader(Invocation& invocation, const CommandFlags& flags)
       : invocation_(invocation),
-        filter_("&since=" + http::Escape(flags.since) +
-                "&database=" + http::Escape(flags.database)),
+        filter_("&since=" + http::Escape(flags.since) + "&database=" +
+                http::Escape(flags.database) + "&action=" + http::Escape(flags.action)),
+        action_(flags.action),
         server_(invocation.flags().bind) {}
 
   /// Prints everything up to the present.
@@ -60,6 +61,11 @@ class EventReader {
         return NewError(Failed(invocation_, read.error()).value());
       }
     } while (has_more_);
+    if (events_.empty() && !action_.empty() && invocation_.environment().has_reader) {
+      invocation_.Warn(
+          "no event matches; -action takes a name from the Action column, such as "
+          "database.drop, or the part before its dot");
+    }
     std::vector<TableRow> rows = {
         {"Time", "Index", "Action", "Database", "Object", "Principal", "Address", "Detail"}};
     Print(std::move(rows));
@@ -161,6 +167,7 @@ class EventReader {
 
   Invocation& invocation_;
   const std::string filter_;
+  const std::string action_;
   std::string server_;
   std::vector<std::string> members_;
   model::GroupId group_{};

@@ -2,11 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl config: the tool's own settings, and where each of them comes from. Not in the
 // original.
-#include <algorithm>
 #include <ostream>
 
-#include "base/go/go_duration.h"
 #include "ctl/commands.h"
+#include "ctl/connection/layers.h"
 #include "ctl/output/table.h"
 
 namespace almanac::ctl {
@@ -18,60 +17,27 @@ struct Setting {
   std::string source;
 };
 
-std::string ValueOf(const FlagSpec<GlobalFlags>& flag, const GlobalFlags& flags) {
-  if (const auto* boolean = std::get_if<bool GlobalFlags::*>(&flag.target)) {
-    return flags.**boolean ? "true" : "false";
-  }
-  if (const auto* text = std::get_if<std::string GlobalFlags::*>(&flag.target)) {
-    return flags.**text;
-  }
-  return FormatGoDuration(flags.*std::get<Duration GlobalFlags::*>(flag.target));
-}
-
-bool IsNamed(const GlobalFlags& flags, std::string_view name) {
-  return std::ranges::find(flags.named, name) != flags.named.end();
-}
-
-/// A secret says whether it is there, and whence; never what it is.
-Setting SecretSetting(const Invocation& invocation, const std::string& name,
-                      const std::string& value, const std::string& path,
-                      const std::string& variable, const std::string& in_environment) {
-  Setting setting{name, value.empty() ? "not set" : "set", "default"};
-  if (!path.empty()) {
-    setting.source = "file " + path;
-  } else if (IsNamed(invocation.flags(), name)) {
-    setting.source = "flag";
-  } else if (!in_environment.empty()) {
-    setting.source = "environment " + variable;
-  }
-  return setting;
-}
-
 std::vector<Setting> Settings(const Invocation& invocation) {
   const GlobalFlags& flags = invocation.flags();
   const Environment& environment = invocation.environment();
+  const auto source_of = [&](const std::string& name) -> std::string {
+    if (const auto found = flags.sources.find(name); found != flags.sources.end()) {
+      return found->second;
+    }
+    return name == "admin" && invocation.uses_admin() ? "name " + environment.program : "default";
+  };
   std::vector<Setting> out;
   for (const FlagSpec<GlobalFlags>& flag : GlobalFlagTable()) {
     const std::string name(flag.name);
-    if (name == "pwd") {
-      out.push_back(SecretSetting(invocation, name, flags.password, flags.password_file,
-                                  "INFLUXD_CTL_PWD", environment.password));
-    } else if (name == "secret") {
-      out.push_back(SecretSetting(invocation, name, flags.secret, flags.secret_file,
-                                  "INFLUXD_CTL_SECRET", environment.secret));
-    } else {
-      const bool is_implied = name == "auth-type" && invocation.auth() != AuthType::kNone;
-      const bool by_name = name == "admin" && invocation.uses_admin();
-      out.push_back({name, ValueOf(flag, flags),
-                     IsNamed(flags, name) ? "flag"
-                     : is_implied         ? "credential flags"
-                     : by_name            ? "name " + environment.program
-                                          : "default"});
-    }
+    std::string value = FlagText(flag, flags);
+    if (name == "pwd" || name == "secret") value = value.empty() ? "not set" : "set";
+    out.push_back({name, value, source_of(name)});
   }
-  const std::string& authorities = environment.ca_file;
-  out.push_back({"authorities", authorities.empty() ? "the system's" : authorities,
-                 authorities.empty() ? "default" : "environment SSL_CERT_FILE"});
+  out.push_back({"authorities", flags.ca_file.empty() ? "the system's" : flags.ca_file,
+                 source_of("ca-file")});
+  const bool is_moved = !environment.Variable("XDG_CONFIG_HOME").value_or("").empty();
+  out.push_back({"profile file", ProfileFilePath(environment),
+                 is_moved ? "environment XDG_CONFIG_HOME" : "default"});
   return out;
 }
 

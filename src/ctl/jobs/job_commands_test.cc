@@ -121,8 +121,7 @@ TEST_F(CtlJobs, HelpFitsAndCompletionKnowsTheVerbs) {
     for (const auto& flag : command.flags)
       ExpectFits(std::string(48, ' ') + std::string(flag.help));
   }
-  EXPECT_THAT(Ctl({"completion"}).out,
-              ::testing::HasSubstr("jobs) words=\"show pause resume cancel -dry-run"));
+  EXPECT_THAT(Ctl({"completion"}).out, ::testing::HasSubstr("offered='show pause resume cancel'"));
 }
 
 }  // namespace

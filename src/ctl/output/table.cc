@@ -11,6 +11,15 @@
 namespace almanac::ctl {
 namespace {
 
+/// A longer cell does not widen its column, or one long name would pad every row.
+constexpr std::size_t kAlignedLengthMax = 100;
+constexpr std::size_t kColumnGap = 2;
+
+/// The width that a cell of this length asks of its column.
+std::size_t WidthFor(std::size_t length) {
+  return length > kAlignedLengthMax ? 0 : length + kColumnGap;
+}
+
 /// How many code points; the bytes that begin none don't count.
 std::size_t Length(std::string_view utf8) {
   return static_cast<std::size_t>(std::ranges::count_if(
@@ -55,7 +64,7 @@ std::vector<std::size_t> Widths(const std::vector<TableRow>& rows, std::size_t a
   for (const TableRow& row : rows) {
     widths.resize(std::max(widths.size(), row.size()), at_least);
     for (std::size_t i = 0; i < row.size(); ++i) {
-      widths[i] = std::max(widths[i], Length(row[i]) + 2);
+      widths[i] = std::max(widths[i], WidthFor(Length(row[i])));
     }
   }
   return widths;
@@ -89,7 +98,8 @@ void PrintTabTable(const std::vector<TableRow>& table, std::ostream& out) {
       out << row[i];
       if (i + 1 == row.size()) continue;
       const std::size_t stop = (widths[i] + kTab - 1) / kTab * kTab;
-      out << std::string((stop - Length(row[i]) + kTab - 1) / kTab, '\t');
+      const std::size_t length = Length(row[i]);
+      out << std::string(length < stop ? (stop - length + kTab - 1) / kTab : 1, '\t');
     }
     out << '\n';
   }
@@ -114,7 +124,7 @@ void SpaceTable::Add(std::span<const std::string> row) {
     }
     const std::string_view cell = std::string_view(text_).substr(begin);
     cells_.push_back({cell.size(), is_plain ? cell.size() : Length(cell), i + 1 == row.size()});
-    widths_[i] = std::max(widths_[i], cells_.back().length + 2);
+    widths_[i] = std::max(widths_[i], WidthFor(cells_.back().length));
   }
 }
 
@@ -126,7 +136,7 @@ void SpaceTable::Print(std::ostream& out) {
     line.append(text_, at, cell.bytes);
     at += cell.bytes;
     if (!cell.ends_row) {
-      line.append(widths_[column++] - cell.length, ' ');
+      line.append(std::max(widths_[column++], cell.length + kColumnGap) - cell.length, ' ');
       continue;
     }
     out << (line += '\n');

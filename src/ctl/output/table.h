@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The tables of `show` and `show-shards`. Scripts parse them: the shapes are the original's. Much
-// of what stands in them was chosen by whoever asked a server.
+// of what stands in them was chosen by whoever asked a server. A cell of more than 100 characters
+// is printed whole, but does not widen its column.
 //
 // Layer: ctl.
 #pragma once

@@ -33,6 +33,18 @@ TEST(TabTable, HasTheShapeOfTheRecordings) {
             "ID\tTCP Address\t\tVersion\n4\tinfluxdb-data-01:8088\t1\n");
 }
 
+TEST(Tables, ALongCellDoesNotWidenItsColumn) {
+  const std::string name(101, 'x');
+  const std::vector<TableRow> rows = {{"Name", "Admin"}, {name, "no"}, {"ann", "yes"}};
+  EXPECT_EQ(Print(rows), "Name\tAdmin\n" + name + "\tno\nann\tyes\n");
+  std::ostringstream out;
+  PrintSpaceTable(rows, out);
+  EXPECT_EQ(out.str(), "Name  Admin\n" + name + "  no\nann   yes\n");
+  out.str("");
+  PrintSpaceTable({{name.substr(1), "a"}, {"", "b"}}, out);
+  EXPECT_EQ(out.str(), name.substr(1) + "  a\n" + std::string(102, ' ') + "b\n");
+}
+
 TEST(Tables, ShowControlCharactersInsteadOfObeyingThem) {
   // An escape sequence that clears the screen, a row that is none, and an escape in one character.
   const std::vector<TableRow> rows = {{"1", "9\x1b[2J\nmeta\t\x7f"}, {"2", "ö\xc2\x9b\\"}};
