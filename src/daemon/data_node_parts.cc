@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/os/socket.h"
+#include "tls/context.h"
 
 namespace almanac::apps {
 namespace {
@@ -17,12 +18,13 @@ constexpr std::size_t kQueueMax = 256;
 /// As long as the reference waits for a data node's port.
 constexpr std::chrono::seconds kConnectTimeout{1};
 
+/// The HTTP port of a data node may use TLS even if its TCP port does not.
 http::ClientTls TlsOf(const server::MetaConfig& config) {
-  http::ClientTls tls;
-  if (!config.data_use_tls) return tls;
-  tls.insecure = config.data_insecure_tls;
-  tls.ca_file = config.https_ca_certificate;
-  return tls;
+  // Without these two settings, the CA file is not required to exist.
+  const bool uses_ca_file = config.data_use_tls || config.https_enabled ||
+ config.https_ca_certificate.empty() ||
+                            tls::ClientContext::Load({false, config.https_ca_certificate});
+  return {config.data_insecure_tls, uses_ca_file ? config.https_ca_certificate : ""};
 }
 
 http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
@@ -67,7 +69,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       copies_("data-copy", kCopyThreads, kQueueMax),
       calls_("data-call", kCallThreads, kQueueMax),
       client_(env.client),
-      rpc_(env.clock, StreamOptions(config), stop_.get_token()),
+      dialer_(env.clock, StreamOptions(config)),
+      rpc_(env.clock, dialer_, stop_.get_token()),
       data_path_(env.clock, client_, DataPathOptionsOf(config, env.shards)),
       job_store_(env.store, env.clock),
       jobs_(env.shards, {job_store_, rpc_, data_path_, env.clock, env.random}),

@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "config/config.h"
+#include "datanode/client.h"
 #include "http/client/client.h"
 #include "server/api/api_context.h"
 #include "server/census/census.h"
@@ -75,11 +76,12 @@ class DataNodeParts {
   WorkerPool copies_;
   WorkerPool calls_;
   http::Sender& client_;
-  server::TcpDataNodeRpc rpc_;
+  datanode::TcpDialer dialer_;
+  datanode::Client rpc_;
   server::TcpDataPath data_path_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
-  server::HttpDataNodeProbe probe_;
+  datanode::HttpDataNodeProbe probe_;
   server::Census census_;
   server::ShardMoves shards_;
   server::DataNodes nodes_;

@@ -6,11 +6,13 @@
 
 #include "base/log.h"
 #include "http/url.h"
+#include "tls/authorities.h"
 
 namespace almanac::apps {
 
 Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
   const server::MetaConfig& meta = config.meta;
+  tls::RestrictClients(config.TlsPolicy());
   TlsParts parts;
   if (!meta.https_enabled) return parts;
   auto server = tls::ServerContext::Load(

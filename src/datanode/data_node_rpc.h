@@ -9,18 +9,14 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
-#include <stop_token>
 #include <string>
-#include <vector>
+#include <string_view>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/strong_id.h"
-#include "http/client/byte_stream.h"
 #include "wire/data_node_codec.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 /// A shard as the data node that holds it describes it.
 struct HeldShard {
@@ -57,37 +53,7 @@ class DataNodeRpc {
   [[nodiscard]] virtual Status RemoveHintedHandoff(const std::string& address, NodeId node) = 0;
 };
 
-/// Over the network.
-class TcpDataNodeRpc final : public DataNodeRpc {
- public:
-  /// `stop` ends what is under way, with kClosed.
-  TcpDataNodeRpc(const Clock& clock, http::ByteStreamOptions options, std::stop_token stop)
-      : clock_(clock), options_(std::move(options)), stop_(std::move(stop)) {}
-
-  [[nodiscard]] Result<wire::data_node::NodeInfo> JoinCluster(
-      const std::string& address, const wire::data_node::JoinClusterRequest& request) override;
-  [[nodiscard]] Status LeaveCluster(const std::string& address) override;
-  [[nodiscard]] Status CopyShard(const std::string& destination,
-                                 const wire::data_node::CopyShardRequest& request) override;
-  [[nodiscard]] Status RemoveShard(const std::string& address, ShardId shard) override;
-  [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(
-      const std::string& address) override;
-  [[nodiscard]] Status RemoveHintedHandoff(const std::string& address, NodeId node) override;
-
- private:
-  /// One request and the message of its answer.
-  [[nodiscard]] Result<std::string> Ask(const std::string& address,
-                                        wire::data_node::RecordType type, const std::string& record,
-                                        Duration patience);
-  [[nodiscard]] Status AskPlainly(const std::string& address, wire::data_node::RecordType type,
-                                  const std::string& record, Duration patience);
-
-  const Clock& clock_;
-  const http::ByteStreamOptions options_;
-  const std::stop_token stop_;
-};
-
 /// The JSON of a ListShards answer. kCorrupt if it is none.
 [[nodiscard]] Result<std::map<ShardId, HeldShard>> ParseHeldShards(std::string_view json);
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

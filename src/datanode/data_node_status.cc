@@ -7,7 +7,7 @@
 #include "datanode/diagnosis.h"
 #include "http/json.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 namespace {
 
 namespace json = boost::json;
@@ -58,4 +58,4 @@ Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) 
   return status;
 }
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

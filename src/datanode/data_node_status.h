@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "http/client/client.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 struct DataNodeStatus {
   bool is_joined = false;
@@ -45,4 +45,4 @@ class HttpDataNodeProbe final : public DataNodeProbe {
   const Clock& clock_;
 };
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

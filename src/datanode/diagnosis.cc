@@ -7,7 +7,7 @@
 #include "http/client/identify.h"
 #include "http/url.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 Status CheckDataNodeAddress(const std::string& address) {
   if (http::ParseHostPort(address.starts_with(':') ? "localhost" + address : address)) return {};
@@ -40,4 +40,4 @@ tl::unexpected<Error> Diagnose(Error error, const Clock& clock, const std::strin
   return tl::unexpected(std::move(error));
 }
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 /// Fails unless `address` is host:port or :port. A bare number would be dialled as an IP address.
 [[nodiscard]] Status CheckDataNodeAddress(const std::string& address);
@@ -23,4 +23,4 @@ namespace almanac::server {
                                              const std::string& address, bool use_tls,
                                              const std::stop_token& stop = {});
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

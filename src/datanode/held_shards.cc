@@ -7,7 +7,7 @@
 #include "datanode/data_node_rpc.h"
 #include "http/json.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 namespace json = boost::json;
 
@@ -33,4 +33,4 @@ Result<std::map<ShardId, HeldShard>> ParseHeldShards(std::string_view text) {
   return out;
 }
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

@@ -7,7 +7,7 @@
 #include "base/numbers.h"
 #include "http/json.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 namespace {
 
 /// A queue's statistics take about 500 bytes, and its path.
@@ -66,4 +66,4 @@ Result<std::set<std::string>> ParseTagKeys(std::string_view json) {
   return keys;
 }
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

@@ -14,7 +14,7 @@
 #include "base/error.h"
 #include "base/strong_id.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 /// The (target node, shard) of each handoff queue in the body of /debug/vars. kCorrupt for another
 /// document or an incomplete one.
@@ -24,4 +24,4 @@ namespace almanac::server {
 /// The keys of all measurements in a TagKeys answer. kCorrupt if it is malformed.
 [[nodiscard]] Result<std::set<std::string>> ParseTagKeys(std::string_view json);
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

@@ -7,7 +7,7 @@
 
 #include "base/os/waiting.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 namespace {
 
 constexpr Duration kStopCheckInterval = std::chrono::milliseconds(50);
@@ -22,7 +22,7 @@ Status PauseUnlessStopped(const Clock& clock, Duration span, const std::stop_tok
     if (span <= Duration::zero()) return {};
     SleepFor(clock, std::min(span, kStopCheckInterval));
   }
-  return Fail(ErrorCode::kClosed, "the merge was stopped");
+  return Fail(ErrorCode::kClosed, "stopped");
 }
 
 Duration Throttle::Book(std::uint64_t units) {
@@ -35,4 +35,4 @@ Duration Throttle::Book(std::uint64_t units) {
   return std::max(paid_until_ - now, Duration::zero());
 }
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A rate limit that several merges share.
+// A rate limit that several threads share.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 
 /// Waits for `span`. kClosed soon after `stop` is triggered.
 [[nodiscard]] Status PauseUnlessStopped(const Clock& clock, Duration span,
@@ -41,4 +41,4 @@ class Throttle {
   Instant paid_until_ = Instant::min();  ///< Guarded by mutex_.
 };
 
-}  // namespace almanac::server
+}  // namespace almanac::datanode

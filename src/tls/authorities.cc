@@ -3,10 +3,15 @@
 #include "tls/authorities.h"
 
 #include <filesystem>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <sstream>
 #include <system_error>
+#include <tuple>
 #include <utility>
+
+#include <sys/stat.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -63,6 +68,53 @@ STACK_OF(X509) * LoadAuthorities(const AuthorityPaths& paths) {
   return X509_STORE_get1_all_certs(store.get());
 }
 
+void AddConfiguredAuthorities(X509_STORE* store) {
+  static const STACK_OF(X509)* const certificates = LoadAuthorities(ConfiguredPaths());
+  for (int i = 0; i < sk_X509_num(certificates); ++i) {
+    X509_STORE_add_cert(store, sk_X509_value(certificates, i));
+  }
+}
+
+using AuthorityStore = std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)>;
+/// Inode, size, and the seconds and nanoseconds of the last change.
+using FileStamp = std::tuple<ino_t, off_t, time_t, long>;
+
+struct SharedStore {
+  FileStamp stamp;
+  AuthorityStore store{nullptr, X509_STORE_free};
+};
+
+struct ClientRules {
+  std::mutex mutex;
+  Policy policy;
+  std::map<std::pair<std::string, std::string>, SharedStore> stores;  ///< By file and directory.
+};
+
+/// Never destroyed, as above.
+ClientRules& SharedRules() {
+  static auto& rules = *new ClientRules();
+  return rules;
+}
+
+FileStamp StampOf(const std::string& file) {
+  struct stat facts {};
+  if (::stat(file.c_str(), &facts) != 0) return {};
+  return {facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
+}
+
+AuthorityStore LoadStore(const std::string& file, const std::string& directory) {
+  AuthorityStore store(X509_STORE_new(), X509_STORE_free);
+  if (store == nullptr || (!file.empty() && X509_STORE_load_file(store.get(), file.c_str()) != 1)) {
+    ERR_clear_error();
+    return {nullptr, X509_STORE_free};
+  }
+  if (!directory.empty()) X509_STORE_load_path(store.get(), directory.c_str());
+  AddConfiguredAuthorities(store.get());
+  // Any trusted certificate ends a chain, not only a root.
+  X509_STORE_set_flags(store.get(), X509_V_FLAG_TRUSTED_FIRST | X509_V_FLAG_PARTIAL_CHAIN);
+  return store;
+}
+
 }  // namespace
 
 void TrustAuthorities(std::string file, std::string directories) {
@@ -70,10 +122,28 @@ void TrustAuthorities(std::string file, std::string directories) {
 }
 
 void AddTrustedAuthorities(ssl_ctx_st* context) {
-  static const STACK_OF(X509)* const certificates = LoadAuthorities(ConfiguredPaths());
-  for (int i = 0; i < sk_X509_num(certificates); ++i) {
-    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), sk_X509_value(certificates, i));
+  AddConfiguredAuthorities(SSL_CTX_get_cert_store(context));
+}
+
+void RestrictClients(Policy policy) {
+  const std::lock_guard lock(SharedRules().mutex);
+  SharedRules().policy = std::move(policy);
+}
+
+Status ApplyClientPolicy(ssl_ctx_st* context) {
+  const std::lock_guard lock(SharedRules().mutex);
+  return ApplyPolicy(SharedRules().policy, context);
+}
+
+bool ShareAuthorities(ssl_ctx_st* context, const std::string& file, const std::string& directory) {
+  const FileStamp stamp = StampOf(file);
+  const std::lock_guard lock(SharedRules().mutex);
+  SharedStore& shared = SharedRules().stores[{file, directory}];
+  if (shared.store == nullptr || shared.stamp != stamp) {
+    shared = {stamp, LoadStore(file, directory)};
   }
+  return shared.store != nullptr &&
+         SSL_CTX_set1_verify_cert_store(context, shared.store.get()) == 1;
 }
 
 }  // namespace almanac::tls

@@ -1,12 +1,15 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Certificate authorities that the whole process trusts in addition to the system's.
+// What the HTTP clients of the whole process share: the authorities that they trust, and the
+// versions and ciphers that they offer.
 //
 // Layer: tls.
 #pragma once
 
 #include <string>
+
+#include "tls/settings.h"
 
 struct ssl_ctx_st;
 
@@ -19,5 +22,17 @@ void TrustAuthorities(std::string file, std::string directories);
 
 /// Adds those authorities to a client's context. Thread-safe.
 void AddTrustedAuthorities(ssl_ctx_st* context);
+
+/// Limits later connections to a policy that CheckPolicy() accepts. Thread-safe.
+void RestrictClients(Policy policy);
+
+/// Applies that policy to a client's context. Thread-safe.
+[[nodiscard]] Status ApplyClientPolicy(ssl_ctx_st* context);
+
+/// Makes a client's context trust those authorities, the PEM certificates in `file`, and the hashed
+/// ones in `directory`; either may be empty. Contexts share the certificates, which are read again
+/// only when `file` has changed. False if `file` cannot be used. Thread-safe.
+[[nodiscard]] bool ShareAuthorities(ssl_ctx_st* context, const std::string& file,
+                                    const std::string& directory);
 
 }  // namespace almanac::tls

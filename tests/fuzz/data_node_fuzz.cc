@@ -43,7 +43,7 @@ void RunOne(std::string_view input) {
   ReadTwice(input, DecodeRemoveShardRequest, request);
   ReadTwice(input, DecodeRemoveHintedHandoffRequest, request);
   ReadTwice(input, DecodeJoinClusterRequest, request);
-  (void)server::ParseHeldShards(input);
+  (void)datanode::ParseHeldShards(input);
 }
 
 }  // namespace almanac::fuzz

@@ -40,8 +40,8 @@ void RunOne(std::string_view input) {
   (void)dn::DecodeTagKeysAnswer(input);
   (void)dn::DecodeWriteShardAnswer(input);
   (void)dn::DecodePoint(input);
-  (void)server::ParseTagKeys(input);
-  (void)server::ParseHandoffQueues(input);
+  (void)datanode::ParseTagKeys(input);
+  (void)datanode::ParseHandoffQueues(input);
   dn::ValueStream stream([&input](std::span<char> into) -> Result<std::size_t> {
     const std::size_t count = input.copy(into.data(), std::min<std::size_t>(into.size(), 61));
     input.remove_prefix(count);

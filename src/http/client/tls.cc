@@ -4,6 +4,8 @@
 
 #include <fstream>
 #include <iterator>
+#include <mutex>
+#include <set>
 
 #include <openssl/x509_vfy.h>
 
@@ -19,9 +21,47 @@ std::string VerificationCause(long code, std::string_view detail) {
   return tls::DescribeVerification(X509_V_ERR_HOSTNAME_MISMATCH) + " (" + std::string(detail) + ")";
 }
 
-CURLcode OnTlsContext(CURL* /*easy*/, void* context, void* /*unused*/) {
-  tls::AddTrustedAuthorities(static_cast<ssl_ctx_st*>(context));
-  return CURLE_OK;
+/// libcurl's defaults.
+struct SystemAuthorities {
+  std::string file;
+  std::string directory;
+};
+
+const SystemAuthorities& OfSystem() {
+  static const auto& system = *[] {
+    char* file = nullptr;
+    char* directory = nullptr;
+    CURL* easy = curl_easy_init();
+    curl_easy_getinfo(easy, CURLINFO_CAINFO, &file);
+    curl_easy_getinfo(easy, CURLINFO_CAPATH, &directory);
+    auto* found = new SystemAuthorities{file != nullptr ? file : "",
+                                        directory != nullptr ? directory : ""};
+    curl_easy_cleanup(easy);
+    return found;
+  }();
+  return system;
+}
+
+/// A copy that outlives every connection. A process uses few different files.
+const std::string* KeptPath(const std::string& path) {
+  static auto& mutex = *new std::mutex();
+  static auto& paths = *new std::set<std::string>();
+  const std::lock_guard lock(mutex);
+  return &*paths.insert(path).first;
+}
+
+/// `ca_file` is a std::string, or null if certificates are not verified.
+CURLcode OnTlsContext(CURL* /*easy*/, void* context, void* ca_file) {
+  auto* client = static_cast<ssl_ctx_st*>(context);
+  if (!tls::ApplyClientPolicy(client)) return CURLE_SSL_CIPHER;
+  if (ca_file == nullptr) return CURLE_OK;
+  // Our file takes the place of the system's bundle, but not of its directory.
+  const auto& own = *static_cast<const std::string*>(ca_file);
+  const SystemAuthorities& system = OfSystem();
+  const bool is_shared =
+      tls::ShareAuthorities(client, own.empty() ? system.file : own, system.directory) ||
+      (own.empty() && tls::ShareAuthorities(client, "", system.directory));
+  return is_shared ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
 }
 
 }  // namespace
@@ -43,12 +83,13 @@ Status CheckTls(const ClientTls& tls) {
 }
 
 void ApplyTls(CURL* easy, const ClientTls& tls) {
-  // The library's default is the same; a bundle and a directory of the system's are both set there,
-  // and our file takes the place of the bundle only.
   curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, tls.insecure ? 0L : 1L);
   curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, tls.insecure ? 0L : 2L);
   curl_easy_setopt(easy, CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
-  if (!tls.ca_file.empty()) curl_easy_setopt(easy, CURLOPT_CAINFO, tls.ca_file.c_str());
+  // libcurl would parse the certificates again for each connection.
+  curl_easy_setopt(easy, CURLOPT_CAINFO, nullptr);
+  curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
+  curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, tls.insecure ? nullptr : KeptPath(tls.ca_file));
   curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, &OnTlsContext);
   curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);  // A cached store would replace ours.
 }
@@ -61,7 +102,7 @@ std::optional<std::string> TlsCause(CURL* easy, CURLcode code, std::string_view 
       return VerificationCause(verify_code, detail);
     }
     case CURLE_SSL_CACERT_BADFILE:
-      return "cannot use the CA certificate file: " + std::string(detail);
+      return "cannot use the CA certificate file: it is not valid PEM";
     case CURLE_SSL_CONNECT_ERROR:
       if (detail.find("wrong version number") != std::string_view::npos ||
           detail.find("packet length too long") != std::string_view::npos) {

@@ -36,7 +36,7 @@ Duration ListingLife(const ShardTally& tally) {
   return tally.faults.empty() ? kListingLife : kListingLifeWithFaults;
 }
 
-void FillListing(const std::map<ShardId, HeldShard>& listed, const ShardListing* previous,
+void FillListing(const std::map<ShardId, datanode::HeldShard>& listed, const ShardListing* previous,
                  Instant now, ShardListing* out) {
   out->copies.reserve(listed.size());
   for (const auto& [shard, held] : listed) {

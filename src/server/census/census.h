@@ -30,7 +30,7 @@ namespace almanac::server {
 struct CensusEnvironment {
   store::Store& store;
   const AnnouncementTable& announcements;
-  DataNodeRpc& rpc;
+  datanode::DataNodeRpc& rpc;
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Status(const std::string&)> ping;
   const Clock& clock;

@@ -31,7 +31,7 @@ struct Gathering {
   Inventory inventory;
 
   /// One data node after the other, until none is left.
-  void AskOn(DataNodeRpc& rpc) {
+  void AskOn(datanode::DataNodeRpc& rpc) {
     std::unique_lock lock(mutex);
     while (!unasked.empty()) {
       const model::Node node = std::move(unasked.front());
@@ -56,7 +56,7 @@ struct Gathering {
 
 }  // namespace
 
-Result<Inventory> TakeInventory(const store::Store& store, DataNodeRpc& rpc, WorkerPool& pool,
+Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc, WorkerPool& pool,
                                 const Clock& clock) {
   const auto view = store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;

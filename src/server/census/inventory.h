@@ -20,7 +20,7 @@
 namespace almanac::server {
 
 /// What data nodes said of their copies, by shard and owner.
-using HeldCopies = std::map<std::pair<ShardId, NodeId>, HeldShard>;
+using HeldCopies = std::map<std::pair<ShardId, NodeId>, datanode::HeldShard>;
 
 struct Inventory {
   HeldCopies copies;
@@ -30,7 +30,7 @@ struct Inventory {
 
 /// Asks all data nodes, many at once, by `pool`; waits half a minute at most. kClosed, and
 /// kExhausted where `pool` is too busy: nothing is known of any node.
-[[nodiscard]] Result<Inventory> TakeInventory(const store::Store& store, DataNodeRpc& rpc,
+[[nodiscard]] Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc,
                                               WorkerPool& pool, const Clock& clock);
 
 }  // namespace almanac::server

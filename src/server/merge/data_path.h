@@ -16,44 +16,12 @@
 
 #include "base/error.h"
 #include "base/strong_id.h"
+#include "datanode/handoff.h"
 
 namespace almanac::server {
 
-/// The answer to a question that a data node may be unable to answer.
-enum class Certainty : std::uint8_t { kYes, kNo, kUnknown };
-
-/// The hinted handoff queues on one data node. An empty queue remains listed until the node purges
-/// it (`purge-interval`).
-struct HandoffQueues {
-  enum class State : std::uint8_t {
-    kListed,       ///< `queues` is complete.
-    kUnreachable,  ///< The node did not respond. Retry.
-    kHidden,       ///< The node responded without the list, for example 401. Retrying cannot help.
-  };
-  State state = State::kUnreachable;
-  /// (target node, shard).
-  std::set<std::pair<NodeId, ShardId>> queues;
-  /// Why the state is not kListed.
-  std::string reason;
-
-  /// Whether this node has no writes queued for that copy.
-  [[nodiscard]] Certainty IsDrained(NodeId target, ShardId shard) const {
-    return IfListed(!queues.contains({target, shard}));
-  }
-  /// Whether this node has no writes queued for any shard of `target`.
-  [[nodiscard]] Certainty IsDrained(NodeId target) const {
-    const auto first = queues.lower_bound({target, ShardId{}});
-    return IfListed(first == queues.end() || first->first != target);
-  }
-  /// Whether this node has no queue at all, so that it can leave.
-  [[nodiscard]] Certainty IsEmpty() const { return IfListed(queues.empty()); }
-
- private:
-  [[nodiscard]] Certainty IfListed(bool holds) const {
-    if (state != State::kListed) return Certainty::kUnknown;
-    return holds ? Certainty::kYes : Certainty::kNo;
-  }
-};
+using datanode::Certainty;
+using datanode::HandoffQueues;
 
 /// Two copies of one shard. `source` and `destination` are TCP addresses of data nodes.
 struct CopyPair {

@@ -117,7 +117,7 @@ class MergePassTest : public ::testing::Test, public NodeDialer {
   }
 
   SystemClock clock_;
-  Throttle unlimited_{clock_, 0};
+  datanode::Throttle unlimited_{clock_, 0};
   ReadCrashes crashes_;
   MergeProgress progress_;
   std::stop_source stop_;

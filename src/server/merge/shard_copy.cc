@@ -130,7 +130,7 @@ Result<bool> ShardCopy::AskIfListed() const {
   const auto answer = Accepted(
       Ask(dn::EncodeBareRequest(dn::RecordType::kListShards)).and_then(dn::DecodeListShardsAnswer));
   if (!answer) return tl::unexpected(answer.error());
-  const auto held = ParseHeldShards(answer->shards_json);
+  const auto held = datanode::ParseHeldShards(answer->shards_json);
   if (!held) return tl::unexpected(held.error());
   return held->contains(copies_.shard);
 }
@@ -146,7 +146,7 @@ Status ShardCopy::CheckNames() const {
   const auto tags = Accepted(Ask(dn::EncodeRequest(dn::TagKeysRequest{{copies_.shard}}))
                                  .and_then(dn::DecodeTagKeysAnswer));
   if (!tags) return Failed(tags.error());
-  const auto keys = ParseTagKeys(tags->keys_json);
+  const auto keys = datanode::ParseTagKeys(tags->keys_json);
   if (!keys) return Failed(keys.error());
   for (const std::string& key : *keys) {
     if (const Status valid = dn::CheckTagKey(key); !valid) return Failed(valid.error());

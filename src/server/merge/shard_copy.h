@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "datanode/node_link.h"
+#include "server/merge/node_link.h"
 #include "datanode/throttle.h"
 #include "server/merge/data_path.h"
 #include "wire/value_stream.h"
@@ -40,8 +40,8 @@ class ReadCrashes {
 struct MergeEnvironment {
   const Clock& clock;
   NodeDialer& dialer;
-  Throttle& read_bytes;
-  Throttle& written_values;
+  datanode::Throttle& read_bytes;
+  datanode::Throttle& written_values;
   ReadCrashes& crashes;
   MergeProgress& progress;
   std::stop_token stop;

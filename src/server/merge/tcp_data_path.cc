@@ -19,60 +19,13 @@ namespace almanac::server {
 namespace {
 
 constexpr std::chrono::seconds kBarrierProbePatience{5};
-constexpr std::chrono::seconds kDebugVarsPatience{10};
-/// The status with which a TLS port answers plain HTTP.
-constexpr int kPlainHttpRefused = 400;
-
-/// As http::Fetch(), but returns kClosed as soon as `stop` is triggered.
-Result<http::ClientResponse> FetchUnlessStopped(http::Sender& sender, http::ClientRequest request,
-                                                const std::stop_token& stop) {
-  struct Slot {
-    std::mutex mutex;
-    Condition filled;
-    std::optional<Result<http::ClientResponse>> outcome;
-  };
-  const auto slot = std::make_shared<Slot>();
-  const auto fill = [slot](Result<http::ClientResponse> outcome) {
-    const std::lock_guard lock(slot->mutex);
-    if (!slot->outcome) slot->outcome = std::move(outcome);
-    slot->filled.NotifyAll();
-  };
-  const Deadline until = http::OutcomeBy(request.deadline);
-  const std::stop_callback on_stop(stop, [&fill] { fill(Fail(ErrorCode::kClosed, "stopped")); });
-  sender.Send(std::move(request), fill);
-  std::unique_lock lock(slot->mutex);
-  std::optional<Result<http::ClientResponse>>& outcome = slot->outcome;
-  (void)slot->filled.WaitUntil(lock, until, [&outcome] { return outcome.has_value(); });
-  if (!outcome) return Fail(ErrorCode::kTimeout, "timed out");
-  return std::move(*outcome);
-}
-
-HandoffQueues UnknownQueues(HandoffQueues::State state, const std::string& address,
-                            const std::string& why) {
-  return {state, {}, "cannot read /debug/vars of " + address + ": " + why};
-}
-
-HandoffQueues QueuesIn(const http::ClientResponse& response, const std::string& address) {
-  using enum HandoffQueues::State;
-  if (response.status == 401 || response.status == 403) {
-    return UnknownQueues(kHidden, address,
-                         "the node requires an admin; set [shards] debug-user and debug-password");
-  }
-  if (response.status != 200) {
-    return UnknownQueues(response.status >= 500 ? kUnreachable : kHidden, address,
-                         "HTTP " + std::to_string(response.status));
-  }
-  auto queues = ParseHandoffQueues(response.body);
-  if (!queues) return UnknownQueues(kHidden, address, queues.error().message);
-  return {kListed, std::move(*queues), ""};
-}
 
 }  // namespace
 
 TcpDataPath::TcpDataPath(const Clock& clock, http::Sender& client, DataPathOptions options)
     : clock_(clock),
-      client_(client),
       options_(std::move(options)),
+      handoff_(clock, client, {options_.stream.use_tls, options_.debug_user, options_.debug_password}),
       dialer_(clock, options_.stream),
       read_bytes_(clock, options_.read_bytes_per_second),
       written_values_(clock, options_.written_values_per_second) {}
@@ -93,46 +46,7 @@ Result<bool> TcpDataPath::KnowsDatabase(const std::string& tcp_address, const st
 }
 
 HandoffQueues TcpDataPath::ListQueues(const std::string& http_address, std::stop_token stop) {
-  using enum HandoffQueues::State;
-  if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
-    return UnknownQueues(kHidden, http_address, valid.error().message);
-  }
-  const bool use_tls = options_.stream.use_tls;
-  const auto first = GetDebugVars(http_address, use_tls, stop);
-  const bool may_be_wrong_scheme = use_tls ? !first && first.error().code == ErrorCode::kUnavailable
-                                           : first && first->status == kPlainHttpRefused;
-  if (!may_be_wrong_scheme) {
-    if (first) return QueuesIn(*first, http_address);
-    const bool is_too_large = first.error().code == ErrorCode::kExhausted;
-    return UnknownQueues(is_too_large ? kHidden : kUnreachable, http_address,
-                         first.error().message);
-  }
-  const auto second = GetDebugVars(http_address, !use_tls, stop);
-  if (second && second->status != kPlainHttpRefused) return QueuesIn(*second, http_address);
-  const auto& with_tls = use_tls ? first : second;
-  const auto& without_tls = use_tls ? second : first;
-  if (with_tls) return QueuesIn(*with_tls, http_address);
-  // A port that refuses plain HTTP is up, so its certificate is the problem.
-  const bool is_untrusted = without_tls && with_tls.error().code == ErrorCode::kUnavailable;
-  return UnknownQueues(is_untrusted ? kHidden : kUnreachable, http_address,
-                       with_tls.error().message);
-}
-
-Result<http::ClientResponse> TcpDataPath::GetDebugVars(const std::string& address, bool use_tls,
-                                                       const std::stop_token& stop) {
-  http::ClientRequest request;
-  request.url = std::string(use_tls ? "https://" : "http://") +
-                (address.starts_with(':') ? "localhost" : "") + address + "/debug/vars";
-  request.deadline = clock_.Now() + kDebugVarsPatience;
-  request.max_response_bytes = limits::kDataNodeAnswerBytesMax;
-  auto response = FetchUnlessStopped(client_, request, stop);
-  const bool may_send_password =
-      !options_.debug_user.empty() && (use_tls || !options_.stream.use_tls);
-  if (!response || response->status != 401 || !may_send_password) return response;
-  request.headers.Set("Authorization",
-                      "Basic " + Base64Encode(options_.debug_user + ":" + options_.debug_password,
-                                              Base64::kStandard));
-  return FetchUnlessStopped(client_, std::move(request), stop);
+  return handoff_.ListQueues(http_address, stop);
 }
 
 MergeReport TcpDataPath::Merge(const CopyPair& copies, MergeMode mode, MergeProgress* progress,

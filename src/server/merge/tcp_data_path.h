@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string>
 
-#include "datanode/node_link.h"
+#include "server/merge/node_link.h"
 #include "datanode/throttle.h"
 #include "http/client/byte_stream.h"
 #include "http/client/client.h"
@@ -46,15 +46,12 @@ class TcpDataPath final : public DataPath {
   void ForgetCrashes(ShardId shard) override { crashes_.Forget(shard); }
 
  private:
-  [[nodiscard]] Result<http::ClientResponse> GetDebugVars(const std::string& address, bool use_tls,
-                                                          const std::stop_token& stop);
-
   const Clock& clock_;
-  http::Sender& client_;
   const DataPathOptions options_;
+  datanode::HandoffProbe handoff_;
   TcpNodeDialer dialer_;
-  Throttle read_bytes_;
-  Throttle written_values_;
+  datanode::Throttle read_bytes_;
+  datanode::Throttle written_values_;
   ReadCrashes crashes_;
 };
 

@@ -28,8 +28,8 @@ namespace almanac::server {
 struct DataNodesEnvironment {
   store::Store& store;
   Member& member;
-  DataNodeRpc& rpc;
-  DataNodeProbe& probe;
+  datanode::DataNodeRpc& rpc;
+  datanode::DataNodeProbe& probe;
   ShardMoves& shards;
   WorkerPool& pool;  ///< For calls whose outcome nobody waits for.
   const Clock& clock;
@@ -59,7 +59,7 @@ class DataNodes {
                                           const model::Origin& origin = {});
 
   /// Whether Update() would be refused; changes nothing, on any server.
-  [[nodiscard]] Result<DataNodeStatus> CheckUpdate(const std::string& old_address,
+  [[nodiscard]] Result<datanode::DataNodeStatus> CheckUpdate(const std::string& old_address,
                                                    const std::string& new_address);
   /// The node at `old_address` is at `new_address` from now on, and keeps its id. One after the
   /// other: a second one finds that the first has joined from there. On the leader.

@@ -48,12 +48,12 @@ class StoppingClock final : public Clock {
 };
 
 /// Nodes that belong to no cluster until they have joined.
-class PlayedProbe final : public DataNodeProbe {
+class PlayedProbe final : public datanode::DataNodeProbe {
  public:
   std::atomic<bool> is_joined{false};
   std::atomic<int> asked{0};
-  Result<DataNodeStatus> GetStatus(const std::string& address) override {
-    DataNodeStatus status{is_joined, "new:8086", address};
+  Result<datanode::DataNodeStatus> GetStatus(const std::string& address) override {
+    datanode::DataNodeStatus status{is_joined, "new:8086", address};
     ++asked;
     return status;
   }

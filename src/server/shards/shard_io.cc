@@ -211,7 +211,7 @@ ShardObservation ShardIo::List(const model::Node& node, ShardId shard) {
   if (!listed) return Observed(OperationVerdict::kUnreachable, subject + listed.error().message);
   const auto held = listed->find(shard);
   if (held == listed->end()) return Observed(OperationVerdict::kUnlisted, "");
-  const HeldShard& copy = held->second;
+  const datanode::HeldShard& copy = held->second;
   if (!copy.error.empty()) return Observed(OperationVerdict::kUnreachable, subject + copy.error);
   // Two addresses of one process would make a copy look like its own replica.
   if (copy.node != node.id) {

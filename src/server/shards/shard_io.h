@@ -26,7 +26,7 @@ namespace almanac::server {
 /// Borrowed for the life of its user.
 struct JobEnvironment {
   JobStore& store;
-  DataNodeRpc& rpc;
+  datanode::DataNodeRpc& rpc;
   DataPath& data_path;
   const Clock& clock;
   Random& random;

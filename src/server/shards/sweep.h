@@ -14,7 +14,7 @@
 
 namespace almanac::server {
 
-using ShardListings = std::map<NodeId, std::map<ShardId, HeldShard>>;
+using ShardListings = std::map<NodeId, std::map<ShardId, datanode::HeldShard>>;
 
 struct SweepPlan {
   /// Retires every copy of a live shard that has other owners and that no job is working on.

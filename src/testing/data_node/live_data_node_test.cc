@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "datanode/data_node_rpc.h"
+#include "datanode/client.h"
 #include "datanode/data_node_status.h"
 #include "testing/cluster/free_port.h"
 #include "testing/cluster/meta_server_process.h"
@@ -91,7 +91,8 @@ class LiveDataNodeTest : public ::testing::TestWithParam<bool> {
   LiveDataNodeTest() {
     options_.use_tls = GetParam();
     options_.tls.ca_file = authority_.file();
-    rpc_ = std::make_unique<server::TcpDataNodeRpc>(clock_, options_, stop_.get_token());
+    dialer_ = std::make_unique<datanode::TcpDialer>(clock_, options_);
+    rpc_ = std::make_unique<datanode::Client>(clock_, *dialer_, stop_.get_token());
   }
 
   std::unique_ptr<LiveDataNode> StartNode() {
@@ -121,7 +122,8 @@ class LiveDataNodeTest : public ::testing::TestWithParam<bool> {
   tls::TestAuthority authority_{certificates_, "authority"};
   http::ByteStreamOptions options_;
   std::stop_source stop_;
-  std::unique_ptr<server::TcpDataNodeRpc> rpc_;
+  std::unique_ptr<datanode::TcpDialer> dialer_;
+  std::unique_ptr<datanode::Client> rpc_;
   int started_ = 0;
 };
 
@@ -132,7 +134,7 @@ TEST_P(LiveDataNodeTest, JoinsSaysSoAndLeaves) {
   http::ClientOptions options;
   options.tls.ca_file = authority_.file();
   const auto client = std::move(*http::Client::Create(clock_, options));
-  server::HttpDataNodeProbe probe(*client, GetParam() ? "https" : "http", clock_);
+  datanode::HttpDataNodeProbe probe(*client, GetParam() ? "https" : "http", clock_);
   const auto before = probe.GetStatus(address);
   ASSERT_TRUE(before) << before.error().message;
   EXPECT_FALSE(before->is_joined);

@@ -20,7 +20,7 @@
 namespace almanac::server {
 
 /// A point is a number, and takes one byte. Set the fields only while no call is running.
-class PlayedDataNodes final : public DataNodeRpc, public DataPath {
+class PlayedDataNodes final : public datanode::DataNodeRpc, public DataPath {
  public:
   using Points = std::set<int>;
 
@@ -59,11 +59,11 @@ class PlayedDataNodes final : public DataNodeRpc, public DataPath {
     if (disks[address].erase(shard) > 0) return {};
     return Fail(ErrorCode::kRejected, "shard not found");
   }
-  Result<std::map<ShardId, HeldShard>> ListShards(const std::string& address) override {
+  Result<std::map<ShardId, datanode::HeldShard>> ListShards(const std::string& address) override {
     if (const Status up = Ping(address); !up) return tl::unexpected(up.error());
     if (on_list) on_list(address);
     const std::lock_guard lock(listing_);
-    std::map<ShardId, HeldShard> out;
+    std::map<ShardId, datanode::HeldShard> out;
     for (const auto& [shard, points] : disks[address]) out[shard].size_bytes = points.size();
     return out;
   }

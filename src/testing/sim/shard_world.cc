@@ -253,11 +253,11 @@ Status ShardWorld::RemoveShard(const std::string& address, ShardId shard) {
   return {};
 }
 
-Result<std::map<ShardId, server::HeldShard>> ShardWorld::ListShards(const std::string& address) {
+Result<std::map<ShardId, datanode::HeldShard>> ShardWorld::ListShards(const std::string& address) {
   const SimDataNode* target = Reach(address);
   if (target == nullptr) return NodeIsDown();
   while (target->incoming_copies > 0) Pause(20);
-  std::map<ShardId, server::HeldShard> listing;
+  std::map<ShardId, datanode::HeldShard> listing;
   for (const auto& [shard, copy] : target->copies) {
     listing[shard] = {NodeAt(address), "hot", std::to_string(copy.version), copy.points.size(), ""};
   }

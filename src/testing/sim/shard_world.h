@@ -41,7 +41,7 @@ struct SimDataNode {
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
-class ShardWorld final : public server::DataNodeRpc, public server::DataPath {
+class ShardWorld final : public datanode::DataNodeRpc, public server::DataPath {
  public:
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = std::chrono::seconds(2);
@@ -86,7 +86,7 @@ class ShardWorld final : public server::DataNodeRpc, public server::DataPath {
   Status CopyShard(const std::string& destination,
                    const wire::data_node::CopyShardRequest& request) override;
   Status RemoveShard(const std::string& address, ShardId shard) override;
-  Result<std::map<ShardId, server::HeldShard>> ListShards(const std::string& address) override;
+  Result<std::map<ShardId, datanode::HeldShard>> ListShards(const std::string& address) override;
   Status RemoveHintedHandoff(const std::string& address, NodeId target) override;
   // DataPath.
   Result<bool> KnowsDatabase(const std::string& tcp_address, const std::string& database,

@@ -116,7 +116,7 @@ void ShardsJson::AddDetails(ShardId shard, NodeId owner, std::string& out) const
         .append(R"(","size":0,"err":""})");
     return;
   }
-  HeldShard shown;
+  datanode::HeldShard shown;
   const auto held = inventory->copies.find({shard, owner});
   if (held != inventory->copies.end()) shown = held->second;
   const auto failure = inventory->failures.find(owner);

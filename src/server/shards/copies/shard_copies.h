@@ -17,9 +17,12 @@
 #include "base/error.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
-#include "server/merge/data_path.h"
+#include "datanode/handoff.h"
 
 namespace almanac::server::copies {
+
+using datanode::HandoffQueues;
+using datanode::HeldShard;
 
 /// A shard as the metadata describes it. A copy whose paths or times differ is another shard's.
 struct ShardIdentity {

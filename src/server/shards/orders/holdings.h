@@ -19,7 +19,7 @@
 
 namespace almanac::server {
 
-using HeldShards = std::map<ShardId, HeldShard>;
+using HeldShards = std::map<ShardId, datanode::HeldShard>;
 
 /// Only shards of kept groups (IsKept) count.
 struct Holdings {

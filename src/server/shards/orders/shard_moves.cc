@@ -58,8 +58,8 @@ struct ShardMoves::CopyPlan {
   NodeId source;
   NodeId destination;
   bool is_destination_owner = false;
-  std::optional<HeldShard> original;
-  std::optional<HeldShard> existing;  ///< On the destination.
+  std::optional<datanode::HeldShard> original;
+  std::optional<datanode::HeldShard> existing;  ///< On the destination.
   bool is_job = false;
 };
 
@@ -102,7 +102,7 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   const auto report = env_.census.Refresh();
   if (!report) return tl::unexpected(report.error());
   model::ShardTask task{.shard = shard, .kind = model::TaskKind::kRepair};
-  task.bytes = plan->original.value_or(HeldShard{}).size_bytes;
+  task.bytes = plan->original.value_or(datanode::HeldShard{}).size_bytes;
   if (!plan->is_destination_owner) {
     task.kind = model::TaskKind::kAdd;
     task.source = plan->source;
@@ -129,7 +129,7 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
 // while an upgrade is pending. It overwrites and deletes no point, so it needs no barrier.
 Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model::Origin& origin) {
   const CopyPair& pair = plan.pair;
-  std::optional<HeldShard> copy = plan.existing;
+  std::optional<datanode::HeldShard> copy = plan.existing;
   // CopyShard replaces files of the same name, and an owner may receive points at any time.
   if (!plan.existing && !plan.is_destination_owner) {
     const Status copied = env_.rpc.CopyShard(

@@ -43,7 +43,7 @@ inline constexpr std::chrono::seconds kCommandGrace{2};
 /// Borrowed.
 struct ShardMovesEnvironment {
   store::Store& store;
-  DataNodeRpc& rpc;
+  datanode::DataNodeRpc& rpc;
   Census& census;
   DataPath& path;
   const Clock& clock;

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Calls to data nodes over loopback: bytes, answers in pieces, and data nodes that misbehave.
-#include "datanode/data_node_rpc.h"
+#include "datanode/client.h"
 
 #include <thread>
 
@@ -9,7 +9,7 @@
 
 #include "testing/kits/socket_test_kit.h"
 
-namespace almanac::server {
+namespace almanac::datanode {
 namespace {
 
 namespace dn = wire::data_node;
@@ -33,7 +33,8 @@ class DataNodeRpcTest : public ::testing::Test {
   std::stop_source stop_;
   std::string request_;
   std::unique_ptr<http::RawServer> node_;
-  TcpDataNodeRpc rpc_{clock_, {}, stop_.get_token()};
+  TcpDialer dialer_{clock_, {}};
+  Client rpc_{clock_, dialer_, stop_.get_token()};
 };
 
 TEST_F(DataNodeRpcTest, Joins) {
@@ -131,4 +132,4 @@ TEST(HeldShards, RefusesWhatIsNoList) {
 }
 
 }  // namespace
-}  // namespace almanac::server
+}  // namespace almanac::datanode

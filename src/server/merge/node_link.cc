@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "datanode/node_link.h"
+#include "server/merge/node_link.h"
 
 #include <algorithm>
 #include <chrono>
@@ -45,7 +45,7 @@ Result<std::string> ReadExactly(NodeResponse& response, std::size_t count, Durat
 Result<std::unique_ptr<NodeResponse>> TcpNodeDialer::Send(const std::string& address,
                                                           std::string_view record,
                                                           std::stop_token stop) {
-  if (const Status valid = CheckDataNodeAddress(address); !valid) {
+  if (const Status valid = datanode::CheckDataNodeAddress(address); !valid) {
     return tl::unexpected(valid.error());
   }
   auto stream = http::ByteStream::Connect(clock_, address, options_, std::move(stop));

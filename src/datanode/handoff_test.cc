@@ -1,14 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Reading handoff queues from /debug/vars, and the rate limit.
-#include "server/merge/tcp_data_path.h"
+#include "datanode/handoff.h"
 
 #include <functional>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace almanac::server {
+#include "datanode/throttle.h"
+
+namespace almanac::datanode {
 namespace {
 
 using namespace std::chrono_literals;
@@ -47,11 +49,11 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
   void Stop() override {}
 
   HandoffQueues List() {
-    return TcpDataPath(clock_, *this, options_).ListQueues("d:8086", stop_.get_token());
+    return HandoffProbe(clock_, *this, options_).ListQueues("d:8086", stop_.get_token());
   }
 
   SystemClock clock_;
-  DataPathOptions options_;
+  HandoffAccess options_;
   std::stop_source stop_;
   std::string body_{kDebugVars};
   std::function<void()> on_request_;
@@ -82,7 +84,7 @@ TEST_F(ListQueuesTest, NeverTakesAnotherOrAnIncompleteDocumentForNoQueues) {
 
 TEST_F(ListQueuesTest, FindsTheSchemeAndTellsABadCertificateFromADeadNode) {
   for (const bool use_tls : {false, true}) {
-    options_.stream.use_tls = use_tls;
+    options_.use_tls = use_tls;
     is_trusted_ = true;
     is_down_ = false;
     for (const bool has_tls : {false, true}) {
@@ -99,11 +101,11 @@ TEST_F(ListQueuesTest, FindsTheSchemeAndTellsABadCertificateFromADeadNode) {
 TEST_F(ListQueuesTest, SendsThePasswordOnlyWhenAskedAndNeverAfterADowngrade) {
   needs_admin_ = true;
   EXPECT_THAT(List().reason, ::testing::HasSubstr("debug-user"));
-  options_.debug_user = "admin";
-  options_.debug_password = "pw";
-  options_.stream.use_tls = true;
+  options_.user = "admin";
+  options_.password = "pw";
+  options_.use_tls = true;
   EXPECT_EQ(List().state, State::kHidden);
-  options_.stream.use_tls = needs_admin_ = false;
+  options_.use_tls = needs_admin_ = false;
   EXPECT_EQ(List().state, State::kListed);
   EXPECT_FALSE(has_seen_password_);
   needs_admin_ = true;
@@ -127,4 +129,4 @@ TEST(Throttle, SpreadsUnitsOverTimeAndDoesNotSaveUpIdleTime) {
 }
 
 }  // namespace
-}  // namespace almanac::server
+}  // namespace almanac::datanode

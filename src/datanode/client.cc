@@ -1,0 +1,250 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/client.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+#include <boost/json.hpp>
+
+#include "base/limits.h"
+#include "datanode/field_request.h"
+
+namespace almanac::datanode {
+namespace {
+
+namespace dn = wire::data_node;
+using std::chrono::hours;
+using std::chrono::seconds;
+
+// How long each response may take, from what the data node waits for, and room for the network.
+constexpr seconds kJoinPatience{30};   // 10 s of tries, of which the last may take 11 s more.
+constexpr seconds kLeavePatience{20};  // 10 s until it sees itself gone.
+constexpr seconds kHandoffPatience{30};
+constexpr seconds kBarrierPatience{5};
+constexpr hours kCopyPatience{24};
+/// With the inmem index, a removal visits each series of the shard.
+constexpr hours kRemovePatience{1};
+/// During slower work, the node must respond to another request this often.
+constexpr seconds kLivenessInterval{5};
+constexpr std::size_t kAnswerChunkBytes = 64 * 1024;
+
+/// The first bytes of a request for the paths of a database's shards.
+constexpr std::string_view kDatabaseRequest = "\x03\x03";
+/// No database has this name, because names cannot contain a slash.
+constexpr std::string_view kNoDatabase = "almanac/probe";
+
+// Nodes report errors only as text.
+constexpr std::string_view kShardNotFoundText = "shard not found";
+constexpr std::string_view kTypeConflictText = "type conflict";
+constexpr std::string_view kPartialWriteText = "partial write";
+
+Status Verdict(const std::optional<std::string>& error, const std::string& address) {
+  if (!error) return {};
+  return Fail(ErrorCode::kRejected,
+              error->empty() ? "data node " + address + " refused without a reason" : *error);
+}
+
+/// The data node may have received the request, and may carry it out.
+Error Lost(Error error) {
+  if (error.code == ErrorCode::kUnavailable) error.code = ErrorCode::kInternal;
+  return error;
+}
+
+/// Extends `*bytes` to `size`. Memory grows as bytes arrive, not as the node announces them.
+Status ReadUpTo(std::size_t size, Connection& connection, const Clock& clock, Deadline deadline,
+                const std::string& address, std::string* bytes) {
+  while (bytes->size() < size) {
+    const std::size_t have = bytes->size();
+    bytes->resize(std::min(size, have + kAnswerChunkBytes));
+    const auto got = connection.ReadSome(std::span(*bytes).subspan(have), deadline - clock.Now());
+    if (!got) return tl::unexpected(got.error());
+    if (*got == 0) return Fail(ErrorCode::kUnavailable, address + " closed the connection");
+    bytes->resize(have + *got);
+  }
+  return {};
+}
+
+/// Whether the node sends anything about the database. It takes no lock of its store for an unknown
+/// one.
+Result<bool> DescribesDatabase(const Client& client, const std::string& address,
+                               std::string_view database, Duration patience) {
+  const boost::json::object request{{"BackupDatabase", database}};
+  const auto connection =
+      client.Send(address, std::string(kDatabaseRequest) + boost::json::serialize(request) + "\n");
+  if (!connection) return tl::unexpected(connection.error());
+  std::array<char, 256> response{};
+  return (*connection)->ReadSome(response, patience).map([&](std::size_t got) {
+    return got > 0 && response[0] == '{';
+  });
+}
+
+}  // namespace
+
+std::string ShardPath::Directory() const {
+  return database + "/" + policy + "/" + std::to_string(id.value()) + "/";
+}
+
+Result<std::unique_ptr<Connection>> Client::Send(const std::string& address,
+                                                 std::string_view request) const {
+  auto connection = dialer_->Dial(address, stop_);
+  if (!connection) return connection;
+  if (const Status sent = (*connection)->Write(request, kSilenceMax); !sent) {
+    return tl::unexpected(sent.error());
+  }
+  return connection;
+}
+
+Result<std::size_t> Client::AwaitResponse(const std::string& address, Connection& connection,
+                                          std::span<char> into, Duration patience) const {
+  const Deadline deadline = clock_->Now() + patience;
+  for (;;) {
+    auto got = connection.ReadSome(into, kLivenessInterval);
+    if (got || got.error().code != ErrorCode::kTimeout || clock_->Now() >= deadline) return got;
+    const auto alive =
+        DescribesDatabase(*this, address, kNoDatabase, kSilenceMax - kLivenessInterval);
+    if (alive) continue;
+    return alive.error().code == ErrorCode::kClosed ? tl::unexpected(alive.error()) : got;
+  }
+}
+
+Result<std::string> Client::Ask(const std::string& address, std::string_view record,
+                                Duration patience, Failures failures) const {
+  const auto failed = [&](Error error) {
+    if (failures == Failures::kExplained) error = dialer_->Explain(error, address, stop_);
+    return tl::unexpected(std::move(error));
+  };
+  const auto dialed = dialer_->Dial(address, stop_);
+  if (!dialed) return dialer_->uses_tls() ? failed(dialed.error()) : tl::unexpected(dialed.error());
+  Connection& connection = **dialed;
+  const Status sent = connection.Write(dn::kHeaderByte + std::string(record), kSilenceMax);
+  if (!sent) return failed(Lost(sent.error()));
+
+  std::string head;
+  if (patience >= kRemovePatience) {
+    head.resize(dn::kRecordHeadBytes);
+    const auto got = AwaitResponse(address, connection, head, patience);
+    if (!got) return failed(Lost(got.error()));
+    head.resize(*got);
+    patience = kSilenceMax;
+  }
+  const Deadline deadline = clock_->Now() + patience;
+  Status read = ReadUpTo(dn::kRecordHeadBytes, connection, *clock_, deadline, address, &head);
+  if (!read) return failed(Lost(read.error()));
+  const auto length = dn::DecodeAnswerHead(head, static_cast<dn::RecordType>(record.front()),
+                                           limits::kDataNodeAnswerBytesMax);
+  if (!length) return failed(Annotate(length.error(), address).value());
+  std::string message;
+  read = ReadUpTo(*length, connection, *clock_, deadline, address, &message);
+  if (!read) return tl::unexpected(Lost(read.error()));
+  return message;
+}
+
+Status Client::Command(const std::string& address, std::string_view record, Duration patience,
+                       Failures failures) const {
+  const auto message = Ask(address, record, patience, failures);
+  if (!message) return tl::unexpected(message.error());
+  const auto answer = dn::DecodePlainAnswer(*message);
+  if (!answer) return Annotate(answer.error(), address);
+  return Verdict(answer->error, address);
+}
+
+Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
+                                         const dn::JoinClusterRequest& request) {
+  const auto message =
+      Ask(address, dn::EncodeRequest(request), kJoinPatience, Failures::kExplained);
+  if (!message) return tl::unexpected(message.error());
+  const auto answer = dn::DecodeJoinClusterAnswer(*message);
+  if (!answer) return Annotate(answer.error(), address);
+  if (const Status verdict = Verdict(answer->error, address); !verdict) {
+    return tl::unexpected(verdict.error());
+  }
+  if (!answer->node) {
+    return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
+  }
+  return *answer->node;
+}
+
+Status Client::LeaveCluster(const std::string& address) {
+  return Command(address, dn::EncodeBareRequest(dn::RecordType::kLeaveCluster), kLeavePatience,
+                 Failures::kExplained);
+}
+
+Status Client::CopyShard(const std::string& destination, const dn::CopyShardRequest& request) {
+  return Command(destination, dn::EncodeRequest(request), kCopyPatience, Failures::kExplained);
+}
+
+Status Client::RemoveShard(const std::string& address, ShardId shard) {
+  return Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}), kRemovePatience,
+                 Failures::kExplained);
+}
+
+Status Client::EnsureRemoved(const std::string& address, ShardId shard) const {
+  Status removed = Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}),
+                           kRemovePatience, Failures::kPlain);
+  const bool was_absent = !removed && removed.error().code == ErrorCode::kRejected &&
+                          removed.error().message == kShardNotFoundText;
+  return was_absent ? Status{} : removed;
+}
+
+Result<std::map<ShardId, HeldShard>> Client::ListShards(const std::string& address,
+                                                        Duration patience) const {
+  const auto message = Ask(address, dn::EncodeBareRequest(dn::RecordType::kListShards), patience,
+                           patience < kSilenceMax ? Failures::kPlain : Failures::kExplained);
+  if (!message) return tl::unexpected(message.error());
+  const auto answer = dn::DecodeListShardsAnswer(*message);
+  if (!answer) return Annotate(answer.error(), address);
+  if (const Status verdict = Verdict(answer->error, address); !verdict) {
+    return tl::unexpected(verdict.error());
+  }
+  return ParseHeldShards(answer->shards_json);
+}
+
+Status Client::RemoveHintedHandoff(const std::string& address, NodeId node) {
+  return Command(address, dn::EncodeRequest(dn::RemoveHintedHandoffRequest{node}), kHandoffPatience,
+                 Failures::kExplained);
+}
+
+Status Client::Write(const std::string& address, const dn::WriteShardRequest& request) const {
+  const auto message = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain);
+  if (!message) return tl::unexpected(message.error());
+  const auto answer = dn::DecodeWriteShardAnswer(*message);
+  if (!answer) return Annotate(answer.error(), address);
+  if (answer->code == 0) return {};
+  const auto says = [&](std::string_view text) {
+    return answer->message.find(text) != std::string::npos;
+  };
+  ErrorCode code = says(kPartialWriteText) ? ErrorCode::kExhausted : ErrorCode::kRejected;
+  if (says(kTypeConflictText)) code = ErrorCode::kInvalid;
+  return Fail(code, "data node " + address + ": " + answer->message);
+}
+
+Status Client::CreateShard(const std::string& address, const ShardPath& shard) const {
+  return Write(address, {shard.id, {}, shard.database, shard.policy});
+}
+
+Status Client::WriteShard(const std::string& address, ShardId shard,
+                          std::vector<std::string> points) const {
+  return Write(address, {shard, std::move(points), "", ""});
+}
+
+Result<bool> Client::KnowsDatabase(const std::string& address, const std::string& database) const {
+  // An empty name would ask for all databases.
+  if (database.empty()) return false;
+  return DescribesDatabase(*this, address, database, kBarrierPatience);
+}
+
+Result<bool> Client::KnowsField(const std::string& address, ShardId shard,
+                                std::string_view measurement, std::string_view field) const {
+  return Ask(address, EncodeFieldRequest(shard, measurement, field), kSilenceMax, Failures::kPlain)
+      .and_then(DecodeIsField);
+}
+
+Status Client::ProbeWriteLock(const std::string& address, Duration patience) const {
+  const dn::MeasurementNamesRequest request{std::string(kNoDatabase)};
+  const auto message = Ask(address, dn::EncodeRequest(request), patience, Failures::kPlain);
+  return message ? Status{} : Status(tl::unexpected(message.error()));
+}
+
+}  // namespace almanac::datanode

@@ -1,0 +1,113 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The client for the TCP port of data nodes (8088). shard_stream.h and upload.h build on it.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/strong_id.h"
+#include "datanode/data_node_rpc.h"
+#include "datanode/dialer.h"
+
+namespace almanac::datanode {
+
+/// How long a node may be silent before a call treats it as frozen.
+inline constexpr std::chrono::seconds kSilenceMax{25};
+
+/// Where a node keeps a shard.
+struct ShardPath {
+  std::string database;
+  std::string policy;
+  ShardId id;
+
+  /// `<database>/<policy>/<id>/`, as it appears in the node's tar streams.
+  [[nodiscard]] std::string Directory() const;
+};
+
+/// A cheap, copyable handle that ties a dialer to a stop token. Thread-safe. Every call has a
+/// deadline, and returns kClosed soon after the stop. Errors are those of DataNodeRpc.
+class Client final : public DataNodeRpc {
+ public:
+  /// `clock` and `dialer` outlive the client and its copies.
+  Client(const Clock& clock, Dialer& dialer, std::stop_token stop = {})
+      : clock_(&clock), dialer_(&dialer), stop_(std::move(stop)) {}
+
+  /// A client that obeys `stop` instead of this one's token.
+  [[nodiscard]] Client With(std::stop_token stop) const {
+    return {*clock_, *dialer_, std::move(stop)};
+  }
+  [[nodiscard]] const Clock& clock() const { return *clock_; }
+  [[nodiscard]] const std::stop_token& stop() const { return stop_; }
+
+  [[nodiscard]] Result<wire::data_node::NodeInfo> JoinCluster(
+      const std::string& address, const wire::data_node::JoinClusterRequest& request) override;
+  [[nodiscard]] Status LeaveCluster(const std::string& address) override;
+  [[nodiscard]] Status CopyShard(const std::string& destination,
+                                 const wire::data_node::CopyShardRequest& request) override;
+  [[nodiscard]] Status RemoveShard(const std::string& address, ShardId shard) override;
+  [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(
+      const std::string& address) override {
+    return ListShards(address, kSilenceMax);
+  }
+  [[nodiscard]] Status RemoveHintedHandoff(const std::string& address, NodeId node) override;
+
+  /// Its cost grows with the node's shards. kTimeout while the node receives an upload.
+  [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(const std::string& address,
+                                                                Duration patience) const;
+  /// As RemoveShard, but it also succeeds if the node has no copy.
+  [[nodiscard]] Status EnsureRemoved(const std::string& address, ShardId shard) const;
+  /// An empty write, which creates the shard unless it exists. kRejected if it cannot be opened.
+  [[nodiscard]] Status CreateShard(const std::string& address, const ShardPath& shard) const;
+  /// Writes points from PointEncoder. It never creates the shard: a node without it drops the
+  /// points and reports success. kInvalid: a field has another type there. kExhausted: the node
+  /// dropped some points, as at a limit on series or tag values.
+  [[nodiscard]] Status WriteShard(const std::string& address, ShardId shard,
+                                  std::vector<std::string> points) const;
+  /// The barrier probe: whether the node's cached metadata contains `database`.
+  [[nodiscard]] Result<bool> KnowsDatabase(const std::string& address,
+                                           const std::string& database) const;
+  /// Whether queries on that shard see the field. Both names are unescaped.
+  [[nodiscard]] Result<bool> KnowsField(const std::string& address, ShardId shard,
+                                        std::string_view measurement, std::string_view field) const;
+  /// A request that needs the same lock as every write. kTimeout if the node's writes are stalled.
+  [[nodiscard]] Status ProbeWriteLock(const std::string& address, Duration patience) const;
+
+  /// Connects and sends `request`, which begins with the byte that selects the node's service.
+  [[nodiscard]] Result<std::unique_ptr<Connection>> Send(const std::string& address,
+                                                         std::string_view request) const;
+  /// Waits for a response to slow work: for up to `patience`, but only while the node responds to
+  /// other requests. Returns as Connection::ReadSome does.
+  [[nodiscard]] Result<std::size_t> AwaitResponse(const std::string& address,
+                                                  Connection& connection, std::span<char> into,
+                                                  Duration patience) const;
+
+ private:
+  enum class Failures : std::uint8_t { kPlain, kExplained };
+
+  /// Sends one record, and returns the message of the response.
+  [[nodiscard]] Result<std::string> Ask(const std::string& address, std::string_view record,
+                                        Duration patience, Failures failures) const;
+  [[nodiscard]] Status Command(const std::string& address, std::string_view record,
+                               Duration patience, Failures failures) const;
+  [[nodiscard]] Status Write(const std::string& address,
+                             const wire::data_node::WriteShardRequest& request) const;
+
+  const Clock* clock_;
+  Dialer* dialer_;
+  std::stop_token stop_;
+};
+
+}  // namespace almanac::datanode

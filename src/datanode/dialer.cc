@@ -1,0 +1,49 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/dialer.h"
+
+#include "datanode/diagnosis.h"
+
+namespace almanac::datanode {
+namespace {
+
+class TcpConnection final : public Connection {
+ public:
+  TcpConnection(const Clock& clock, std::unique_ptr<http::ByteStream> stream, std::stop_token stop)
+      : clock_(clock), stream_(std::move(stream)), stop_(std::move(stop)) {}
+
+  // The stream sees a stop only when it has to wait, which a fast peer may never make it do.
+  [[nodiscard]] Status Write(std::string_view bytes, Duration patience) override {
+    if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+    return stream_->Write(bytes, clock_.Now() + patience);
+  }
+  [[nodiscard]] Result<std::size_t> ReadSome(std::span<char> into, Duration patience) override {
+    if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+    return stream_->ReadSome(into, clock_.Now() + patience);
+  }
+
+ private:
+  const Clock& clock_;
+  const std::unique_ptr<http::ByteStream> stream_;
+  const std::stop_token stop_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Connection>> TcpDialer::Dial(const std::string& address,
+                                                    std::stop_token stop) {
+  // The address goes into a URL, where a missing port would mean that of a web server.
+  if (const Status valid = CheckDataNodeAddress(address); !valid) {
+    return Annotate(valid.error(), "dial tcp");
+  }
+  auto stream = http::ByteStream::Connect(clock_, address, options_, stop);
+  if (!stream) return tl::unexpected(stream.error());
+  return std::make_unique<TcpConnection>(clock_, std::move(*stream), std::move(stop));
+}
+
+Error TcpDialer::Explain(Error error, const std::string& address, const std::stop_token& stop) {
+  if (!CheckDataNodeAddress(address)) return error;
+  return Diagnose(std::move(error), clock_, address, options_.use_tls, stop).value();
+}
+
+}  // namespace almanac::datanode

@@ -1,0 +1,87 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The hinted handoff queues of a data node, from /debug/vars on its HTTP port.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/strong_id.h"
+#include "http/client/client.h"
+
+namespace almanac::datanode {
+
+/// The answer to a question that a data node may be unable to answer.
+enum class Certainty : std::uint8_t { kYes, kNo, kUnknown };
+
+/// The hinted handoff queues on one data node. An empty queue remains listed until the node purges
+/// it (`purge-interval`).
+struct HandoffQueues {
+  enum class State : std::uint8_t {
+    kListed,       ///< `queues` is complete.
+    kUnreachable,  ///< The node did not respond. Retry.
+    kHidden,       ///< The node responded without the list, for example 401. Retrying cannot help.
+  };
+  State state = State::kUnreachable;
+  /// (target node, shard).
+  std::set<std::pair<NodeId, ShardId>> queues;
+  /// Why the state is not kListed.
+  std::string reason;
+
+  /// Whether this node has no writes queued for that copy.
+  [[nodiscard]] Certainty IsDrained(NodeId target, ShardId shard) const {
+    return IfListed(!queues.contains({target, shard}));
+  }
+  /// Whether this node has no writes queued for any shard of `target`.
+  [[nodiscard]] Certainty IsDrained(NodeId target) const {
+    const auto first = queues.lower_bound({target, ShardId{}});
+    return IfListed(first == queues.end() || first->first != target);
+  }
+  /// Whether this node has no queue at all, so that it can leave.
+  [[nodiscard]] Certainty IsEmpty() const { return IfListed(queues.empty()); }
+
+ private:
+  [[nodiscard]] Certainty IfListed(bool holds) const {
+    if (state != State::kListed) return Certainty::kUnknown;
+    return holds ? Certainty::kYes : Certainty::kNo;
+  }
+};
+
+struct HandoffAccess {
+  bool use_tls = false;  ///< Of the TCP port.
+  /// An admin, for nodes with `pprof-auth-enabled`. Empty: none.
+  std::string user{};
+  std::string password{};
+};
+
+/// Thread-safe.
+class HandoffProbe {
+ public:
+  /// `clock` and `sender` outlive it.
+  HandoffProbe(const Clock& clock, http::Sender& sender, HandoffAccess access)
+      : clock_(clock), sender_(sender), access_(std::move(access)) {}
+
+  /// The node walks its queues without a lock, so ask at most about once a second. The HTTP port
+  /// has TLS settings of its own, so this tries the scheme of the TCP port and then the other. If
+  /// the TCP port uses TLS, the password is never sent without it.
+  [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,
+                                         const std::stop_token& stop) const;
+
+ private:
+  [[nodiscard]] Result<http::ClientResponse> GetDebugVars(const std::string& address, bool use_tls,
+                                                          const std::stop_token& stop) const;
+
+  const Clock& clock_;
+  http::Sender& sender_;
+  const HandoffAccess access_;
+};
+
+}  // namespace almanac::datanode

@@ -1,0 +1,208 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/upload.h"
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "base/os/thread.h"
+#include "base/os/waiting.h"
+#include "datanode/shard_stream.h"
+
+namespace almanac::datanode {
+namespace {
+
+constexpr std::string_view kUploadRequest = "\x03\x07";
+/// After the last byte, the node indexes every series of the shard.
+constexpr std::chrono::hours kIndexingPatience{1};
+constexpr std::size_t kTarBlockBytes = 512;
+/// Each stream that is requested between the upload and its confirmation uses up one marker.
+constexpr int kMarkerCount = 8;
+
+std::string DirectoryHeader(const std::string& path) {
+  constexpr std::size_t kChecksumAt = 148;
+  constexpr std::size_t kChecksumBytes = 8;
+  constexpr std::size_t kTypeAt = 156;
+  std::string header = tsm::TarHeader(path, 0);
+  const std::size_t block = header.size() - kTarBlockBytes;
+  header[block + kTypeAt] = '5';
+  header.replace(block + kChecksumAt, kChecksumBytes, kChecksumBytes, ' ');
+  unsigned sum = 0;
+  for (const char byte : std::string_view(header).substr(block)) {
+    sum += static_cast<unsigned char>(byte);
+  }
+  header[block + kChecksumAt + 6] = '\0';
+  for (std::size_t digit = 6; digit-- > 0; sum >>= 3) {
+    header[block + kChecksumAt + digit] = static_cast<char>('0' + (sum & 7));
+  }
+  return header;
+}
+
+/// A node sends no response to an upload, and may fail after it has accepted the files. These
+/// entries reveal that. They create the directories `1.tmp`, `2.tmp` and so on, which a new shard
+/// needs for its first streams, so those fail. Only the reopening at the end of a successful upload
+/// removes the directories. The node skips entries whose names do not end in "tsm".
+std::string Markers(const ShardPath& shard) {
+  std::string entries;
+  for (int i = 1; i <= kMarkerCount; ++i) {
+    entries += DirectoryHeader(shard.Directory() + std::to_string(i) + ".tmp/tsm");
+  }
+  return entries;
+}
+
+/// Probes the node's write lock until it is destroyed, and triggers `cut` if a probe stalls.
+class LockWatch {
+ public:
+  LockWatch(const Client& client, const std::string& address, const UploadGuard& guard,
+            std::stop_source cut)
+      : thread_("upload-guard", [this, client, address, guard, cut]() mutable {
+          const Client prober = client.With(ended_.get_token());
+          while (!AwaitEnd(client.clock().Now() + guard.probe_interval)) {
+            const Status probed = prober.ProbeWriteLock(address, guard.stall_max);
+            if (probed || probed.error().code != ErrorCode::kTimeout) continue;
+            cut.request_stop();
+            return;
+          }
+        }) {}
+  ~LockWatch() {
+    const std::lock_guard lock(mutex_);
+    ended_.request_stop();
+    changed_.NotifyAll();
+  }
+  LockWatch(const LockWatch&) = delete;
+  LockWatch& operator=(const LockWatch&) = delete;
+
+ private:
+  bool AwaitEnd(Deadline until) {
+    std::unique_lock lock(mutex_);
+    return changed_.WaitUntil(lock, until, [this] { return ended_.stop_requested(); });
+  }
+
+  std::mutex mutex_;
+  Condition changed_;
+  std::stop_source ended_;
+  Thread thread_;  ///< Last, so that it is joined first.
+};
+
+class TarUpload final : public UploadWriter {
+ public:
+  TarUpload(Connection& connection, const ShardPath& shard, std::stop_token stop)
+      : connection_(connection), shard_(shard), stop_(std::move(stop)) {}
+
+  [[nodiscard]] Status AddFile(const tsm::FileName& name, std::uint64_t size) override {
+    Status ended = EndFile(tsm::TarHeader(shard_.Directory() + tsm::FormatFileName(name), size));
+    size_ = size;
+    unwritten_ = size;
+    return ended;
+  }
+  [[nodiscard]] Status Write(std::string_view bytes) override {
+    if (bytes.size() > unwritten_) return WrongSize();
+    unwritten_ -= bytes.size();
+    // The patience applies to each piece, so that a slow link can carry a large buffer.
+    constexpr std::size_t kPieceBytes = 1 << 20;
+    for (std::size_t at = 0; at < bytes.size(); at += kPieceBytes) {
+      if (Status sent = Send(bytes.substr(at, kPieceBytes)); !sent) return sent;
+    }
+    return {};
+  }
+  [[nodiscard]] std::stop_token stop() const override { return stop_; }
+
+  [[nodiscard]] Status EndFile(std::string_view then) {
+    if (unwritten_ != 0) return WrongSize();
+    return Send(std::string(tsm::TarPadding(size_)).append(then));
+  }
+  /// The node closes the connection as soon as it fails to store a file.
+  [[nodiscard]] bool was_closed_by_node() const { return was_closed_by_node_; }
+
+ private:
+  static Status WrongSize() {
+    return Fail(ErrorCode::kInternal, "an uploaded file does not have its announced size");
+  }
+  Status Send(std::string_view bytes) {
+    Status sent = connection_.Write(bytes, kSilenceMax);
+    was_closed_by_node_ = !sent && sent.error().code == ErrorCode::kUnavailable;
+    return sent;
+  }
+
+  Connection& connection_;
+  const ShardPath& shard_;
+  const std::stop_token stop_;
+  std::uint64_t size_ = 0;
+  std::uint64_t unwritten_ = 0;
+  bool was_closed_by_node_ = false;
+};
+
+tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& shard) {
+  return Fail(ErrorCode::kPrecondition,
+              "data node " + address + " did not accept the files of shard " +
+                  std::to_string(shard.id.value()) + "; check its free disk space and its log");
+}
+
+/// Returns once the node has closed the connection, which it does after a failure too.
+Status Transfer(const Client& client, const std::string& address, const ShardPath& shard,
+                const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard) {
+  std::stop_source cut;
+  std::stop_source end;
+  const auto request_end = [&end] { end.request_stop(); };
+  const std::stop_callback on_stop(client.stop(), request_end);
+  const std::stop_callback on_cut(cut.get_token(), request_end);
+
+  std::string request(kUploadRequest);
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    request += static_cast<char>(shard.id.value() >> shift);
+  }
+  const auto connection = client.With(end.get_token()).Send(address, request + Markers(shard));
+  if (!connection) return tl::unexpected(connection.error());
+  TarUpload upload(**connection, shard, end.get_token());
+  Status sent;
+  try {
+    // Indexing cannot be cut, so the watch ends with the last byte.
+    const LockWatch watch(client, address, guard, cut);
+    sent = send(upload).and_then([&] { return upload.EndFile(tsm::TarEndMark()); });
+  } catch (const std::system_error& error) {
+    return Fail(ErrorCode::kUnavailable, std::string("cannot start a thread: ") + error.what());
+  }
+  if (cut.stop_requested() && !client.stop().stop_requested()) {
+    return Fail(ErrorCode::kTimeout, "the upload of shard " + std::to_string(shard.id.value()) +
+                                         " was cut, because data node " + address +
+                                         " stopped accepting writes");
+  }
+  if (upload.was_closed_by_node() && client.ProbeWriteLock(address, kSilenceMax)) {
+    return NotTakenIn(address, shard);
+  }
+  if (!sent) return sent;
+  std::array<char, 1> unused{};
+  const auto closed = client.AwaitResponse(address, **connection, unused, kIndexingPatience);
+  if (closed || closed.error().code == ErrorCode::kUnavailable) return {};
+  return tl::unexpected(closed.error());
+}
+
+}  // namespace
+
+Status UploadShard(const Client& client, const std::string& address, const ShardPath& shard,
+                   const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard) {
+  const auto has_copy = StreamsShard(client, address, shard.id);
+  if (!has_copy) return tl::unexpected(has_copy.error());
+  if (*has_copy) {
+    return Fail(ErrorCode::kExists, "data node " + address + " already has a copy of shard " +
+                                        std::to_string(shard.id.value()));
+  }
+  if (Status created = client.CreateShard(address, shard); !created) {
+    if (created.error().code == ErrorCode::kRejected) {
+      created.error().code = ErrorCode::kPrecondition;
+    }
+    return created;
+  }
+  if (Status sent = Transfer(client, address, shard, send, guard); !sent) return sent;
+  const auto is_reopened = StreamsShard(client, address, shard.id);
+  if (!is_reopened) return tl::unexpected(is_reopened.error());
+  if (!*is_reopened) return NotTakenIn(address, shard);
+  return {};
+}
+
+}  // namespace almanac::datanode

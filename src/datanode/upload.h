@@ -1,0 +1,56 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Creates a shard on a data node from TSM files, without stalling the node's other writes.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "datanode/client.h"
+#include "tsm/tar.h"
+
+namespace almanac::datanode {
+
+/// Takes the files of one upload. A node ignores tombstone files, so apply them first.
+class UploadWriter {
+ public:
+  virtual ~UploadWriter() = default;
+  /// Begins a file. The previous one must be complete.
+  [[nodiscard]] virtual Status AddFile(const tsm::FileName& name, std::uint64_t size) = 0;
+  /// The next bytes of the current file.
+  [[nodiscard]] virtual Status Write(std::string_view bytes) = 0;
+  /// Triggered by the client's stop, and when the upload must be cut. Every wait of the sender has
+  /// to obey it, because the node's writes may be stalled until the sender returns.
+  [[nodiscard]] virtual std::stop_token stop() const = 0;
+};
+
+/// If a node creates or deletes any shard during an upload, all its writes wait for the upload. A
+/// probe detects that, and the upload is cut.
+struct UploadGuard {
+  Duration probe_interval = std::chrono::milliseconds(500);
+  Duration stall_max = std::chrono::seconds(2);
+};
+
+/// Creates the shard, sends what `send` writes, and confirms that the node has indexed the files
+/// and reopened the shard. The cost does not depend on the node's other shards. Run one upload or
+/// removal at a time on a node, and first create the shards that it will soon need.
+///
+/// An error of `send` is passed on. After any error but kExists, remove the copy.
+///   kExists        the node already has a copy, which was not touched
+///   kPrecondition  the node did not create the shard or take the files in, as on a full disk
+///   kTimeout       also: the upload was cut to let the node's writes continue
+[[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
+                                 const ShardPath& shard,
+                                 const std::function<Status(UploadWriter&)>& send,
+                                 const UploadGuard& guard = {});
+
+}  // namespace almanac::datanode
