@@ -1,5 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
+add_subdirectory(backup)
 almanac_library(ctl
   SOURCES commands/add_meta.cc arguments.cc commands/backup.cc changes.cc commands/check_config.cc command_table.cc commands/data_nodes.cc commands/documents.cc commands/events.cc errors.cc commands/health.cc invocation.cc commands/join.cc json_answers.cc lost_quorum.cc
           output/metadata_changes.cc dry_run/plan_data.cc dry_run/plan_meta.cc prompt_input.cc commands/show_config.cc survey.cc wait.cc commands/watch.cc
@@ -11,7 +12,7 @@ almanac_library(ctl
           commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc
-  DEPS almanac_credentials almanac_http_client almanac_http_identify
+  DEPS almanac_backup_files almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc

@@ -30,6 +30,7 @@ struct CommandError {
   std::string node = {};       ///< Who said it, or didn't answer; empty: nobody was asked.
   int status = 0;              ///< Of its answer; 0: there was none.
   bool names_node = false;     ///< `message` is the tool's own, and names `node` already.
+  int exit_status = 0;         ///< 0: 2 for usage, and otherwise 1.
 };
 using CommandResult = tl::expected<void, CommandError>;
 
@@ -89,6 +90,18 @@ struct CommandFlags {
   bool dry_run = false;
   std::string tcp_address;
   std::string strategy;
+  bool full_backup = false;
+  bool estimate = false;
+  bool verify = false;
+  bool only_prune = false;
+  std::string keep;
+  std::string backup_shard;
+  std::string backup_start;
+  std::string backup_end;
+  std::string backup_rate;
+  bool data_tls = false;
+  std::string data_user;
+  std::string data_password_file;
   std::string node_id;
   std::string labels;
   bool cancel = false;

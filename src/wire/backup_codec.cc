@@ -68,6 +68,18 @@ std::string FindDuplicateInBackup(const model::PublicState& state) {
   return duplicate;
 }
 
+/// The metadata inside a portable `.meta` file; any other bytes unchanged. Field 1 is a number in
+/// the metadata itself, and bytes in the portable file.
+std::string_view WithoutPortableWrapper(std::string_view bytes) {
+  FieldReader reader(bytes);
+  Field data;
+  Field max_node_id;
+  const bool is_portable = reader.Next(&data) && data.number == 1 &&
+                           data.type == WireType::kBytes && reader.Next(&max_node_id) &&
+                           max_node_id.number == 2 && reader.rest().empty();
+  return is_portable ? data.bytes : bytes;
+}
+
 }  // namespace
 
 std::optional<std::string> FindUserWithoutHash(const model::PublicState& state) {
@@ -85,6 +97,13 @@ std::string EncodeBackupExtras(const std::vector<model::Command>& extras) {
     const std::string bytes = EncodeCommand(extras[i]);
     if (bytes != EncodeCommand(empty.at(i))) out.BytesField(kBackupExtraField, bytes);
   }
+  return out.str();
+}
+
+std::string EncodePortableMeta(std::string_view backup, NodeId max_node_id) {
+  BackwardWriter out;
+  out.VarintField(2, max_node_id.value());
+  out.BytesField(1, backup);
   return out.str();
 }
 
@@ -149,6 +168,7 @@ Status CheckFitsLog(const Backup& backup, const std::string& origin) {
 }
 
 Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
+  bytes = WithoutPortableWrapper(bytes);
   auto state = DecodeData(bytes);
   if (!state) {
     return Fail(ErrorCode::kInvalid, origin + " does not contain cluster metadata, or is " +

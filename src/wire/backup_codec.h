@@ -41,6 +41,8 @@ struct Backup {
 
 /// kInvalid unless a running cluster can take the backup, which must fit into one log entry.
 [[nodiscard]] Status CheckFitsLog(const Backup& backup, const std::string& origin);
+/// The `.meta` file of a portable backup, which wraps a backup file. DecodeBackup reads both kinds.
+[[nodiscard]] std::string EncodePortableMeta(std::string_view backup, NodeId max_node_id);
 
 /// Decodes a backup and checks that a cluster can run on it. `origin` names the file or server in
 /// errors. kInvalid: not metadata, truncated, with a duplicate id or name, or past a limit.
