@@ -22,7 +22,7 @@ constexpr std::chrono::seconds kConnectTimeout{1};
 http::ClientTls TlsOf(const server::MetaConfig& config) {
   // Without these two settings, the CA file is not required to exist.
   const bool uses_ca_file = config.data_use_tls || config.https_enabled ||
- config.https_ca_certificate.empty() ||
+                            config.https_ca_certificate.empty() ||
                             tls::ClientContext::Load({false, config.https_ca_certificate});
   return {config.data_insecure_tls, uses_ca_file ? config.https_ca_certificate : ""};
 }

@@ -66,7 +66,8 @@ HandoffQueues QueuesIn(const http::ClientResponse& response, const std::string& 
 
 }  // namespace
 
-HandoffQueues HandoffProbe::ListQueues(const std::string& http_address, const std::stop_token& stop) const {
+HandoffQueues HandoffProbe::ListQueues(const std::string& http_address,
+                                       const std::stop_token& stop) const {
   using enum HandoffQueues::State;
   if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
     return UnknownQueues(kHidden, http_address, valid.error().message);
@@ -93,19 +94,18 @@ HandoffQueues HandoffProbe::ListQueues(const std::string& http_address, const st
 }
 
 Result<http::ClientResponse> HandoffProbe::GetDebugVars(const std::string& address, bool use_tls,
-                                                       const std::stop_token& stop) const {
+                                                        const std::stop_token& stop) const {
   http::ClientRequest request;
   request.url = std::string(use_tls ? "https://" : "http://") +
                 (address.starts_with(':') ? "localhost" : "") + address + "/debug/vars";
   request.deadline = clock_.Now() + kDebugVarsPatience;
   request.max_response_bytes = limits::kDataNodeAnswerBytesMax;
   auto response = FetchUnlessStopped(sender_, request, stop);
-  const bool may_send_password =
-      !access_.user.empty() && (use_tls || !access_.use_tls);
+  const bool may_send_password = !access_.user.empty() && (use_tls || !access_.use_tls);
   if (!response || response->status != 401 || !may_send_password) return response;
-  request.headers.Set("Authorization",
-                      "Basic " + Base64Encode(access_.user + ":" + access_.password,
-                                              Base64::kStandard));
+  request.headers.Set(
+      "Authorization",
+      "Basic " + Base64Encode(access_.user + ":" + access_.password, Base64::kStandard));
   return FetchUnlessStopped(sender_, std::move(request), stop);
 }
 

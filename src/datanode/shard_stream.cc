@@ -84,11 +84,10 @@ class BackupResponse final : public tsm::Source {
 Status RequireListed(const Client& client, const std::string& address, ShardId shard,
                      const StreamOptions& options) {
   const Result<bool> is_listed =
-      options.is_listed
-          ? options.is_listed()
-          : client.ListShards(address, kSilenceMax).map([shard](const auto& listing) {
-              return listing.contains(shard);
-            });
+      options.is_listed ? options.is_listed()
+                        : client.ListShards(address, kSilenceMax).map([shard](const auto& listing) {
+                            return listing.contains(shard);
+                          });
   if (!is_listed) return tl::unexpected(is_listed.error());
   if (*is_listed) return {};
   return Fail(ErrorCode::kNotFound,
@@ -154,8 +153,8 @@ struct ShardStream::State {
   [[nodiscard]] Result<std::optional<tsm::FileName>> NameOf(const tsm::TarEntry& entry) const {
     const std::string subject = ShardOn(shard.id, address);
     if (!entry.path.starts_with(shard.Directory())) {
-      return Fail(ErrorCode::kInvalid, subject + " is not a copy of " + shard.Directory() +
-                                           ": it holds " + entry.path);
+      return Fail(ErrorCode::kInvalid,
+                  subject + " is not a copy of " + shard.Directory() + ": it holds " + entry.path);
     }
     if (!entry.is_file) return std::nullopt;
     // A compaction renames a file that it replaces while the node prepares the stream.

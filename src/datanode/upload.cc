@@ -3,7 +3,6 @@
 #include "datanode/upload.h"
 
 #include <array>
-#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -103,6 +102,11 @@ class TarUpload final : public UploadWriter {
   [[nodiscard]] Status Write(std::string_view bytes) override {
     if (bytes.size() > unwritten_) return WrongSize();
     unwritten_ -= bytes.size();
+    // A node takes an upload that ends between two files for complete, and indexes it.
+    if (unwritten_ == 0 && !bytes.empty()) {
+      withheld_ = bytes.back();
+      bytes.remove_suffix(1);
+    }
     // The patience applies to each piece, so that a slow link can carry a large buffer.
     constexpr std::size_t kPieceBytes = 1 << 20;
     for (std::size_t at = 0; at < bytes.size(); at += kPieceBytes) {
@@ -114,7 +118,7 @@ class TarUpload final : public UploadWriter {
 
   [[nodiscard]] Status EndFile(std::string_view then) {
     if (unwritten_ != 0) return WrongSize();
-    return Send(std::string(tsm::TarPadding(size_)).append(then));
+    return Send(std::exchange(withheld_, {}).append(tsm::TarPadding(size_)).append(then));
   }
   /// The node closes the connection as soon as it fails to store a file.
   [[nodiscard]] bool was_closed_by_node() const { return was_closed_by_node_; }
@@ -134,6 +138,7 @@ class TarUpload final : public UploadWriter {
   const std::stop_token stop_;
   std::uint64_t size_ = 0;
   std::uint64_t unwritten_ = 0;
+  std::string withheld_;  ///< The last byte of the file, until something follows it.
   bool was_closed_by_node_ = false;
 };
 

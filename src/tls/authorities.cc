@@ -97,7 +97,7 @@ ClientRules& SharedRules() {
 }
 
 FileStamp StampOf(const std::string& file) {
-  struct stat facts {};
+  struct stat facts{};
   if (::stat(file.c_str(), &facts) != 0) return {};
   return {facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
 }

@@ -34,8 +34,8 @@ const SystemAuthorities& OfSystem() {
     CURL* easy = curl_easy_init();
     curl_easy_getinfo(easy, CURLINFO_CAINFO, &file);
     curl_easy_getinfo(easy, CURLINFO_CAPATH, &directory);
-    auto* found = new SystemAuthorities{file != nullptr ? file : "",
-                                        directory != nullptr ? directory : ""};
+    auto* found =
+        new SystemAuthorities{file != nullptr ? file : "", directory != nullptr ? directory : ""};
     curl_easy_cleanup(easy);
     return found;
   }();

@@ -56,8 +56,8 @@ struct Gathering {
 
 }  // namespace
 
-Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc, WorkerPool& pool,
-                                const Clock& clock) {
+Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc,
+                                WorkerPool& pool, const Clock& clock) {
   const auto view = store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
   const auto gathering = std::make_shared<Gathering>();

@@ -115,7 +115,8 @@ class MergePass {
     report->only_in_destination = counts->only_in_destination;
     report->differing = counts->differing;
     if (gaps_.count() == 0) return {};
-    Status step = datanode::PauseUnlessStopped(environment_.clock, tuning_.settle_time, environment_.stop);
+    Status step =
+        datanode::PauseUnlessStopped(environment_.clock, tuning_.settle_time, environment_.stop);
     const bool is_large = gaps_.count() >= tuning_.newest_first_gaps_min;
     for (const dn::TimeSpan span :
          is_large ? NewestFirst(gaps_.span()) : std::vector{gaps_.span()}) {

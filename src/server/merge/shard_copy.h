@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/merge/node_link.h"
 #include "datanode/throttle.h"
 #include "server/merge/data_path.h"
+#include "server/merge/node_link.h"
 #include "wire/value_stream.h"
 
 namespace almanac::server {

@@ -25,7 +25,8 @@ constexpr std::chrono::seconds kBarrierProbePatience{5};
 TcpDataPath::TcpDataPath(const Clock& clock, http::Sender& client, DataPathOptions options)
     : clock_(clock),
       options_(std::move(options)),
-      handoff_(clock, client, {options_.stream.use_tls, options_.debug_user, options_.debug_password}),
+      handoff_(clock, client,
+               {options_.stream.use_tls, options_.debug_user, options_.debug_password}),
       dialer_(clock, options_.stream),
       read_bytes_(clock, options_.read_bytes_per_second),
       written_values_(clock, options_.written_values_per_second) {}

@@ -9,11 +9,11 @@
 #include <cstdint>
 #include <string>
 
-#include "server/merge/node_link.h"
 #include "datanode/throttle.h"
 #include "http/client/byte_stream.h"
 #include "http/client/client.h"
 #include "server/merge/data_path.h"
+#include "server/merge/node_link.h"
 #include "server/merge/shard_copy.h"
 
 namespace almanac::server {

@@ -173,7 +173,7 @@ void DataNodes::PurgeHandoffTo(NodeId gone) {
 }
 
 Result<datanode::DataNodeStatus> DataNodes::CheckUpdate(const std::string& old_address,
-                                              const std::string& new_address) {
+                                                        const std::string& new_address) {
   if (!FindByTcpAddress(old_address)) {
     return Fail(ErrorCode::kInvalid, "no data node with bind address " + old_address + " exists");
   }

@@ -60,7 +60,7 @@ class DataNodes {
 
   /// Whether Update() would be refused; changes nothing, on any server.
   [[nodiscard]] Result<datanode::DataNodeStatus> CheckUpdate(const std::string& old_address,
-                                                   const std::string& new_address);
+                                                             const std::string& new_address);
   /// The node at `old_address` is at `new_address` from now on, and keeps its id. One after the
   /// other: a second one finds that the first has joined from there. On the leader.
   [[nodiscard]] Result<model::Node> Update(const std::string& old_address,

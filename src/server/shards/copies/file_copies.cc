@@ -1,0 +1,216 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/file_copies.h"
+
+#include <optional>
+
+#include "datanode/upload.h"
+#include "server/shards/copies/comparison.h"
+#include "server/shards/copies/copy_reader.h"
+#include "server/shards/copies/value_writer.h"
+
+namespace almanac::server::copies {
+namespace {
+
+Attempt<> WriteBlock(const VisitedBlock& visited, ValueWriter& writer) {
+  const auto decoded = visited.Values();
+  if (!decoded) return ReadFailure(decoded.error(), Side::kSource);
+  const tsm::Column& column = **decoded;
+  if (column.empty()) return {};
+  const bool has_strings = column.type == tsm::ValueType::kString;
+  Attempt<> step = writer.Begin(visited.block.key, column.type);
+  for (std::size_t i = 0; step && i < column.size(); ++i) {
+    step = writer.Add(column.times[i], column.values[i], has_strings ? column.string_at(i) : "");
+  }
+  return step;
+}
+
+Attempt<> WriteTail(const Operation& operation, const Pair& pair, ValueWriter& writer) {
+  CopyReader source(operation, pair.source);
+  const std::optional<TailMark> mark = operation.shared.notes.TailOf(source.key());
+  if (!mark) return {};
+  Attempt<> written;
+  const auto next = source.VisitFlushes(*mark, [&](const VisitedBlock& visited) -> Status {
+    written = WriteBlock(visited, writer);
+    return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
+  });
+  if (!written) return written;
+  if (!next) return FirstReadFailure(next.error());
+  written = writer.Flush();
+  if (written) operation.shared.notes.SetTail(source.key(), *next);
+  return written;
+}
+
+/// Relays one pass over the source, and checks each file before the destination takes it in.
+class FileRelay {
+ public:
+  FileRelay(const Operation& operation, const Pair& pair, const UploadOptions& options)
+      : operation_(operation), pair_(pair), options_(options) {}
+
+  Attempt<> Run() {
+    const Status uploaded = datanode::UploadShard(
+        operation_.client, pair_.destination, operation_.path(),
+        [this](datanode::UploadWriter& writer) { return Send(writer); },
+        operation_.shared.tuning.upload_guard);
+    if (!uploaded && failure_) return tl::unexpected(*failure_);
+    if (!uploaded) return Rejection(uploaded.error());
+    const auto first_bytes = CopyReader(operation_, pair_.destination).Peek();
+    if (!first_bytes) return Rejection(first_bytes.error());
+    if (*first_bytes == 0 && bytes_ > 0) {
+      return tl::unexpected(
+          Failure{Outcome::kNotAccepted,
+                  "data node " + pair_.destination +
+                      " did not keep the uploaded files; check its free disk space and its log"});
+    }
+    operation_.shared.notes.SetTail({pair_.source, pair_.shard.id}, mark_);
+    return {};
+  }
+
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  static tl::unexpected<Failure> Rejection(const Error& error) {
+    Outcome outcome = Outcome::kRetry;
+    if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
+    if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNotAccepted;
+    return tl::unexpected(Failure{outcome, error.message});
+  }
+
+  Status Send(datanode::UploadWriter& writer) {
+    Operation reading = operation_;
+    reading.client = operation_.client.With(writer.stop());
+    CopyReader source(reading, pair_.source);
+    NameCheck names(reading, pair_.source);
+    const auto files =
+        source.Stream([&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
+                      [&](const VisitedBlock& visited) {
+                        return visited.block.starts_key ? names.Check(visited.block.key) : Status();
+                      });
+    if (files) {
+      mark_ = source.MarkAfter(*files);
+      return {};
+    }
+    if (!failure_ && sent_ && !writer.stop().stop_requested()) {
+      failure_ = ReadFailure(files.error(), Side::kSource).value();
+    }
+    return tl::unexpected(files.error());
+  }
+
+  Result<tsm::Sink> SinkFor(const datanode::ShardFile& file, datanode::UploadWriter& writer) {
+    if (!file.tombstones.empty()) {
+      if (options_.omits_tombstoned) return tsm::Sink();
+      failure_ = {Outcome::kTombstones,
+                  "data node " + pair_.source + " has not yet compacted deleted points"};
+      return Fail(ErrorCode::kPrecondition, failure_->reason);
+    }
+    sent_ = writer.AddFile(file.name, file.size);
+    if (!sent_) return tl::unexpected(sent_.error());
+    return tsm::Sink([this, &writer](std::string_view piece) {
+      sent_ = writer.Write(piece);
+      bytes_ += piece.size();
+      operation_.progress.bytes_uploaded += piece.size();
+      return sent_;
+    });
+  }
+
+  const Operation& operation_;
+  const Pair& pair_;
+  const UploadOptions& options_;
+  Status sent_;                     ///< The last write to the destination.
+  std::optional<Failure> failure_;  ///< Of the source.
+  TailMark mark_;
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace
+
+Result<bool> FileCopies::KnowsDatabase(const std::string& node, const std::string& database,
+                                       std::stop_token stop) {
+  return client_.With(std::move(stop)).KnowsDatabase(node, database);
+}
+
+HandoffQueues FileCopies::ListQueues(const std::string& http_address, std::stop_token stop) {
+  return handoff_.ListQueues(http_address, stop);
+}
+
+Result<std::map<ShardId, HeldShard>> FileCopies::List(const std::string& node,
+                                                      std::stop_token stop) {
+  return client_.With(std::move(stop)).ListShards(node, datanode::kSilenceMax);
+}
+
+MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Progress& progress,
+                              std::stop_token stop) {
+  if (pair.source == pair.destination) {
+    return {Outcome::kRefused, "the copy on " + pair.source + " cannot be compared with itself"};
+  }
+  const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
+  if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
+  ValueWriter writer(operation, pair);
+  const Attempt<> written = WriteTail(operation, pair, writer);
+  MergeReport report{.outcome = Outcome::kDone, .written = writer.written()};
+  if (!written) {
+    report.outcome = written.error().outcome;
+    report.reason = written.error().reason;
+  }
+  return report;
+}
+
+Attempt<> FileCopies::CreateUpcoming(const datanode::Client& client, const Pair& pair,
+                                     const std::vector<ShardIdentity>& upcoming) {
+  std::set<ShardId> before;
+  {
+    const std::lock_guard lock(mutex_);
+    before = std::exchange(created_[pair.destination], {});
+  }
+  std::set<ShardId> now;
+  for (const ShardIdentity& shard : upcoming) {
+    if (shard.id == pair.shard.id) continue;
+    const Status created =
+        before.contains(shard.id)
+            ? Status()
+            : client.CreateShard(pair.destination, {shard.database, shard.policy, shard.id});
+    // A shard that the node cannot open is not created during the upload either.
+    if (!created && created.error().code != ErrorCode::kRejected) {
+      return WriteFailure(created.error());
+    }
+    now.insert(shard.id);
+  }
+  const std::lock_guard lock(mutex_);
+  created_[pair.destination] = std::move(now);
+  return {};
+}
+
+UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, Progress& progress,
+                                std::stop_token stop) {
+  const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
+  shared_.notes.Forget({pair.destination, pair.shard.id});
+  FileRelay relay(operation, pair, options);
+  Attempt<> step;
+  if (const auto peeked = CopyReader(operation, pair.source).Peek(); !peeked) {
+    step = FirstReadFailure(peeked.error());
+  }
+  if (step) step = CreateUpcoming(operation.client, pair, options.upcoming);
+  if (step) step = relay.Run();
+  if (step) return {Outcome::kDone, "", relay.bytes()};
+  const std::lock_guard lock(mutex_);
+  if (step.error().outcome == Outcome::kRetry) created_.erase(pair.destination);
+  return {step.error().outcome, step.error().reason, relay.bytes()};
+}
+
+Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentity& shard,
+                                     const std::string& version, std::stop_token stop) {
+  Progress unobserved;
+  const Operation operation{shared_, client_.With(std::move(stop)), shard, unobserved};
+  const auto files = CopyReader(operation, node).Scan(Evidence::kWhole);
+  if (files) return VersionOf(*files) == version;
+  // A copy that the node no longer lists may have failed to open, so its contents are unknown.
+  if (files.error().code == ErrorCode::kNotFound) return false;
+  return tl::unexpected(files.error());
+}
+
+Status FileCopies::Remove(const std::string& node, ShardId shard, std::stop_token stop) {
+  shared_.notes.Forget({node, shard});
+  return client_.With(std::move(stop)).EnsureRemoved(node, shard);
+}
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The operations on copies, carried out on data nodes.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "datanode/client.h"
+#include "datanode/handoff.h"
+#include "server/shards/copies/operation.h"
+#include "server/shards/copies/shard_copies.h"
+
+namespace almanac::server::copies {
+
+/// Nine concurrent calls take about 200 MB at most, whatever the sizes of the shards, and no disk.
+class FileCopies final : public ShardCopies {
+ public:
+  /// `handoff` outlives it. Each call obeys its own stop token instead of the client's.
+  FileCopies(datanode::Client client, const datanode::HandoffProbe& handoff, Rates rates,
+             const Tuning& tuning = {})
+      : client_(std::move(client)), handoff_(handoff), shared_(client_.clock(), rates, tuning) {}
+
+  [[nodiscard]] Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
+                                           std::stop_token stop) override;
+  [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,
+                                         std::stop_token stop) override;
+  [[nodiscard]] Result<std::map<ShardId, HeldShard>> List(const std::string& node,
+                                                          std::stop_token stop) override;
+  [[nodiscard]] MergeReport Merge(const Pair& pair, const MergeOptions& options, Progress& progress,
+                                  std::stop_token stop) override;
+  [[nodiscard]] UploadReport Upload(const Pair& pair, const UploadOptions& options,
+                                    Progress& progress, std::stop_token stop) override;
+  [[nodiscard]] Result<bool> IsUnchanged(const std::string& node, const ShardIdentity& shard,
+                                         const std::string& version, std::stop_token stop) override;
+  [[nodiscard]] Status Remove(const std::string& node, ShardId shard,
+                              std::stop_token stop) override;
+
+ private:
+  /// Creates each only once, because every attempt is a write to that shard.
+  [[nodiscard]] Attempt<> CreateUpcoming(const datanode::Client& client, const Pair& pair,
+                                         const std::vector<ShardIdentity>& upcoming);
+
+  const datanode::Client client_;
+  const datanode::HandoffProbe& handoff_;
+  SharedState shared_;
+  std::mutex mutex_;
+  std::map<std::string, std::set<ShardId>> created_;  ///< By node. Guarded by mutex_.
+};
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,469 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Comparisons, merges and uploads between nodes in memory, checked against plain maps.
+#include "server/shards/copies/file_copies.h"
+
+#include <array>
+#include <optional>
+#include <random>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/shards/copies/memory_nodes_test_kit.h"
+
+namespace almanac::server::copies {
+namespace {
+
+using enum tsm::ValueType;
+using ::testing::HasSubstr;
+
+constexpr std::int64_t kGroupStart = -5000;
+constexpr std::int64_t kGroupEnd = 1'000'000;
+
+/// With these, files of a few kilobytes take every path that large ones take.
+Tuning TinyLimits() {
+  Tuning tuning;
+  tuning.shared_bytes = 4096;
+  tuning.batch_bytes_max = 4096;
+  tuning.batch_bytes_assured = 1024;
+  tuning.file_bytes_max = 1024;
+  tuning.file_bytes_assured = 256;
+  tuning.chunk_bytes = 128;
+  tuning.large_bytes = 1024;
+  return tuning;
+}
+
+ModelValues Integers(const std::string& key, std::int64_t first, std::int64_t count,
+                     std::uint64_t seed = 1) {
+  ModelValues values;
+  for (std::int64_t time = first; time < first + count; ++time) {
+    values[{key, kInteger, time}] =
+        std::to_string((seed + static_cast<std::uint64_t>(time)) * 0x9E3779B97F4A7C15ULL);
+  }
+  return values;
+}
+
+class NoHttp final : public http::Sender {
+  void Send(http::ClientRequest, Done done) override { done(Fail(ErrorCode::kClosed, "no HTTP")); }
+  void Stop() override {}
+};
+
+class FileCopiesTest : public ::testing::Test {
+ protected:
+  FileCopiesTest() { Restart({}); }
+
+  /// A new leader, which remembers nothing.
+  void Restart(Tuning tuning, Rates rates = {}) {
+    tuning.settle_time = {};
+    tuning.flush_patience = {};
+    copies_ =
+        std::make_unique<FileCopies>(datanode::Client(clock_, nodes_), handoff_, rates, tuning);
+  }
+  static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
+    if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
+    node.copy->Write(values);
+    node.copy->Flush();
+    return *node.copy;
+  }
+  MergeReport Merge(const MergeOptions& options) {
+    return copies_->Merge({shard_, "s", "d"}, options, progress_, stop_.get_token());
+  }
+  MergeReport CheckUpload() {
+    return copies_->Merge({shard_, "d", "s"}, {.mode = Mode::kCompare, .explains_missing = true},
+                          progress_, {});
+  }
+  UploadReport Upload(const UploadOptions& options = {}) {
+    return copies_->Upload({shard_, "s", "d"}, options, progress_, stop_.get_token());
+  }
+  bool IsUnchanged(const MergeReport& proof) {
+    return copies_->IsUnchanged("s", shard_, proof.source_version, {}).value();
+  }
+
+  SystemClock clock_;
+  NoHttp http_;
+  datanode::HandoffProbe handoff_{clock_, http_, {}};
+  MemoryNodes nodes_;
+  MemoryNode& s_ = nodes_["s"];
+  MemoryNode& d_ = nodes_["d"];
+  const ShardIdentity shard_{MemoryNodes::kShard, "db", "rp", kGroupStart, kGroupEnd};
+  std::unique_ptr<FileCopies> copies_;
+  Progress progress_;
+  std::stop_source stop_;
+};
+
+/// Gives both copies a random history. The parameter is the seed.
+class RandomCopiesTest : public FileCopiesTest, public ::testing::WithParamInterface<unsigned> {
+ protected:
+  static constexpr std::array<std::pair<std::string_view, tsm::ValueType>, 6> kColumns{{
+      {"cpu,host=a#!~#idle", kFloat},
+      {R"("m",t\ 1=x\,y#!~#f "=,\g)", kInteger},
+      {"m#!~#on", kBoolean},
+      {"m#!~#text", kString},
+      {"m#!~#u", kUnsigned},
+      {"m,h=b#!~#u", kUnsigned},
+  }};
+
+  std::uint64_t Below(std::uint64_t limit) { return random_() % limit; }
+  /// Half of all times fall into one cell.
+  std::int64_t Time() {
+    return kGroupStart + static_cast<std::int64_t>(Below(60) * (Below(2) == 0 ? 1 : 17'000));
+  }
+  ModelValues Values(std::uint64_t count) {
+    ModelValues values;
+    while (count-- > 0) {
+      const auto& [key, type] = kColumns[Below(kColumns.size())];
+      std::uint64_t bits = type == kBoolean ? Below(2) : random_();
+      if (type == kFloat) bits = std::bit_cast<std::uint64_t>(static_cast<double>(bits) / -7e9);
+      values[{std::string(key), type, Time()}] =
+          type == kString ? std::string(Below(4), "\"\\,x"[Below(4)]) : std::to_string(bits);
+    }
+    return values;
+  }
+  void ChangeCopies() {
+    for (std::uint64_t steps = 1 + Below(6); steps-- > 0;) {
+      const std::uint64_t kind = Below(8);
+      const ModelValues values = Values(1 + Below(80));
+      const std::string key(kColumns[Below(kColumns.size())].first);
+      const tsm::TimeRange times{Time(), Time()};
+      for (MemoryCopy* copy : {s_.copy.get(), d_.copy.get()}) {
+        if (Below(4) == 0) continue;
+        if (kind == 0) copy->Compact();
+        if (kind == 1) copy->Delete(key, times);
+        if (kind > 1) copy->Write(values);
+        if (Below(2) == 0) copy->Flush();
+      }
+    }
+  }
+  /// The counts of missing and differing values.
+  [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> Differences() const {
+    const ModelValues theirs = d_.copy->Values();
+    std::pair<std::uint64_t, std::uint64_t> counts;
+    for (const auto& [place, value] : s_.copy->Values()) {
+      const auto found = theirs.find(place);
+      if (found == theirs.end()) ++counts.first;
+      if (found != theirs.end() && found->second != value) ++counts.second;
+    }
+    return counts;
+  }
+
+  std::mt19937_64 random_{GetParam()};
+};
+
+TEST_P(RandomCopiesTest, ProofsCountAndMergesAddExactlyWhatIsMissing) {
+  Restart(GetParam() % 4 == 0 ? Tuning{} : TinyLimits());
+  Fill(s_, Values(300));
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  d_.copy->block_values = 3;
+  for (int round = 0; round < 3; ++round) {
+    ChangeCopies();
+    const MergeReport proof = Merge({.mode = Mode::kCompare, .is_proof = true});
+    ASSERT_EQ(proof.outcome, Outcome::kDone) << proof.reason;
+    EXPECT_EQ(proof.missing, Differences().first);
+    EXPECT_TRUE(IsUnchanged(proof));
+
+    ModelValues expected = d_.copy->Values();
+    expected.merge(s_.copy->Values());
+    const MergeReport merged = Merge({.mode = Mode::kAddMissing});
+    ASSERT_EQ(merged.outcome, Outcome::kDone) << merged.reason;
+    EXPECT_EQ(merged.written, proof.missing);
+    EXPECT_EQ(d_.copy->Values(), expected);
+    EXPECT_TRUE(Merge({.is_proof = true}).IsSettled());
+  }
+}
+
+TEST_P(RandomCopiesTest, TheSourceWinsWhateverTheOrderOfTheFiles) {
+  Restart(GetParam() % 4 == 0 ? Tuning{} : TinyLimits());
+  Fill(s_, Values(5));
+  Fill(d_, Values(5)).block_values = 3;
+  for (int round = 0; round < 3; ++round) {
+    ChangeCopies();
+    const MergeReport compared = Merge({.mode = Mode::kCompare});
+    ASSERT_EQ(compared.outcome, Outcome::kDone) << compared.reason;
+    EXPECT_EQ(std::pair(compared.missing, compared.differing), Differences());
+
+    ModelValues expected = s_.copy->Values();
+    expected.merge(d_.copy->Values());
+    const MergeReport merged = Merge({.mode = Mode::kSourceWins});
+    ASSERT_EQ(merged.outcome, Outcome::kDone) << merged.reason;
+    EXPECT_EQ(d_.copy->Values(), expected);
+    EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+  }
+}
+
+TEST_P(RandomCopiesTest, CompactionsDuringAProofHideNoMissingValue) {
+  Restart(TinyLimits());
+  Fill(s_, Values(300));
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  ChangeCopies();
+  for (MemoryNode* node : {&s_, &d_}) {
+    node->on_stream = [node, left = Below(12)]() mutable {
+      if (left-- == 0) node->copy->Compact();
+      return std::string::npos;
+    };
+  }
+  const MergeReport proof = Merge({.mode = Mode::kCompare, .is_proof = true});
+  ASSERT_EQ(proof.outcome, Outcome::kDone) << proof.reason;
+  EXPECT_EQ(proof.missing, Differences().first);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomCopiesTest, ::testing::Range(0U, 16U));
+
+TEST_F(FileCopiesTest, ASmallMoveNeedsNoListing) {
+  const ModelValues values = Integers("m#!~#v", 0, 100);
+  Fill(s_, values);
+  const UploadReport uploaded = Upload();
+  ASSERT_EQ(uploaded.outcome, Outcome::kDone) << uploaded.reason;
+  EXPECT_EQ(uploaded.bytes, s_.copy->files.begin()->second.bytes.size());
+  EXPECT_TRUE(CheckUpload().IsSettled());
+  EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+  EXPECT_TRUE(Merge({.mode = Mode::kTail}).IsSettled());
+  const MergeReport proof = Merge({.is_proof = true});
+  EXPECT_TRUE(proof.IsSettled() && IsUnchanged(proof));
+  EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
+  EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
+  EXPECT_EQ(d_.copy->Values(), values);
+  EXPECT_EQ(s_.listings + d_.listings, 0);
+}
+
+TEST_F(FileCopiesTest, ALargeFileIsNotStreamedAgainForNewWrites) {
+  Restart(TinyLimits());
+  const std::uint64_t size =
+      Fill(s_, Integers("m#!~#v", 0, 3000)).files.begin()->second.bytes.size();
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  ASSERT_TRUE(CheckUpload().IsSettled());
+  std::uint64_t before = s_.streamed_bytes + d_.streamed_bytes;
+  EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+  EXPECT_EQ(s_.streamed_bytes + d_.streamed_bytes, before);
+
+  for (const std::int64_t first : {5000, 6000}) {
+    before = s_.streamed_bytes + d_.streamed_bytes;
+    s_.copy->Write(Integers("m#!~#v", first, 3));
+    EXPECT_EQ(Merge({.mode = Mode::kSourceWins}).written, 3U);
+    EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+  }
+  EXPECT_LT(s_.streamed_bytes + d_.streamed_bytes - before, size);
+}
+
+TEST_F(FileCopiesTest, AProofSeesDamageThatTheListingDoesNotShow) {
+  Restart(TinyLimits());
+  Fill(s_, Integers("m#!~#v", 0, 500));
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  ASSERT_TRUE(Merge({.is_proof = true}).IsSettled());
+  d_.copy->files.begin()->second.bytes[100] ^= 1;
+  const MergeReport proof = Merge({.is_proof = true});
+  EXPECT_EQ(proof.outcome, Outcome::kRefused);
+  EXPECT_THAT(proof.reason, HasSubstr("000000001-000000001.tsm on data node d"));
+}
+
+TEST_F(FileCopiesTest, AWriteToTheCacheEndsAProof) {
+  for (const Tuning& tuning : {Tuning{}, TinyLimits()}) {
+    Restart(tuning);
+    d_.copy.reset();
+    Fill(s_, Integers("m#!~#v", 0, 500));
+    ASSERT_EQ(Upload().outcome, Outcome::kDone);
+    const MergeReport proof = Merge({.is_proof = true});
+    s_.copy->Write(Integers("m#!~#v", 900, 1));
+    EXPECT_FALSE(IsUnchanged(proof));
+  }
+}
+
+TEST_F(FileCopiesTest, ValuesThatAreOnlyInACacheProveNothing) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  Fill(d_, {}).Write(Integers("m#!~#v", 0, 5));
+  d_.is_full = true;
+  EXPECT_EQ(Merge({.is_proof = true}).outcome, Outcome::kDestinationUnflushed);
+  s_.is_full = true;
+  EXPECT_EQ(Merge({.is_proof = true}).outcome, Outcome::kSourceUnflushed);
+  EXPECT_EQ(Upload().outcome, Outcome::kSourceUnflushed);
+}
+
+TEST_F(FileCopiesTest, AnIncompleteStreamProvesNothing) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  Fill(d_, Integers("m#!~#v", 0, 5));
+  Fill(s_, Integers("m#!~#v", 5, 5));
+  s_.on_stream = [] { return std::size_t{1024}; };  // Between the two files.
+  EXPECT_EQ(Merge({.is_proof = true}).outcome, Outcome::kRetry);
+  s_.on_stream = [&] {
+    s_.copy->files.erase(std::prev(s_.copy->files.end()));
+    return std::string::npos;
+  };
+  s_.after_stream = [&] { s_.copy.reset(); };
+  EXPECT_EQ(Merge({.is_proof = true}).outcome, Outcome::kRetry);
+}
+
+TEST_F(FileCopiesTest, ACopyOfAnotherShardIsNeitherMergedNorUploaded) {
+  Fill(s_, Integers("m#!~#v", 0, 5)).directory = "payroll/rp/7/";
+  EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
+  EXPECT_EQ(Upload().outcome, Outcome::kRefused);
+  for (const std::int64_t first : {kGroupStart - 1, kGroupEnd - 4}) {
+    s_.copy.reset();
+    d_.copy.reset();
+    Fill(s_, Integers("m#!~#v", first, 5));
+    EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
+    EXPECT_EQ(d_.copy, nullptr);
+    EXPECT_EQ(Upload().outcome, Outcome::kRefused);
+    EXPECT_TRUE(d_.copy->files.empty());
+  }
+}
+
+TEST_F(FileCopiesTest, AMergeCreatesOnlyAShardThatTheSourceStillHas) {
+  EXPECT_EQ(Merge({}).outcome, Outcome::kSourceUnlisted);
+  EXPECT_EQ(Upload().outcome, Outcome::kSourceUnlisted);
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  s_.on_stream = [&, streams = 0]() mutable {
+    if (++streams == 3) s_.copy.reset();
+    return std::string::npos;
+  };
+  EXPECT_EQ(Merge({}).outcome, Outcome::kRetry);
+  EXPECT_EQ(d_.copy, nullptr);
+
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  EXPECT_FALSE(Merge({.mode = Mode::kCompare}).has_created);
+  EXPECT_TRUE(Merge({}).has_created);
+  Fill(s_, Integers("m#!~#v", 5, 5));
+  d_.on_write = [&] { d_.copy.reset(); };
+  EXPECT_FALSE(Merge({}).has_created);
+  EXPECT_EQ(d_.copy, nullptr);
+}
+
+TEST_F(FileCopiesTest, ValuesDeletedDuringAMergeStayDeleted) {
+  Fill(s_, Integers("m#!~#v", 0, 10));
+  Fill(d_, Integers("m#!~#v", 0, 8));
+  d_.on_stream = [&, streams = 0]() mutable {
+    if (++streams == 2) {
+      s_.copy->Delete("m#!~#v", {0, 8});
+      d_.copy->Delete("m#!~#v", {0, 8});
+    }
+    return std::string::npos;
+  };
+  EXPECT_EQ(Merge({}).written, 1U);
+  EXPECT_EQ(d_.copy->Values(), Integers("m#!~#v", 9, 1));
+}
+
+TEST_F(FileCopiesTest, ANewLeaderRestoresAValueThatAMergeOverwrote) {
+  const ModelValues older = Integers("m#!~#v", 0, 200, 1);
+  const ModelValues newer = Integers("m#!~#v", 0, 200, 2);
+  Fill(s_, older);
+  Fill(s_, newer);
+  Fill(d_, newer);
+  Fill(d_, older);
+  Restart(TinyLimits());
+  EXPECT_EQ(Merge({.mode = Mode::kSourceWins}).written, 200U);
+  EXPECT_EQ(d_.copy->Values(), newer);
+}
+
+TEST_F(FileCopiesTest, AnUploadCarriesNoDeletedPoint) {
+  Fill(s_, Integers("m#!~#v", 0, 10));
+  Fill(s_, Integers("m#!~#w", 0, 10)).Delete("m#!~#w", {0, 3});
+  EXPECT_EQ(Upload().outcome, Outcome::kTombstones);
+  EXPECT_EQ(Upload().outcome, Outcome::kRetry);  // It has a copy now.
+  ASSERT_TRUE(copies_->Remove("d", shard_.id, {}));
+  ASSERT_EQ(Upload({.omits_tombstoned = true}).outcome, Outcome::kDone);
+  EXPECT_EQ(Merge({.mode = Mode::kSourceWins}).written, 6U);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(FileCopiesTest, OnlyTombstonesExplainWhatTheSourceHasLost) {
+  Fill(s_, Integers("m#!~#v", 0, 10));
+  Fill(s_, Integers("m#!~#w", 0, 10));
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  s_.copy->Delete("m#!~#v", {0, 3});
+  s_.after_stream = [&] { s_.copy->Compact(); };
+  MergeReport checked = CheckUpload();
+  EXPECT_EQ(checked.missing, 4U);
+  EXPECT_TRUE(checked.is_explained);
+  s_.copy->files.clear();
+  checked = CheckUpload();
+  EXPECT_EQ(checked.missing, 20U);
+  EXPECT_FALSE(checked.is_explained);
+}
+
+TEST_F(FileCopiesTest, ATailWritesEachNewFlushOnce) {
+  Fill(s_, Integers("m#!~#v", 0, 10));
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  Fill(s_, Integers("m#!~#v", 5, 10, 2)).Write(Integers("m#!~#v", 10, 10, 3));
+  EXPECT_EQ(Merge({.mode = Mode::kTail}).written, 20U);
+  EXPECT_TRUE(Merge({.mode = Mode::kTail}).IsSettled());
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(FileCopiesTest, ASeparatorIsCopiedOnlyAsPartOfAFieldName) {
+  Fill(s_, Integers("m,t=a#!~#b#!~#v", 0, 5));
+  EXPECT_EQ(Upload().outcome, Outcome::kRefused);
+  EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
+  EXPECT_TRUE(d_.copy->Values().empty());
+  s_.knows_fields = true;
+  EXPECT_EQ(Merge({}).written, 5U);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(FileCopiesTest, PointsThatANodeCannotParseAreNeverSent) {
+  d_.on_write = [] { ADD_FAILURE(); };
+  const std::string infinity = std::to_string(0x7FF0'0000'0000'0000ULL);
+  for (const ModelValues& values :
+       {Integers("m#!~#", 0, 1), Integers("m#!~#v\\", 0, 1), Integers("m#!~#time", 0, 1),
+        Integers("m", 0, 1), Integers("#!~#v", 0, 1), Integers("m,t#!~#v", 0, 1),
+        Integers("m,t=#!~#v", 0, 1), ModelValues{{{"m#!~#v", kFloat, 0}, infinity}}}) {
+    s_.copy.reset();
+    Fill(s_, values);
+    EXPECT_EQ(Merge({}).outcome, Outcome::kRefused) << std::get<0>(values.begin()->first);
+  }
+}
+
+TEST_F(FileCopiesTest, RejectedWritesHaveTheirOwnOutcomes) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  EXPECT_EQ(Merge({.missing_max = 4}).outcome, Outcome::kNeedsUpload);
+  d_.write_error = "partial write: max-values-per-tag limit exceeded";
+  EXPECT_EQ(Merge({.missing_max = 5}).outcome, Outcome::kNeedsUpload);
+  d_.write_error = "partial write: field type conflict";
+  EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
+  d_.write_error = "engine: cache-max-memory-size exceeded";
+  EXPECT_EQ(Merge({}).outcome, Outcome::kRetry);
+}
+
+TEST_F(FileCopiesTest, AnUploadThatIsNotReopenedFails) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  d_.is_full = true;
+  EXPECT_EQ(Upload().outcome, Outcome::kNotAccepted);
+}
+
+TEST_F(FileCopiesTest, AnUploadIsCutWhenItStallsTheNodesWrites) {
+  Tuning tuning;
+  tuning.upload_guard.probe_interval = std::chrono::milliseconds(1);
+  Restart(tuning, {.read_bytes_per_second = 100});
+  Fill(s_, Integers("m#!~#v", 0, 2000));
+  d_.is_locked = true;
+  const UploadReport cut = Upload();
+  EXPECT_EQ(cut.outcome, Outcome::kRetry);
+  EXPECT_THAT(cut.reason, HasSubstr("stopped accepting writes"));
+}
+
+TEST_F(FileCopiesTest, UpcomingShardsAreCreatedOnce) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  for (int i = 0; i < 2; ++i) {
+    d_.copy.reset();
+    EXPECT_EQ(Upload({.upcoming = {shard_, {ShardId(8), "db", "rp"}}}).outcome, Outcome::kDone);
+  }
+  EXPECT_EQ(d_.creations[8], 1);
+}
+
+TEST_F(FileCopiesTest, AStopEndsEveryCall) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  s_.after_stream = [&] { stop_.request_stop(); };
+  EXPECT_EQ(Merge({}).outcome, Outcome::kStopped);
+  EXPECT_EQ(Upload().outcome, Outcome::kStopped);
+}
+
+TEST(MemoryBudget, LendsHalfOfWhatIsFreeAndNeverLessThanAssured) {
+  MemoryBudget budget(1000);
+  auto first = budget.Take(5000, 10).value();
+  EXPECT_EQ(first->bytes().size(), 510U);
+  EXPECT_EQ(budget.Take(5000, 10).value()->bytes().size(), 260U);
+  EXPECT_EQ(budget.Take(20, 10).value()->bytes().size(), 20U);
+  first.reset();
+  EXPECT_EQ(budget.Take(5000, 0).value()->bytes().size(), 500U);
+}
+
+}  // namespace
+}  // namespace almanac::server::copies

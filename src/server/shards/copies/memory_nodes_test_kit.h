@@ -1,0 +1,304 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Data nodes in memory, behind a Dialer. Each also keeps its values in plain maps, as a model.
+//
+// Layer: server/shards, for tests.
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "base/check.h"
+#include "datanode/dialer.h"
+#include "tsm/file_writer.h"
+#include "tsm/tar.h"
+#include "wire/data_node_codec.h"
+#include "wire/point_codec.h"
+
+namespace almanac::server::copies {
+
+namespace dn = wire::data_node;
+
+/// Key, type and time.
+using ModelPlace = std::tuple<std::string, tsm::ValueType, std::int64_t>;
+/// A string, or the bits of any other value as a decimal number.
+using ModelValues = std::map<ModelPlace, std::string>;
+
+inline std::string EncodeModelFile(const ModelValues& values, std::size_t block_values) {
+  std::string bytes;
+  tsm::FileWriter writer(tsm::AppendTo(&bytes));
+  tsm::Column column;
+  for (auto at = values.begin(); at != values.end();) {
+    const auto& [key, type, first] = at->first;
+    column.Reset(type);
+    for (; at != values.end() && std::get<0>(at->first) == key; ++at) {
+      if (type == tsm::ValueType::kString) {
+        column.AddString(std::get<2>(at->first), at->second);
+      } else {
+        column.Add(std::get<2>(at->first), std::stoull(at->second));
+      }
+    }
+    CHECK(writer.Add(key, column, block_values).has_value());
+  }
+  CHECK(writer.Finish().has_value());
+  return bytes;
+}
+
+inline ModelValues DecodeModelFile(std::string_view bytes) {
+  ModelValues values;
+  tsm::FileReader reader = tsm::FileReader::Open(bytes).value();
+  tsm::Column column;
+  while (const tsm::Block* block = reader.Next().value()) {
+    CHECK(tsm::Decode(*block, &column).has_value());
+    for (std::size_t i = 0; i < column.size(); ++i) {
+      values[{std::string(block->key), block->type, column.times[i]}] =
+          block->type == tsm::ValueType::kString ? std::string(column.string_at(i))
+                                                 : std::to_string(column.values[i]);
+    }
+  }
+  return values;
+}
+
+/// One copy of the only shard.
+struct MemoryCopy {
+  struct File {
+    std::string bytes;
+    ModelValues values;  ///< Without the deleted ones.
+    std::int64_t modified_ns = 0;
+    tsm::Tombstones tombstones{};
+  };
+
+  std::string directory = "db/rp/7/";
+  std::map<tsm::FileName, File> files{};
+  ModelValues cache{};
+  std::size_t block_values = 5;
+  std::int64_t now_ns = 1'000'000'000'000;  ///< Every change takes a second.
+
+  std::int64_t Tick() { return now_ns += 1'000'000'000; }
+  void Write(const ModelValues& values) {
+    for (const auto& [place, value] : values) cache[place] = value;
+    Tick();
+  }
+  void Flush() {
+    if (cache.empty()) return;
+    const std::uint64_t last = files.empty() ? 0 : files.rbegin()->first.generation;
+    files[{last + 1, 1}] = {EncodeModelFile(cache, block_values), cache, Tick()};
+    cache.clear();
+  }
+  void Compact() {
+    Flush();
+    if (files.empty()) return;
+    const ModelValues values = Values();
+    const tsm::FileName last = files.rbegin()->first;
+    files.clear();
+    if (values.empty()) return;
+    files[{last.generation, last.sequence + 1}] = {EncodeModelFile(values, block_values), values,
+                                                   Tick()};
+  }
+  void Delete(const std::string& key, tsm::TimeRange times) {
+    const auto is_deleted = [&](const auto& entry) {
+      return std::get<0>(entry.first) == key && times.Contains(std::get<2>(entry.first));
+    };
+    std::erase_if(cache, is_deleted);
+    for (auto& [name, file] : files) {
+      if (std::erase_if(file.values, is_deleted) > 0) file.tombstones.Add(key, times);
+    }
+    Tick();
+  }
+  /// What a query shows.
+  [[nodiscard]] ModelValues Values() const {
+    ModelValues shown = cache;
+    for (auto file = files.rbegin(); file != files.rend(); ++file) {
+      shown.insert(file->second.values.begin(), file->second.values.end());
+    }
+    return shown;
+  }
+};
+
+struct MemoryNode {
+  std::unique_ptr<MemoryCopy> copy;
+  bool is_full = false;       ///< It cannot flush, and does not reopen an uploaded shard.
+  bool is_locked = false;     ///< Requests that need the lock of writes time out.
+  bool knows_fields = false;  ///< Its response to every MapType request.
+  std::string write_error{};
+  /// Runs before each BackupShard that asks for files. A result cuts the response at that length.
+  std::function<std::size_t()> on_stream = nullptr;
+  std::function<void()> after_stream = nullptr;
+  std::function<void()> on_write = nullptr;
+  std::map<std::uint64_t, int> creations{};  ///< By shard id.
+  int listings = 0;
+  std::uint64_t streamed_bytes = 0;
+};
+
+class MemoryNodes final : public datanode::Dialer {
+ public:
+  static constexpr ShardId kShard{7};
+
+  MemoryNode& operator[](const std::string& address) { return nodes_[address]; }
+
+  Result<std::unique_ptr<datanode::Connection>> Dial(const std::string& address,
+                                                     std::stop_token stop) override {
+    return std::make_unique<Exchange>(*this, nodes_.at(address), std::move(stop));
+  }
+
+ private:
+  /// Carries out the request when its response is first read.
+  class Exchange final : public datanode::Connection {
+   public:
+    Exchange(MemoryNodes& nodes, MemoryNode& node, std::stop_token stop)
+        : nodes_(nodes), node_(node), stop_(std::move(stop)) {}
+
+    Status Write(std::string_view bytes, Duration) override {
+      if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+      request_ += bytes;
+      return {};
+    }
+    Result<std::size_t> ReadSome(std::span<char> into, Duration) override {
+      if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+      if (!request_.empty()) {
+        const std::lock_guard lock(nodes_.mutex_);
+        if (node_.is_locked && request_.starts_with("\x02\x07")) {
+          return Fail(ErrorCode::kTimeout, "timed out");
+        }
+        response_ = Respond(node_, std::exchange(request_, {}));
+      }
+      const std::size_t count = response_.copy(into.data(), into.size(), sent_);
+      sent_ += count;
+      return count;
+    }
+
+   private:
+    MemoryNodes& nodes_;
+    MemoryNode& node_;
+    const std::stop_token stop_;
+    std::string request_;
+    std::string response_;
+    std::size_t sent_ = 0;
+  };
+
+  static std::string Respond(MemoryNode& node, std::string_view request) {
+    if (request.starts_with("\x03\x07")) return Receive(node, request.substr(10));
+    const auto type = static_cast<dn::RecordType>(request[1]);
+    if (type == dn::RecordType::kListShards) return List(node);
+    const std::string_view message = request.substr(1 + dn::kRecordHeadBytes);
+    if (type == dn::RecordType::kBackupShard) {
+      return Stream(node, dn::DecodeBackupShardRequest(message)->since.value_or(0));
+    }
+    if (type == dn::RecordType::kWriteShard) {
+      return Store(node, dn::DecodeWriteShardRequest(message).value());
+    }
+    if (type == dn::RecordType::kRemoveShard) {
+      const bool had_copy = std::exchange(node.copy, nullptr) != nullptr;
+      return dn::EncodeAnswer(type,
+                              had_copy ? dn::PlainAnswer{} : dn::PlainAnswer{"shard not found"});
+    }
+    if (type == dn::RecordType::kMeasurementNames) return dn::EncodeAnswer(type, {});
+    return std::string("\x1c\0\0\0\0\0\0\0\x02\x08", 10) + (node.knows_fields ? '\1' : '\0');
+  }
+
+  static std::string List(MemoryNode& node) {
+    ++node.listings;
+    if (!node.copy) return dn::EncodeAnswer(dn::ListShardsAnswer{"{}", std::nullopt});
+    std::size_t size = node.copy->cache.size();
+    for (const auto& [name, file] : node.copy->files) {
+      size += file.bytes.size() + (file.tombstones.empty() ? 0 : file.tombstones.Encode().size());
+    }
+    return dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{"id":1,"last-modified":")" +
+                                                     std::to_string(node.copy->now_ns) +
+                                                     R"(","size":)" + std::to_string(size) + "}}",
+                                                 std::nullopt});
+  }
+
+  static std::string Stream(MemoryNode& node, std::int64_t since) {
+    const bool wants_files = since != std::numeric_limits<std::int64_t>::max();
+    const std::size_t length = wants_files && node.on_stream ? node.on_stream() : std::string::npos;
+    if (!node.copy || node.is_full) return "";
+    MemoryCopy& copy = *node.copy;
+    copy.Flush();
+    std::string tar;
+    const auto add = [&](tsm::FileName name, std::string_view bytes, std::int64_t modified_ns) {
+      if (modified_ns <= since) return;
+      tar += tsm::TarHeader(copy.directory + tsm::FormatFileName(name), bytes.size(), modified_ns);
+      tar.append(bytes).append(tsm::TarPadding(bytes.size()));
+    };
+    for (const auto& [name, file] : copy.files) {
+      if (!file.tombstones.empty()) {
+        add({name.generation, name.sequence, true}, file.tombstones.Encode(), copy.now_ns);
+      }
+      add(name, file.bytes, file.modified_ns);
+    }
+    node.streamed_bytes += tar.size();
+    if (wants_files && node.after_stream) node.after_stream();
+    return tar.append(tsm::TarEndMark()).substr(0, length);
+  }
+
+  static std::string Receive(MemoryNode& node, std::string_view bytes) {
+    tsm::MemorySource source(bytes);
+    tsm::TarReader tar(source);
+    while (const auto entry = tar.Next().value()) {
+      if (!entry->is_file) continue;
+      const std::string file = tar.ReadAll(entry->size).value();
+      node.copy->files[tsm::ParseFileName(entry->path).value()] = {file, DecodeModelFile(file),
+                                                                   node.copy->Tick()};
+    }
+    return "";
+  }
+
+  static std::string Unescaped(std::string_view text, std::string_view specials) {
+    std::string plain;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+      if (text[i] == '\\' && i + 1 < text.size() && specials.find(text[i + 1]) != text.npos) ++i;
+      plain += text[i];
+    }
+    return plain;
+  }
+
+  static ModelValues Parse(const dn::Point& point) {
+    using enum tsm::ValueType;
+    std::size_t equals = point.fields.find('=');
+    while (point.fields[equals - 1] == '\\') equals = point.fields.find('=', equals + 1);
+    const std::string key =
+        point.series + "#!~#" + Unescaped(point.fields.substr(0, equals), ", =\"");
+    const std::string text = point.fields.substr(equals + 1);
+    const auto number = [&](tsm::ValueType type, std::uint64_t bits) {
+      return ModelValues{{{key, type, point.time}, std::to_string(bits)}};
+    };
+    if (text[0] == '"') {
+      return {{{key, kString, point.time}, Unescaped(text.substr(1, text.size() - 2), "\\\"")}};
+    }
+    if (text == "t" || text == "f") return number(kBoolean, text == "t" ? 1 : 0);
+    if (text.back() == 'i') return number(kInteger, static_cast<std::uint64_t>(std::stoll(text)));
+    if (text.back() != 'u') return number(kFloat, std::bit_cast<std::uint64_t>(std::stod(text)));
+    CHECK(text[0] != '-');  // That crashes a real node.
+    return number(kUnsigned, std::stoull(text));
+  }
+
+  static std::string Store(MemoryNode& node, const dn::WriteShardRequest& request) {
+    if (!request.database.empty()) {
+      ++node.creations[request.shard.value()];
+      if (request.shard == kShard && !node.copy) node.copy = std::make_unique<MemoryCopy>();
+      return dn::EncodeAnswer(dn::WriteShardAnswer{});
+    }
+    if (node.on_write) node.on_write();
+    if (!node.write_error.empty())
+      return dn::EncodeAnswer(dn::WriteShardAnswer{1, node.write_error});
+    for (const std::string& point : request.points) {
+      if (node.copy) node.copy->Write(Parse(dn::DecodePoint(point).value()));
+    }
+    return dn::EncodeAnswer(dn::WriteShardAnswer{});
+  }
+
+  std::mutex mutex_;
+  std::map<std::string, MemoryNode> nodes_{};
+};
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,82 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/value_writer.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace almanac::server::copies {
+namespace {
+
+// The size of one request.
+constexpr std::uint64_t kWritePointsMax = 5000;
+constexpr std::size_t kWriteBytesMax = 512 << 10;
+
+}  // namespace
+
+tl::unexpected<Failure> WriteFailure(const Error& error) {
+  Outcome outcome = Outcome::kRetry;
+  if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
+  if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
+  if (error.code == ErrorCode::kExhausted) outcome = Outcome::kNeedsUpload;
+  return tl::unexpected(Failure{outcome, error.message});
+}
+
+Status NameCheck::Check(std::string_view key) {
+  if (!datanode::IsAmbiguousKey(key)) return {};
+  const auto parts = datanode::KeyParts::Of(key);
+  std::pair field(parts.Measurement(), std::string(parts.field));
+  if (fields_.contains(field)) return {};
+  // The files cannot tell whether the second separator is part of the field's name.
+  const auto is_field =
+      operation_.client.KnowsField(source_, operation_.shard.id, field.first, field.second);
+  const bool is_unanswered = !is_field && is_field.error().code == ErrorCode::kInternal;
+  if (!is_field && !is_unanswered) return tl::unexpected(is_field.error());
+  if (!is_field.value_or(false)) {
+    return Fail(ErrorCode::kInvalid,
+                datanode::DescribeKey(key) +
+                    " cannot be copied: its measurement or a tag contains " +
+                    std::string(tsm::kFieldSeparator) +
+                    ", so queries would show it under another name; drop that series first");
+  }
+  fields_.insert(std::move(field));
+  return {};
+}
+
+Attempt<> ValueWriter::Begin(std::string_view key, tsm::ValueType type) {
+  encoder_.reset();
+  auto encoder = names_.Check(key).and_then([&] { return datanode::PointEncoder::For(key, type); });
+  if (!encoder) return ReadFailure(encoder.error(), Side::kSource);
+  encoder_ = std::move(*encoder);
+  return {};
+}
+
+Attempt<> ValueWriter::Add(std::int64_t time, std::uint64_t bits, std::string_view text) {
+  CHECK(encoder_.has_value());
+  auto point = encoder_->Encode(time, bits, text);
+  if (!point) return ReadFailure(point.error(), Side::kSource);
+  bytes_ += point->size();
+  points_.push_back(std::move(*point));
+  const std::uint64_t rate = operation_.shared.written_values.units_per_second();
+  const std::uint64_t points_max =
+      rate == 0 ? kWritePointsMax : std::min(kWritePointsMax, rate / 8 + 1);
+  return points_.size() >= points_max || bytes_ >= kWriteBytesMax ? Flush() : Attempt<>();
+}
+
+Attempt<> ValueWriter::Flush() {
+  const std::size_t count = points_.size();
+  if (count == 0) return {};
+  bytes_ = 0;
+  Status step =
+      operation_.client.WriteShard(destination_, operation_.shard.id, std::exchange(points_, {}));
+  if (!step) return WriteFailure(step.error());
+  written_ += count;
+  operation_.progress.values_written += count;
+  // Waiting afterwards keeps the time short in which the source can change or delete the values.
+  step = operation_.shared.written_values.Take(count, operation_.client.stop());
+  if (!step) return WriteFailure(step.error());
+  return {};
+}
+
+}  // namespace almanac::server::copies
