@@ -79,6 +79,9 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/almanac-meta C
 install(FILES ${crate_licences} DESTINATION share/doc/almanac-meta COMPONENT server)
 
 install(TARGETS influxd-ctl RUNTIME COMPONENT tool)
+configure_file(${CMAKE_SOURCE_DIR}/packaging/install_backup_timer.cmake.in
+               ${CMAKE_BINARY_DIR}/bundle/install_backup_timer.cmake @ONLY)
+install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_backup_timer.cmake COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl.1.gz ${CMAKE_BINARY_DIR}/share/influxd_ctl.1.gz
         DESTINATION share/man/man1 COMPONENT tool)

@@ -978,6 +978,7 @@ paths:
               properties:
                 <<: *planning
                 shard: {type: integer}
+                shards: {type: string, description: Ids between commas. Unknown shards are left out.}
       responses: *plan
   /entropy/repair:
     post:

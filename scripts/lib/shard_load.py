@@ -33,8 +33,9 @@ class Load:
     """
 
     def __init__(self, nodes: Sequence[data_node.DataNode], database: str, late: int = DAY, overwrite: bool = False,
-                 pause: float = 0.05) -> None:
+                 pause: float = 0.05, levels: Sequence[str] = ("one", "any")) -> None:
         self.database, self.late, self.overwrite, self.pause = database, late, overwrite, pause
+        self.levels = levels
         #: The newest acknowledged version of each point, by number.
         self.acknowledged: dict[int, int] = {}
         self._numbers = itertools.count(1)
@@ -66,7 +67,7 @@ class Load:
 
     def _run(self, node: data_node.DataNode) -> None:
         earlier: list[tuple[int, int, int]] = []
-        levels = itertools.cycle(("one", "any"))
+        levels = itertools.cycle(self.levels)
         while not self._stopped.wait(self.pause):
             batch = [self._next_point() for _ in range(BATCH)]
             if self.overwrite and len(earlier) > 20:

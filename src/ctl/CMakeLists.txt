@@ -12,10 +12,11 @@ almanac_library(ctl
           commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc
-  DEPS almanac_backup_files almanac_credentials almanac_http_client almanac_http_identify
+          backup/comparison.cc backup/nodes.cc backup/options.cc backup/plan.cc backup/report.cc backup/run.cc backup/transfers.cc
+  DEPS almanac_backup_files almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           shard_reader_test.cc
-          jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc
+          jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc backup/plan_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)

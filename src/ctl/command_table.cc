@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "ctl/backup/options.h"
 #include "ctl/changes.h"
 #include "ctl/commands.h"
 #include "ctl/commands/access.h"
@@ -39,11 +40,8 @@ std::vector<Command> MakeCommands() {
   std::vector<Command> commands = {
       {"add-data", "<tcpAddr>", "add a data node to the cluster", {}, AddData, &kAddDataChange},
       {"add-meta", "<httpAddr>", "add a meta node to the cluster", {}, AddMeta, &kAddMetaChange},
-      {"backup",
-       "<directory>",
-       "save the metadata to a file, for restore or influxd-meta import",
-       {{"strategy", "only-meta", "required; saves the metadata, not the points",
-         &CommandFlags::strategy}},
+      {"backup", "<directory>",
+       "save the metadata and the points; exit 3 if a shard may lack points", backup::Flags(),
        Backup},
       {"check-config",
        "<path>",

@@ -147,6 +147,7 @@ int PrintError(const Invocation& invocation, std::string_view command, const Com
     if (error.status != 0) fields.Number("status", static_cast<std::uint64_t>(error.status));
     fields.TextIfAny("next", error.next);
     err << JsonObject().Raw("error", fields.ToString()).ToString() << "\n";
+    if (error.exit_status != 0) return error.exit_status;
     return error.is_usage ? 2 : 1;
   }
   const bool is_wrapped = !error.is_usage && !has_new_manners;
@@ -154,6 +155,7 @@ int PrintError(const Invocation& invocation, std::string_view command, const Com
       << PrintableText(error.message) << "\n";
   if (!error.next.empty() && (!error.is_next_quiet || invocation.environment().has_reader))
     err << PrintableText(error.next) << "\n";
+  if (error.exit_status != 0) return error.exit_status;
   return error.is_usage && has_new_manners ? 2 : 1;
 }
 

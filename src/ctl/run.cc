@@ -179,7 +179,8 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
         true, "the admin service does not support this command",
         "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
   }
-  if (!command.is_local && !(command.takes_admin && invocation.uses_admin())) {
+  const bool is_local = command.is_local || flags.verify || flags.only_prune;
+  if (!is_local && !(command.takes_admin && invocation.uses_admin())) {
     if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
@@ -224,7 +225,8 @@ std::string WithFlagsFirst(const Command& command, const Arguments& rest,
 /// An empty filter, often an unset shell variable, would match everything.
 CommandResult CheckFilters(const Command& command, const CommandFlags& flags,
                            const std::vector<std::string>& named) {
-  if (command.name != "show-shards" && command.name != "events") return {};
+  if (command.name != "show-shards" && command.name != "events" && command.name != "backup")
+    return {};
   for (const FlagSpec<CommandFlags>& flag : command.flags) {
     const auto* text = std::get_if<std::string CommandFlags::*>(&flag.target);
     if (text == nullptr || flag.name == "o" || !(flags.**text).empty()) continue;

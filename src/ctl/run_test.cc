@@ -144,9 +144,8 @@ TEST(CtlArguments, OfWhatTheOriginalLacksEndWith2) {
   EXPECT_EQ(complaint({"raft", "x"}), "raft: unexpected extra arguments: [x]\n");
   EXPECT_EQ(complaint({"transfer-leader", "a", "b"}), "transfer-leader: unknown argument: b\n");
   EXPECT_EQ(complaint({"backup"}), "backup: the destination directory is required\n");
-  EXPECT_EQ(complaint({"backup", "-strategy", "full", "a"}),
-            "backup: only the metadata can be backed up, not the points\nadd -strategy only-meta, "
-            "and back up the points with file system snapshots of the data nodes\n");
+  EXPECT_EQ(complaint({"backup", "-strategy", "some", "a"}),
+            "backup: invalid -strategy: some\nuse incremental, full or only-meta\n");
   EXPECT_EQ(complaint({"-timeout", "-1s", "show"}), "invalid -timeout: must not be negative\n");
   const Ran nobody = Call("influxd-ctl", {"-bind", kNobody, "health"});
   EXPECT_EQ(nobody.status, 1);

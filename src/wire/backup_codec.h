@@ -41,6 +41,7 @@ struct Backup {
 
 /// kInvalid unless a running cluster can take the backup, which must fit into one log entry.
 [[nodiscard]] Status CheckFitsLog(const Backup& backup, const std::string& origin);
+
 /// The `.meta` file of a portable backup, which wraps a backup file. DecodeBackup reads both kinds.
 [[nodiscard]] std::string EncodePortableMeta(std::string_view backup, NodeId max_node_id);
 

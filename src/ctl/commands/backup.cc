@@ -1,42 +1,23 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// influxd-ctl backup: saves the metadata of the whole cluster to a file for influxd-meta import and
-// influxd-ctl restore. Text and file name are those of InfluxDB Enterprise; the open original has
-// no backup.
+// influxd-ctl backup: chooses the action, and reports its result. src/ctl/backup/ does the work.
+// Flags, texts and file names follow InfluxDB Enterprise; the reference has no backup.
 #include <ostream>
 
 #include "base/check.h"
 #include "base/go/go_duration.h"
-#include "base/go/go_time.h"
+#include "ctl/backup/directory.h"
+#include "ctl/backup/options.h"
+#include "ctl/backup/plan.h"
+#include "ctl/backup/report.h"
+#include "ctl/backup/repository.h"
+#include "ctl/backup/run.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::ctl {
 namespace {
-
-constexpr std::string_view kOnlyMeta = "only-meta";
-
-CommandResult CheckBackup(const CommandFlags& flags, const Arguments& arguments) {
-  if (auto taken = TakeArguments(arguments, {"the destination directory is required"}); !taken) {
-    return taken;
-  }
-  if (flags.strategy == kOnlyMeta) return {};
-  // Whoever expects the points as well must not find out after a loss.
-  CommandError error{true, "only the metadata can be backed up, not the points", ""};
-  error.next =
-      "add -strategy only-meta, and back up the points with file system snapshots of the data "
-      "nodes";
-  return tl::unexpected(std::move(error));
-}
-
-/// "20060102T150405Z.meta"
-std::string FileName(WallTime now) {
-  constexpr std::int64_t kSecond = std::chrono::nanoseconds(std::chrono::seconds(1)).count();
-  std::string name = FormatGoTime(WallTime{now.unix_nanos / kSecond * kSecond});
-  std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
-  return name + ".meta";
-}
 
 /// An error if password hashes are missing.
 tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
@@ -64,27 +45,22 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
   return current;
 }
 
-}  // namespace
-
-CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
-                     const Arguments& arguments) {
-  if (const auto fine = CheckBackup(flags, arguments); !fine) return NewError(fine.error());
+CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory) {
   const Environment& environment = invocation.environment();
-  CHECK(environment.files != nullptr);
   FileSystem& files = *environment.files;
   const Instant began = environment.clock.Now();
-  const std::string& directory = arguments[0];
   const auto fetched = FetchMetadata(invocation);
-  if (!fetched) return NewError(fetched.error());
+  if (!fetched) return tl::unexpected(fetched.error());
   const std::string bytes = std::to_string(fetched->bytes.size());
   invocation.out() << "Backing up meta data... Done. " << bytes << " bytes transferred\n";
   const Status made = files.MakeDirectory(directory);
-  const std::string name = FileName(environment.clock.WallNow());
-  // With the dot it may be a link to a directory.
-  const Status saved = made || made.error().code == ErrorCode::kExists
-                           ? ReplaceFile(files, directory + "/.", name, fetched->bytes)
-                           : made;
-  if (!saved) return NewError(OperationError(saved.error().message).value());
+  if (!made && made.error().code != ErrorCode::kExists) return OperationError(made.error().message);
+  const auto stamp = backup::FreeStamp(files, directory, environment.clock.WallNow());
+  if (!stamp) return OperationError(stamp.error().message);
+  const std::string name = *stamp + ".meta";
+  const Status saved =
+      ReplaceFile(files, backup::ThroughLink(files, directory), name, fetched->bytes);
+  if (!saved) return OperationError(saved.error().message);
   invocation.out() << "Backed up to " << directory << " in "
                    << FormatGoDuration(environment.clock.Now() - began) << ", transferred " << bytes
                    << " bytes\n";
@@ -94,6 +70,84 @@ CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
                            .Number("index", fetched->state.index.value())
                            .ToString());
   return {};
+}
+
+/// Outdated metadata could lack a shard, and the backup would not know.
+tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
+                                                           const backup::Options& options) {
+  auto metadata = FetchMetadata(invocation);
+  if (!metadata) return metadata;
+  if (!metadata->is_confirmed) {
+    return OperationError(
+        "a backup of points needs current metadata; retry when there is a leader");
+  }
+  if (const Status known = backup::CheckSelection(metadata->state, options.selection); !known) {
+    return tl::unexpected(
+        CommandError{false, known.error().message, "see " + invocation.RunHere("show-shards")});
+  }
+  return metadata;
+}
+
+CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
+                         const backup::Options& options) {
+  const Environment& environment = invocation.environment();
+  const Instant began = environment.clock.Now();
+  const auto metadata = FetchForPoints(invocation, options);
+  if (!metadata) return tl::unexpected(metadata.error());
+  if (options.action == backup::Action::kEstimate) {
+    return EstimateBackup(invocation, flags, options, *metadata)
+        .map([&](const backup::Summary& summary) { ReportEstimate(invocation, summary); });
+  }
+  const auto repository = backup::Repository::Lock(*environment.files, options.directory);
+  if (!repository) return OperationError(repository.error().message);
+  const auto summary = BackUpPoints(invocation, flags, options, *metadata, **repository);
+  if (!summary) return tl::unexpected(summary.error());
+  JsonObject answer =
+      ReportBackup(invocation, options, *metadata, *summary, environment.clock.Now() - began);
+  if (options.keep > 0) {
+    CommandResult pruned = PruneAndReport(invocation, **repository, options.keep, &answer);
+    if (!pruned) return pruned;
+  }
+  return VerdictOf(summary->manifest);
+}
+
+CommandResult OnlyPrune(Invocation& invocation, const backup::Options& options) {
+  FileSystem& files = *invocation.environment().files;
+  // Locking would create a mistyped directory.
+  const auto repository = backup::ListManifests(files, options.directory).and_then([&](auto&&) {
+    return backup::Repository::Lock(files, options.directory);
+  });
+  if (!repository) return OperationError(repository.error().message);
+  JsonObject answer;
+  return PruneAndReport(invocation, **repository, options.keep, &answer);
+}
+
+CommandResult RunBackupAction(Invocation& invocation, const CommandFlags& flags,
+                              const backup::Options& options) {
+  switch (options.action) {
+    case backup::Action::kOnlyMeta:
+      return SaveOnlyMeta(invocation, options.directory);
+    case backup::Action::kVerify:
+      return backup::VerifyAndReport(invocation, options.directory);
+    case backup::Action::kOnlyPrune:
+      return OnlyPrune(invocation, options);
+    case backup::Action::kBackUp:
+    case backup::Action::kEstimate:
+      break;
+  }
+  return SavePoints(invocation, flags, options);
+}
+
+}  // namespace
+
+CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
+                     const Arguments& arguments) {
+  CHECK(invocation.environment().files != nullptr);
+  const CommandResult done =
+      backup::ParseOptions(flags, arguments).and_then([&](const backup::Options& options) {
+        return RunBackupAction(invocation, flags, options);
+      });
+  return done ? done : CommandResult(NewError(done.error()));
 }
 
 }  // namespace almanac::ctl

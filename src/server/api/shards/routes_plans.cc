@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/numbers.h"
 #include "model/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
@@ -113,6 +114,17 @@ void CompareReplicas(const CallPtr& call) {
   JobParameters parameters(call);
   ShardOrder order{model::JobKind::kCompare};
   if (parameters.Has("shard")) order.shard = parameters.Shard();
+  const std::string list = call->Parameter("shards");
+  for (std::size_t begin = 0; parameters.Has("shards") && begin <= list.size();) {
+    const std::size_t end = std::min(list.find(',', begin), list.size());
+    const auto id = ParseUnsigned(std::string_view(list).substr(begin, end - begin));
+    if (!id || order.shard || order.compared.size() == model::kTasksPerJobMax) {
+      parameters.Reject("'shards' must be up to 50000 ids between commas, and excludes 'shard'");
+      break;
+    }
+    order.compared.insert(ShardId(*id));
+    begin = end + 1;
+  }
   SubmitOrder(call, &parameters, std::move(order));
 }
 

@@ -41,6 +41,8 @@ std::string DescriptionOf(const ShardOrder& order) {
   add(std::string(model::Name(order.kind)));
   if (order.shard) {
     add("of shard " + std::to_string(order.shard->value()));
+  } else if (!order.compared.empty()) {
+    add("of " + FormatCount(order.compared.size(), "shard"));
   } else if (order.nodes.size() == 1) {
     add("of node " + std::to_string(order.nodes.front().value()));
   }
@@ -86,7 +88,13 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, placement::Layout* la
     return Fail(ErrorCode::kPrecondition,
                 "shard " + std::to_string(order.shard->value()) + " has expired or was deleted");
   }
-  return placement::PlanRepair(*layout);
+  placement::Plan plan = placement::PlanRepair(*layout);
+  const auto is_left_out = [&order](const auto& item) {
+    return !order.compared.empty() && !order.compared.contains(item.shard);
+  };
+  std::erase_if(plan.moves, is_left_out);
+  std::erase_if(plan.refusals, is_left_out);
+  return plan;
 }
 
 model::TaskKind TaskKindOf(placement::Action action) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ struct ShardOrder {
   /// An order with the id of a job that is still listed returns that job. Empty: none.
   std::string request_id = {};
   model::Origin origin = {};
+  std::set<ShardId> compared = {};  ///< Restricts kCompare; unknown shards are left out.
 };
 
 struct PlannedJob {

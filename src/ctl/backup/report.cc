@@ -1,0 +1,144 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The output of `backup`.
+//
+// Layer: ctl.
+#include "ctl/backup/report.h"
+
+#include <ostream>
+#include <utility>
+#include <vector>
+
+#include "base/go/go_duration.h"
+#include "base/text/quantities.h"
+#include "ctl/backup/verify.h"
+#include "ctl/jobs/job_client.h"
+#include "ctl/output/table.h"
+#include "wire/backup_codec.h"
+
+namespace almanac::ctl::backup {
+namespace {
+
+void AppendElement(const JsonObject& element, std::string* list) {
+  *list += (list->empty() ? "" : ",") + element.ToString();
+}
+
+/// The backup is whole without its event, so a failure is only a warning.
+void RecordEvent(Invocation& invocation, const Summary& summary) {
+  const Manifest& manifest = summary.manifest;
+  const JsonReply recorded =
+      JobClient(invocation)
+          .Post("/backups", {{"name", manifest.name},
+                             {"shards", std::to_string(summary.shards)},
+                             {"bytes", std::to_string(summary.bytes)},
+                             {"doubts", std::to_string(manifest.doubts.size())},
+                             {"selection", Describe(manifest.selection)}});
+  if (!recorded) {
+    invocation.Warn("the cluster did not record the backup: " + recorded.error().message);
+  }
+}
+
+}  // namespace
+
+void ReportEstimate(Invocation& invocation, const Summary& summary) {
+  invocation.out() << "Would back up " << summary.copied << " of "
+                   << FormatCount(summary.shards, "shard") << ", about "
+                   << FormatBytes(summary.bytes) << " before compression\n";
+  invocation.SetAnswer(JsonObject()
+                           .Number("shards", summary.shards)
+                           .Number("copied", summary.copied)
+                           .Number("bytes", summary.bytes)
+                           .ToString());
+}
+
+JsonObject ReportBackup(Invocation& invocation, const Options& options,
+                        const CurrentMetadata& metadata, const Summary& summary, Duration elapsed) {
+  const Manifest& manifest = summary.manifest;
+  std::string doubts;
+  for (const auto& [shard, reasons] : manifest.doubts) {
+    AppendElement(JsonObject().Number("shard", shard.value()).Texts("reasons", reasons), &doubts);
+    for (const std::string& reason : reasons) {
+      invocation.out() << "Doubt about shard " << shard << ": " << PrintableText(reason) << "\n";
+    }
+  }
+  const std::uint64_t bytes = summary.bytes + metadata.bytes.size();
+  invocation.out() << "Copied " << summary.copied << " of " << FormatCount(summary.shards, "shard")
+                   << " for " << manifest.name << "\nBacked up to " << options.directory << " in "
+                   << FormatGoDuration(elapsed) << ", transferred " << bytes << " bytes"
+                   << std::endl;
+  if (metadata.is_almanac) RecordEvent(invocation, summary);
+  JsonObject answer;
+  answer.Text("path", JoinPath(options.directory, manifest.name))
+      .Number("bytes", bytes)
+      .Number("index", metadata.state.index.value())
+      .Number("shards", summary.shards)
+      .Number("copied", summary.copied)
+      .Raw("doubts", "[" + doubts + "]")
+      .Texts("unseen-queues", manifest.unseen_queues);
+  invocation.SetAnswer(answer.ToString());
+  return answer;
+}
+
+CommandResult VerdictOf(const Manifest& manifest) {
+  if (manifest.doubts.empty()) return {};
+  CommandError error{false,
+                     manifest.name + " was written, but may lack points of " +
+                         FormatCount(manifest.doubts.size(), "shard"),
+                     "fix the causes of the listed doubts, and repeat the command"};
+  error.exit_status = kExitWithDoubts;
+  return tl::unexpected(std::move(error));
+}
+
+CommandResult PruneAndReport(Invocation& invocation, Repository& repository, std::size_t keep,
+                             JsonObject* answer) {
+  const Result<Pruned> pruned = repository.Prune(keep);
+  if (!pruned) return OperationError("cannot prune: " + pruned.error().message);
+  invocation.out() << "Pruned " << FormatCount(pruned->manifests.size(), "backup") << " and "
+                   << FormatCount(pruned->files, "file") << " that no other backup needs\n";
+  invocation.SetAnswer(answer->Texts("pruned", pruned->manifests).ToString());
+  return {};
+}
+
+CommandResult VerifyAndReport(Invocation& invocation, const std::string& directory) {
+  const Environment& environment = invocation.environment();
+  // The backup's own directory may be read-only.
+  std::string scratch = environment.Variable("TMPDIR").value_or("");
+  if (scratch.empty()) scratch = "/var/tmp";
+  const auto backups =
+      VerifyDirectory(directory, {*environment.files, scratch},
+                      [](std::string_view bytes, const std::string& path) {
+                        const Result<wire::Backup> decoded = wire::DecodeBackup(bytes, path);
+                        // The metadata of an empty cluster is whole, although it cannot be
+                        // restored.
+                        if (decoded || decoded.error().code == ErrorCode::kPrecondition)
+                          return Status();
+                        return Status(tl::unexpected(decoded.error()));
+                      });
+  if (!backups) return OperationError(backups.error().message);
+  std::string list;
+  std::vector<std::string> first_faults;
+  for (const VerifiedBackup& backup : *backups) {
+    invocation.out() << backup.manifest << ": " << (backup.faults.empty() ? "intact" : "damaged")
+                     << ", " << FormatCount(backup.shards, "archive") << ", "
+                     << FormatCount(backup.doubts, "shard") << " in doubt\n";
+    for (const std::string& fault : backup.faults)
+      invocation.out() << "  " << PrintableText(fault) << "\n";
+    if (!backup.faults.empty()) first_faults.push_back(backup.faults.front());
+    AppendElement(JsonObject()
+                      .Text("manifest", backup.manifest)
+                      .Number("archives", backup.shards)
+                      .Number("doubts", backup.doubts)
+                      .Texts("faults", backup.faults),
+                  &list);
+  }
+  invocation.SetAnswer(JsonObject().Raw("backups", "[" + list + "]").ToString());
+  if (first_faults.empty()) return {};
+  return tl::unexpected(CommandError{
+      false,
+      "found damage in " + std::to_string(first_faults.size()) + " of " +
+          FormatCount(backups->size(), "backup") + ", first " + first_faults.front(),
+      "replace the files from another copy, or make a new backup with -strategy full"});
+}
+
+}  // namespace almanac::ctl::backup

@@ -1,0 +1,37 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// A backup of points: waits for handoff, flushes, compares replicas, copies what changed, commits.
+//
+// Layer: ctl. The backup holds every point that was acknowledged before `metadata` was read, or
+// names the shard among its doubts.
+#pragma once
+
+#include <cstdint>
+
+#include "ctl/backup/options.h"
+#include "ctl/backup/repository.h"
+#include "ctl/current_metadata.h"
+
+namespace almanac::ctl::backup {
+
+struct Summary {
+  Manifest manifest;  ///< Empty for an estimate.
+  std::uint64_t shards = 0;
+  std::uint64_t copied = 0;  ///< Shards that were, or would be, transferred.
+  std::uint64_t bytes = 0;
+};
+
+[[nodiscard]] tl::expected<Summary, CommandError> BackUpPoints(Invocation& invocation,
+                                                               const CommandFlags& flags,
+                                                               const Options& options,
+                                                               const CurrentMetadata& metadata,
+                                                               Repository& repository);
+
+/// From the nodes' listings alone, so a shard that was only restarted counts as changed.
+[[nodiscard]] tl::expected<Summary, CommandError> EstimateBackup(Invocation& invocation,
+                                                                 const CommandFlags& flags,
+                                                                 const Options& options,
+                                                                 const CurrentMetadata& metadata);
+
+}  // namespace almanac::ctl::backup

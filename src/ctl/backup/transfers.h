@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Streams shards from data nodes into archives, one at a time for each node.
+//
+// Layer: ctl.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <ostream>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "ctl/backup/nodes.h"
+#include "ctl/backup/plan.h"
+#include "ctl/backup/repository.h"
+#include "datanode/shard_stream.h"
+#include "datanode/throttle.h"
+
+namespace almanac::ctl::backup {
+
+/// Borrowed.
+struct TransferEnvironment {
+  Nodes& nodes;
+  Repository& repository;
+  ShardFileOptions file_options;
+  std::stop_source& stop;  ///< Of the nodes' client.
+  std::uint64_t bytes_per_second = 0;
+  std::ostream& out;       ///< Gets a line for each shard.
+  std::ostream& progress;  ///< Gets a line every `progress_interval`.
+  Duration progress_interval{};
+};
+
+/// Thread-compatible.
+class Transfers {
+ public:
+  explicit Transfers(const TransferEnvironment& environment);
+
+  /// Gives each shard a new archive, or a doubt. Fails only if the directory cannot be written.
+  [[nodiscard]] Status Run(const std::vector<ShardWork*>& shards);
+  [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  /// Why an archive could not be written.
+  struct Fault {
+    Error error;
+    NodeId node;  ///< 0: the fault is on this machine.
+  };
+
+  /// `copies` ends with the preferred one.
+  void Save(ShardWork& shard, std::vector<NodeId> copies);
+  [[nodiscard]] tl::expected<ArchiveEntry, Fault> WriteArchive(const ShardWork& shard,
+                                                               const std::vector<NodeId>& sources,
+                                                               std::vector<std::string>* doubts);
+  /// Sets `*local` if the error is not the node's.
+  [[nodiscard]] Status AddFiles(datanode::ShardStream& stream, std::uint64_t* generation,
+                                ArchiveWriter& writer, Status* local);
+  [[nodiscard]] Status Count(std::uint64_t bytes);
+
+  const TransferEnvironment env_;
+  const Clock& clock_;
+  datanode::Throttle throttle_;
+  Instant began_;
+  std::mutex mutex_;  ///< Guards the streams and the members below.
+  Status failure_;
+  std::uint64_t shards_ = 0;
+  std::uint64_t shards_done_ = 0;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t bytes_read_ = 0;
+  Instant printed_at_;
+};
+
+}  // namespace almanac::ctl::backup

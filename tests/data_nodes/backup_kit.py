@@ -1,0 +1,68 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Runs backups, and reads them with a reader that shares no code with the product."""
+import dataclasses
+import gzip
+import json
+import os
+import random
+from typing import Any
+
+import scenario
+from scenario import DAY, START
+
+import tsm_files  # In scripts/lib, which `scenario` has put on the path.
+
+WITH_DOUBTS = 3
+Values = dict[tsm_files.Place, tsm_files.Value]
+
+
+@dataclasses.dataclass
+class Backup:
+    """A finished backup. `answer` is the output of -o json."""
+
+    answer: dict[str, Any]
+    manifest: dict[str, Any]
+    directory: str
+
+    @property
+    def doubts(self) -> dict[int, list[str]]:
+        return {doubt["shard"]: doubt["reasons"] for doubt in self.answer["doubts"]}
+
+    def values(self) -> Values:
+        found: Values = {}
+        for entry in self.manifest["files"]:
+            with gzip.open(os.path.join(self.directory, entry["fileName"])) as archive:
+                files = tsm_files.files_in(archive.read())
+            assert all(path.endswith(".tsm") for path in files), "a restore would ignore tombstones"
+            found |= tsm_files.values_in(files)
+        return found
+
+
+def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", status: int | None = 0) -> Backup:
+    """With `status` None, the backup may or may not have doubts."""
+    directory = os.path.join(cluster.root, name)
+    done = cluster.ctl("backup", "-o", "json", *flags, directory, timeout=240)
+    if done.returncode not in ((0, WITH_DOUBTS) if status is None else (status,)):
+        raise AssertionError(f"backup exited with {done.returncode}: {done.stdout}{done.stderr}")
+    answer = json.loads(done.stdout)
+    assert bool(answer["doubts"]) == (done.returncode == WITH_DOUBTS), done.stdout
+    with open(answer["path"], encoding="utf-8") as file:
+        return Backup(answer, json.load(file), directory)
+
+
+def owned_values(cluster: scenario.Cluster, database: str) -> Values:
+    """The union of all owners' copies."""
+    found: Values = {}
+    for shard, owners in cluster.shards(database).items():
+        for owner in owners:
+            found |= owner.read_shard(database, shard)
+    return found
+
+
+def metrics(days: int = 3, hosts: int = 6, times: int = 20) -> list[str]:
+    """Points as Telegraf writes them, with four types of field."""
+    generator = random.Random(1)
+    return [f"system,host=h{host} load={generator.uniform(0, 9):.2f},users={n % 3}i,ok={n % 2 == 0},"
+            f'uptime="{day} days, {n}" {START + day * DAY + n * 10**10}'
+            for day in range(days) for host in range(hosts) for n in range(times)]
