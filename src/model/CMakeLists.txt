@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(model
   SOURCES
-    access.cc permissions.cc apply/access_authority.cc apply/apply_access.cc apply/derived_grants.cc
+    access.cc permissions.cc apply/access_authority.cc apply/apply_access.cc apply/derived_grants.cc apply/restored_databases.cc
     apply/apply.cc apply/apply_database.cc apply/apply_delete_data_node.cc apply/apply_lease.cc apply/apply_member.cc apply/apply_node.cc
     apply/apply_query.cc apply/apply_removal.cc apply/apply_retention.cc apply/apply_shard.cc apply/apply_shard_group.cc apply/apply_subscription.cc
     apply/apply_user.cc client_sessions.cc cluster.cc commands.cc apply/draft.cc apply/exactly_once.cc
@@ -20,7 +20,7 @@ almanac_test(model_structures_test OPTIMIZED
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
 almanac_test(model_rules_test
-  SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/rules_test.cc
+  SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc
   DEPS almanac_model)
 almanac_test(model_apply_test OPTIMIZED
   SOURCES apply/apply_test.cc apply/scale_test.cc

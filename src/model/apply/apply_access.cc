@@ -36,7 +36,8 @@ Outcome AdminHoldsEverything(const std::string& name) {
   return Rejected("user \"" + name +
                   "\" is an admin, so a permission or a role would not limit it; remove its "
                   "permissions first, which ends the admin status, or create the user with "
-                  "\"admin\": false");
+                  "\"admin\": false; with new-user-rights = \"none\" in [meta], new users are "
+                  "no admins by default");
 }
 
 bool IsLastAdmin(const Draft& draft, const User& user) {

@@ -12,7 +12,9 @@
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/derived_grants.h"
+#include "model/apply/origin_rules.h"
 #include "model/apply/rejections.h"
+#include "model/apply/restored_databases.h"
 #include "model/apply/retention_rules.h"
 
 namespace almanac::model {
@@ -54,6 +56,11 @@ Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext&
   }
   if (!error.empty()) return Rejected(std::move(error));
   if (place) {
+    const bool adds_policy =
+        database.retention_policies.size() != databases.Get(*place)->retention_policies.size();
+    if (adds_policy && SenderLacks(draft, entry, Permission::kCreateDatabase, command.name)) {
+      return Rejected("the database exists; changing it needs the permission CreateDatabase");
+    }
     databases.Replace(*place, std::move(database));
     return {};
   }
@@ -80,8 +87,11 @@ Outcome ApplyTo(Draft& draft, const DropDatabase& command, const EntryContext&) 
   return {};
 }
 
-Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext&) {
+Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry) {
   CHECK(command.state != nullptr);
+  if (command.state->index < draft.state.index && IsSentBy(draft, entry, OriginKind::kDataNode)) {
+    return AddRestoredDatabases(draft, *command.state);
+  }
   const Users users_before = draft.state.users;
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "model/apply/apply_to.h"
+#include "model/apply/origin_rules.h"
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/lookups.h"
@@ -71,7 +72,7 @@ Outcome ApplyTo(Draft& draft, const SetDefaultRetentionPolicy& command, const En
   return {};
 }
 
-Outcome ApplyTo(Draft& draft, const UpdateRetentionPolicy& command, const EntryContext&) {
+Outcome ApplyTo(Draft& draft, const UpdateRetentionPolicy& command, const EntryContext& entry) {
   const std::optional<Ordinal> place = draft.state.databases.OrdinalOf(command.database);
   if (!place) return DatabaseNotFound(command.database);
   Database database = *draft.state.databases.Get(*place);
@@ -80,6 +81,10 @@ Outcome ApplyTo(Draft& draft, const UpdateRetentionPolicy& command, const EntryC
   RetentionPolicy policy = *database.retention_policies.Get(*found);
   std::string error = CheckUpdate(database, policy, command);
   if (!error.empty()) return Rejected(std::move(error));
+  if (IsShorterDuration(command.duration.value_or(0), policy.duration) &&
+      SenderLacks(draft, entry, Permission::kDropDatabase, command.database)) {
+    return Rejected("a shorter duration deletes points, so it needs the permission DropDatabase");
+  }
 
   if (command.new_name) policy.name = *command.new_name;
   if (command.duration) policy.duration = *command.duration;

@@ -30,4 +30,9 @@ inline constexpr std::int64_t kMinPolicyDuration = kHour;
 [[nodiscard]] std::string AddPolicy(Database& database, const RetentionPolicySpec& spec,
                                     bool make_default);
 
+/// Of retention policies, for which 0 is infinite. Data nodes delete the shards that fall out.
+[[nodiscard]] constexpr bool IsShorterDuration(std::int64_t duration, std::int64_t than) {
+  return duration != 0 && (than == 0 || duration < than);
+}
+
 }  // namespace almanac::model
