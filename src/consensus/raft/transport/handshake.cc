@@ -79,6 +79,33 @@ std::string VerdictBody(char tag, std::uint8_t code, std::string_view text) {
   return body;
 }
 
+Mac KeyOfSecret(std::string_view secret) {
+  // Hashed once, so that a secret of any length, none included, is a whole key.
+  const std::string labelled =
+      "almanac raft v1 secret" + std::string(1, '\0') + std::string(secret);
+  Mac key{};
+  unsigned length = 0;
+  const int ok =
+      ::EVP_Digest(labelled.data(), labelled.size(), reinterpret_cast<unsigned char*>(key.data()),
+                   &length, ::EVP_sha256(), nullptr);
+  CHECK(ok == 1 && length == kMacBytes, "SHA-256");
+  return key;
+}
+
+Mac SignWithKey(const Mac& key, std::string_view label, std::string_view transcript) {
+  std::string message;
+  ByteWriter(&message).Bytes(label);
+  message += transcript;
+  Mac mac{};
+  unsigned length = 0;
+  const unsigned char* done =
+      ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
+             reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+             reinterpret_cast<unsigned char*>(mac.data()), &length);
+  CHECK(done != nullptr && length == kMacBytes, "HMAC-SHA-256");
+  return mac;
+}
+
 }  // namespace
 
 bool BeginsLikePeer(std::string_view first_bytes) {
@@ -128,36 +155,22 @@ std::string_view Name(RefusalCode code) {
   return "unknown";
 }
 
-PeerSecret::PeerSecret(std::string_view secret) {
-  // Hashed once, so that a secret of any length, none included, is a whole key.
-  const std::string labelled =
-      "almanac raft v1 secret" + std::string(1, '\0') + std::string(secret);
-  unsigned length = 0;
-  const int ok =
-      ::EVP_Digest(labelled.data(), labelled.size(), reinterpret_cast<unsigned char*>(key_.data()),
-                   &length, ::EVP_sha256(), nullptr);
-  CHECK(ok == 1 && length == kMacBytes, "SHA-256");
+PeerSecret::PeerSecret(std::string_view secret, const std::vector<std::string>& previous) {
+  keys_.push_back(KeyOfSecret(secret));
+  for (const std::string& each : previous) keys_.push_back(KeyOfSecret(each));
 }
 
 Mac PeerSecret::Sign(std::string_view label, std::string_view transcript) const {
-  std::string message;
-  ByteWriter(&message).Bytes(label);
-  message += transcript;
-  Mac mac{};
-  unsigned length = 0;
-  const unsigned char* done =
-      ::HMAC(::EVP_sha256(), key_.data(), static_cast<int>(key_.size()),
-             reinterpret_cast<const unsigned char*>(message.data()), message.size(),
-             reinterpret_cast<unsigned char*>(mac.data()), &length);
-  CHECK(done != nullptr && length == kMacBytes, "HMAC-SHA-256");
-  return mac;
+  return SignWithKey(keys_.front(), label, transcript);
 }
 
 bool PeerSecret::Verify(std::string_view label, std::string_view transcript,
                         std::string_view mac) const {
-  const Mac expected = Sign(label, transcript);
-  return mac.size() == expected.size() &&
-         ::CRYPTO_memcmp(mac.data(), expected.data(), expected.size()) == 0;
+  return std::ranges::any_of(keys_, [&](const Mac& key) {
+    const Mac expected = SignWithKey(key, label, transcript);
+    return mac.size() == expected.size() &&
+           ::CRYPTO_memcmp(mac.data(), expected.data(), expected.size()) == 0;
+  });
 }
 
 CallerHandshake::CallerHandshake(const PeerSecret& secret, const Hello& hello, Random& random)

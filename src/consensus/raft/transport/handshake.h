@@ -25,6 +25,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "consensus/raft/transport/peer_identity.h"
@@ -46,7 +47,8 @@ using Mac = std::array<char, kMacBytes>;
 /// formatter.
 class PeerSecret {
  public:
-  explicit PeerSecret(std::string_view secret);
+  /// Verify() also accepts the `previous` secrets; Sign() never uses them.
+  explicit PeerSecret(std::string_view secret, const std::vector<std::string>& previous = {});
   /// HMAC-SHA-256 over the label and the parts.
   [[nodiscard]] Mac Sign(std::string_view label, std::string_view transcript) const;
   /// In time that does not depend on where the two differ.
@@ -54,7 +56,7 @@ class PeerSecret {
                             std::string_view mac) const;
 
  private:
-  Mac key_{};
+  std::vector<Mac> keys_;  ///< The first one signs.
 };
 
 /// What a side of the handshake wants next.

@@ -64,6 +64,25 @@ TEST_F(HandshakeTest, TheEmptySecretIsASecretLikeAnyOther) {
   EXPECT_EQ(other.refusal().code, RefusalCode::kBadSecret);
 }
 
+TEST_F(HandshakeTest, PeersAgreeIfEachAcceptsTheSecretThatTheOtherSignsWith) {
+  const auto agree = [&](const PeerSecret& calling, const PeerSecret& called) {
+    CallerHandshake caller(calling, SampleHello(), random_);
+    CalleeHandshake callee(called, random_);
+    FeedAll(callee, caller.TakeOutput());
+    FeedAll(caller, callee.TakeOutput());
+    if (FeedAll(callee, caller.TakeOutput()) != HandshakeStep::kProven) return false;
+    callee.Accept();
+    return FeedAll(caller, callee.TakeOutput()) == HandshakeStep::kAccepted;
+  };
+  const std::array steps = {PeerSecret("old"), PeerSecret("old", {"new"}),
+                            PeerSecret("new", {"old"}), PeerSecret("new")};
+  for (std::size_t a = 0; a < steps.size(); ++a) {
+    for (std::size_t b = 0; b < steps.size(); ++b) {
+      EXPECT_EQ(agree(steps[a], steps[b]), a <= b + 1 && b <= a + 1) << a << " calls " << b;
+    }
+  }
+}
+
 TEST_F(HandshakeTest, ARefusalOfAProvenMemberIsAuthentic) {
   FeedAll(callee_, caller_.TakeOutput());
   FeedAll(caller_, callee_.TakeOutput());

@@ -29,10 +29,9 @@ bool PeeksLikePeer(int fd) {
 
 }  // namespace
 
-Result<std::unique_ptr<PeerListener>> PeerListener::Open(const std::string& bind_address,
-                                                         std::string_view shared_secret,
-                                                         const Clock& clock, Random& random,
-                                                         PeerTls tls) {
+Result<std::unique_ptr<PeerListener>> PeerListener::Open(
+    const std::string& bind_address, std::string_view shared_secret, const Clock& clock,
+    Random& random, PeerTls tls, const std::vector<std::string>& previous_secrets) {
   CHECK((tls.server == nullptr) == (tls.client == nullptr));
   const Result<HostPort> at = ParseHostPort(bind_address);
   if (!at) return Annotate(at.error(), "raft address");
@@ -42,8 +41,9 @@ Result<std::unique_ptr<PeerListener>> PeerListener::Open(const std::string& bind
   if (!local) return tl::unexpected(local.error());
   auto loop = EventLoop::Create(clock);
   if (!loop) return tl::unexpected(loop.error());
-  std::unique_ptr<PeerListener> listener(new PeerListener(
-      std::move(*loop), std::move(*socket), local->port(), shared_secret, random, std::move(tls)));
+  std::unique_ptr<PeerListener> listener(
+      new PeerListener(std::move(*loop), std::move(*socket), local->port(),
+                       PeerSecret(shared_secret, previous_secrets), random, std::move(tls)));
   PeerListener* self = listener.get();
   const Status watched = self->loop_->Watch(self->socket_.get(), Readiness::kReadable,
                                             [self](Readiness) { self->OnAcceptable(); });
@@ -53,11 +53,11 @@ Result<std::unique_ptr<PeerListener>> PeerListener::Open(const std::string& bind
 }
 
 PeerListener::PeerListener(std::shared_ptr<EventLoop> loop, UniqueFd socket, std::uint16_t port,
-                           std::string_view shared_secret, Random& random, PeerTls tls)
+                           PeerSecret secret, Random& random, PeerTls tls)
     : loop_(std::move(loop)),
       socket_(std::move(socket)),
       port_(port),
-      secret_(shared_secret),
+      secret_(std::move(secret)),
       random_(random),
       tls_(std::move(tls)) {}
 

@@ -38,10 +38,9 @@ class PeerListener {
 
   /// Listens on `bind_address` ("host:port", "[v6]:port" or ":port"; port 0 takes a free one).
   /// `clock` and `random` (thread-safe) are borrowed. With `tls`, nobody connects without it.
-  [[nodiscard]] static Result<std::unique_ptr<PeerListener>> Open(const std::string& bind_address,
-                                                                  std::string_view shared_secret,
-                                                                  const Clock& clock,
-                                                                  Random& random, PeerTls tls = {});
+  [[nodiscard]] static Result<std::unique_ptr<PeerListener>> Open(
+      const std::string& bind_address, std::string_view shared_secret, const Clock& clock,
+      Random& random, PeerTls tls = {}, const std::vector<std::string>& previous_secrets = {});
   ~PeerListener();
   PeerListener(const PeerListener&) = delete;
   PeerListener& operator=(const PeerListener&) = delete;
@@ -77,7 +76,7 @@ class PeerListener {
   using Strangers = std::list<Stranger>;
 
   PeerListener(std::shared_ptr<EventLoop> loop, UniqueFd socket, std::uint16_t port,
-               std::string_view shared_secret, Random& random, PeerTls tls);
+               PeerSecret secret, Random& random, PeerTls tls);
   void OnAcceptable();
   void Admit(UniqueFd socket);
   [[nodiscard]] Strangers::iterator FirstToGo();
