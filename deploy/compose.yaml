@@ -9,6 +9,9 @@ x-environment: &environment
   INFLUXDB_META_JOIN: meta-1:8091,meta-2:8091,meta-3:8091
   INFLUXDB_META_AUTH_ENABLED: "true"
   INFLUXDB_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?set it to the output of openssl rand -hex 32}
+  # Set only while the secret is being changed; see docs/security.md.
+  INFLUXDB_META_PREVIOUS_SHARED_SECRETS: ${ALMANAC_PREVIOUS_SECRETS:-}
+  INFLUXDB_META_NEW_USER_RIGHTS: none
   # No TLS: the servers publish no port and are reachable only on this project's network.
   INFLUXDB_META_ALLOW_INSECURE: "true"
   # Docker may inject HTTP_PROXY. Requests between nodes must not use it.

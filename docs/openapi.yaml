@@ -32,7 +32,7 @@ paths:
       operationId: execute
       summary: One serialised command, answered once it is committed and applied.
       x-right: authenticated
-      description: Users who are no admins may send CreateDatabase only (403 otherwise).
+      description: A user who is no admin needs the permission of the command (403 otherwise).
       requestBody:
         required: true
         content:
@@ -1762,7 +1762,7 @@ components:
         items:
           enum: [ViewAdmin, ViewChronograf, CreateDatabase, CreateUserAndRole, AddRemoveNode, DropDatabase, DropData,
                  ReadData, WriteData, Rebalance, ManageShard, ManageContinuousQuery, ManageQuery, ManageSubscription,
-                 Monitor, CopyShard, KapacitorAPI, KapacitorConfigAPI]
+                 Monitor, CopyShard, KapacitorAPI, KapacitorConfigAPI, NoPermissions]
     UserChange:
       type: object
       required: [action, user]
@@ -1775,7 +1775,7 @@ components:
             name: {type: string}
             password: {type: string}
             hash: {type: string, description: "A bcrypt hash, used if there is no password."}
-            admin: {type: boolean, description: For create. The default is true unless permissions or roles is present.}
+            admin: {type: boolean, description: "For create. The default is false with permissions or roles, else by new-user-rights."}
             permissions: {$ref: "#/components/schemas/Permissions"}
             roles: {type: array, items: {type: string}, description: For create.}
     RoleChange:

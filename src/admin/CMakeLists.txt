@@ -13,5 +13,5 @@ set_source_files_properties(${embedded_console} PROPERTIES SKIP_UNITY_BUILD_INCL
 almanac_library(admin
   SOURCES ${embedded_console} admin_service.cc console.cc removal_request.cc remove_meta_node.cc
   DEPS almanac almanac_http_client almanac_http_server
-  PRIVATE_DEPS almanac_credentials Boost::json)
+  PRIVATE_DEPS almanac_credentials almanac_http_json Boost::json)
 almanac_test(admin_test SOURCES removal_request_test.cc DEPS almanac_admin)

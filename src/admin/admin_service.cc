@@ -12,6 +12,7 @@
 #include "almanac/meta_client.h"
 #include "base/limits.h"
 #include "base/os/thread.h"
+#include "http/dry_run.h"
 #include "http/error_body.h"
 
 namespace almanac::admin {
@@ -160,6 +161,10 @@ void AdminService::Parts::Route(const ExchangePtr& exchange, const std::string& 
     const std::string scheme = options.metadata.tls.enabled ? "https://" : "http://";
     return ConsoleGateway{*client, clock, scheme + options.metadata.servers.at(0)}.Forward(
         exchange);
+  }
+  if (const Status meant = http::CheckDryRun(exchange->request(), http::DryRunSupport::kNone);
+      !meant) {
+    return Fail(exchange, 400, meant.error().message);
   }
   const auto work = [this, exchange, origin] {
     if (exchange->request().path == "/show") return Show(exchange);

@@ -109,6 +109,19 @@ TEST(Config, PrintedConfigurationIsReadBackUnchanged) {
   EXPECT_EQ(PrintToml(again), PrintToml(config));
 }
 
+TEST(Config, AMistakeInAnAccessKeyIsAnErrorAndNoFallback) {
+  Config config;
+  config.meta.dir = "/x";
+  config.meta.new_user_rights = "None";
+  EXPECT_EQ(Validate(config).error().message,
+            R"(new-user-rights "None" is not one of "admin", "none")");
+  config.meta.new_user_rights = "none";
+  config.meta.previous_shared_secrets = {"old"};
+  EXPECT_TRUE(Validate(config));
+  config.meta.previous_shared_secrets.emplace_back();
+  EXPECT_FALSE(Validate(config));
+}
+
 TEST(Config, ValidationNamesTheRule) {
   Config config;
   EXPECT_EQ(Validate(config).error().message, "Meta.Dir must be specified");

@@ -54,6 +54,8 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_SECRET("meta", "raft-shared-secret", meta.raft_shared_secret),
       ALMANAC_KEY("meta", "allow-insecure", meta.allow_insecure),
       ALMANAC_KEY("meta", "allowed-hosts", meta.allowed_hosts),
+      ALMANAC_KEY("meta", "new-user-rights", meta.new_user_rights),
+      ALMANAC_SECRET("meta", "previous-shared-secrets", meta.previous_shared_secrets),
       ALMANAC_KEY("admin", "enabled", admin.enabled),
       ALMANAC_KEY("admin", "bind-address", admin.bind_address),
       ALMANAC_KEY("shards", "move-grace", shards.move_grace),

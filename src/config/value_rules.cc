@@ -104,6 +104,15 @@ std::optional<ValueProblem> FindValueProblem(std::string_view section, std::stri
     if (wrong == config.meta.join.end()) return std::nullopt;
     return ValueProblem{InQuotes(*wrong) + " is not host:port; write it as \"meta1:8091\""};
   }
+  if (section == "meta" && name == "new-user-rights") {
+    const std::string& rights = config.meta.new_user_rights;
+    if (rights == "admin" || rights == "none") return std::nullopt;
+    return ValueProblem{InQuotes(rights) + R"( is not one of "admin", "none")"};
+  }
+  if (section == "meta" && name == "previous-shared-secrets" &&
+      std::ranges::any_of(config.meta.previous_shared_secrets, &std::string::empty)) {
+    return ValueProblem{"has an empty item, which would admit peers without a secret; remove it"};
+  }
   for (const auto& [key, address] : {std::pair("http-bind-address", &config.meta.http_bind_address),
                                      std::pair("bind-address", &config.meta.bind_address)}) {
     const std::size_t colon = address->rfind(':');

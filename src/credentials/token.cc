@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/text/base64.h"
+#include "base/text/valid_utf8.h"
 
 namespace almanac::credentials {
 namespace {
@@ -98,7 +99,7 @@ std::string SignToken(std::string_view secret, std::string_view username, WallTi
   const json::object claims = {{"exp", expires.unix_nanos / kNanosPerSecond},
                                {"username", username}};
   const std::string part =
-      Segment(R"({"alg":"HS512","typ":"JWT"})") + "." + Segment(json::serialize(claims));
+      Segment(R"({"alg":"HS512","typ":"JWT"})") + "." + Segment(ValidUtf8(json::serialize(claims)));
   return part + "." + Segment(Hmac(::EVP_sha512(), secret, part));
 }
 

@@ -35,6 +35,17 @@
 namespace almanac::apps {
 namespace {
 
+/// The Raft secret under each of previous-shared-secrets.
+std::vector<std::string> PreviousRaftSecrets(const server::Config& config) {
+  std::vector<std::string> secrets;
+  server::Config earlier = config;
+  for (const std::string& secret : config.meta.previous_shared_secrets) {
+    earlier.meta.internal_shared_secret = secret;
+    secrets.push_back(earlier.RaftSecret());
+  }
+  return secrets;
+}
+
 constexpr std::chrono::seconds kDrainTimeout{1};
 constexpr std::chrono::sys_seconds kNoExpiry = std::chrono::sys_seconds::max();
 
@@ -121,7 +132,8 @@ Status MetaServer::Parts::OpenNetwork() {
   if (!for_data_nodes) return tl::unexpected(for_data_nodes.error());
   data_client = std::move(*for_data_nodes);
   auto raft = consensus::raft::PeerListener::Open(config.RaftBindAddress(), config.RaftSecret(),
-                                                  clock, random, {tls.server, tls.peers});
+                                                  clock, random, {tls.server, tls.peers},
+                                                  PreviousRaftSecrets(config));
   if (!raft) return Annotate(raft.error(), "listen for peers");
   listener = std::move(*raft);
   log::Info("Listening on TCP",

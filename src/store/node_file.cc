@@ -12,6 +12,7 @@
 
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "base/text/valid_utf8.h"
 #include "consensus/state_files.h"
 
 namespace almanac::store {
@@ -128,7 +129,7 @@ std::string Format(const NodeIdentity& identity, const json::object& before) {
   for (const auto& [key, value] : before) {
     if (!out.contains(key) && key != kNewOnceWiped) out[key] = value;
   }
-  return json::serialize(out) + "\n";
+  return ValidUtf8(json::serialize(out)) + "\n";
 }
 
 }  // namespace

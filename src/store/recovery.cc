@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 
 #include "base/check.h"
+#include "base/text/valid_utf8.h"
 
 namespace almanac::store {
 namespace {
@@ -113,7 +114,7 @@ Status RecoveryFile::Save(const Recovery& recovery) {
                             {"group_id", model::GroupIdText(recovery.group)},
                             {"log_index", recovery.index.value()},
                             {"term", recovery.term.value()}};
-  return ReplaceFile(files_, directory_, kName, json::serialize(out) + "\n");
+  return ReplaceFile(files_, directory_, kName, ValidUtf8(json::serialize(out)) + "\n");
 }
 
 Status RecoveryFile::Remove() {

@@ -223,7 +223,7 @@ class Auth(unittest.TestCase):
             self.assertEqual(status_of(ask, node, old), 401)
             self.assertEqual(status_of(ask, node, new), 200)
         self.assertEqual(ask.post_user(cluster, new, "change-password", "ann", "x" * 73),
-                         (500, b'{"error":"bcrypt: password length exceeds 72 bytes"}'))
+                         (400, b'{"error":"bcrypt: password length exceeds 72 bytes"}'))
         self.assertEqual(ask.post_user(cluster, new, "delete", "joe")[0], 200)
         cluster.wait_equal()
         for node in cluster.nodes:

@@ -11,10 +11,12 @@ import process_cluster as pc
 from scenario import START
 
 
-class Access(unittest.TestCase):
+class WithDataNode(unittest.TestCase):
+    SETTINGS = kit.SETTINGS
+
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(kit.formed(scenario.Cluster(settings=kit.SETTINGS)))
+        cls.cluster = cls.enterClassContext(kit.formed(scenario.Cluster(settings=cls.SETTINGS)))
         leader = cls.cluster.leader()
         cls.api = kit.Caller(next(node for node in cls.cluster.nodes if node is not leader), "root")
         (cls.node,) = cls.cluster.join_data(1, data_node.Settings(auth=True, meta_secret=kit.INTERNAL))
@@ -38,6 +40,35 @@ class Access(unittest.TestCase):
         pc.wait_for(f"{user} may {wanted!r} on {database}", lambda: self.may(user, database) == wanted, 30)
         return time.monotonic() - began
 
+
+class NewUsersWithoutRights(WithDataNode):
+    SETTINGS = {**kit.SETTINGS, "new-user-rights": "none"}
+
+    def test_chronograf_creates_a_user_and_ticks_one_role(self):
+        self.api.must("role", "create", "readers", permissions={"one": ["ReadData"]})
+        self.api.must("user", "create", "hr", hash=kit.HASH, permissions={"": ["CreateUserAndRole", "ReadData"]})
+        self.cluster.wait_equal()
+        chronograf = kit.Caller(self.api.node, "hr")
+        chronograf.create_as_chronograf("reader", kit.PASSWORD, {})
+        chronograf.must("role", "add-users", "readers", users=["reader"])
+        self.await_access("reader", "one", "r")
+        self.assertEqual(self.may("reader", "two"), "")
+        for statement in ("DROP DATABASE one", "CREATE DATABASE three", "GRANT ALL PRIVILEGES TO reader"):
+            with self.assertRaises(data_node.RequestError, msg=statement) as refused:
+                self.node.query(statement, "one", credentials=("reader", kit.PASSWORD))
+            self.assertEqual(refused.exception.status, 403, statement)
+
+    def test_the_last_admin_cannot_remove_itself(self):
+        self.node.query(f"CREATE USER other WITH PASSWORD '{kit.PASSWORD}'")
+        for statement in ("DROP USER root", "REVOKE ALL PRIVILEGES FROM root"):
+            with self.assertRaisesRegex(data_node.RequestError, "last admin"):
+                self.node.query(statement)
+        with self.assertRaisesRegex(data_node.RequestError, "at most 1024 bytes"):
+            self.node.query(f"CREATE USER {'n' * 1025} WITH PASSWORD 'p'")
+        self.assertTrue(self.api.get("user", "root")["admin"])
+
+
+class Access(WithDataNode):
     def test_a_reader_made_by_chronograf_reads_one_database(self):
         self.api.create_as_chronograf("reader", kit.PASSWORD, {"one": ["ReadData"]})
         self.await_access("reader", "one", "r")

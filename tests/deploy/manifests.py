@@ -81,7 +81,10 @@ def pod_environment(container, fields, secrets):
         if "fieldRef" in source:
             value = fields[source["fieldRef"]["fieldPath"]]
         elif "secretKeyRef" in source:
-            value = secrets[source["secretKeyRef"]["name"]][source["secretKeyRef"]["key"]]
+            reference = source["secretKeyRef"]
+            if reference.get("optional") and reference["key"] not in secrets[reference["name"]]:
+                continue
+            value = secrets[reference["name"]][reference["key"]]
         else:   # A reference must name an earlier variable.
             value = re.sub(r"\$\((\w+)\)", lambda match: environment[match.group(1)], variable["value"])
         environment[variable["name"]] = value

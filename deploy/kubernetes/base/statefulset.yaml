@@ -53,6 +53,11 @@ spec:
             - name: INFLUXDB_META_INTERNAL_SHARED_SECRET
               valueFrom:
                 secretKeyRef: {name: meta, key: internal-shared-secret}
+            # Present only while the secret is being changed; see docs/security.md.
+            - name: INFLUXDB_META_PREVIOUS_SHARED_SECRETS
+              valueFrom:
+                secretKeyRef: {name: meta, key: previous-shared-secrets, optional: true}
+            - {name: INFLUXDB_META_NEW_USER_RIGHTS, value: none}
             # For `kubectl exec meta-0 -- influxd-ctl -auth-type jwt ...`.
             - name: INFLUXD_CTL_SECRET
               valueFrom:

@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_announcements
-  SOURCES announcement.cc announcement_table.cc gossip.cc
+  SOURCES announcement.cc announcement_table.cc gossip.cc secret_marks.cc
   DEPS almanac_store almanac_http_client almanac_server_auth
   PRIVATE_DEPS almanac_http_json)
 almanac_test(announcements_test SOURCES announcement_test.cc announcement_table_test.cc

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "http/dry_run.h"
 #include "http/message.h"
 #include "model/cluster.h"
 #include "server/api/metadata/routes_restores.h"
@@ -29,6 +30,18 @@ const Route* Find(std::string_view method, std::string_view path) {
   return nullptr;
 }
 
+Status CheckParameters(Call& call, Parameters parameters) {
+  using http::DryRunSupport;
+  if (parameters == Parameters::kStrict || parameters == Parameters::kWithDryRun) {
+    if (Status whole = call.form().CheckWhole(); !whole) return whole;
+  }
+  const DryRunSupport support = parameters == Parameters::kWithDryRun ? DryRunSupport::kParameter
+                                : parameters == Parameters::kBinaryBody
+                                    ? DryRunSupport::kNoneBinaryBody
+                                    : DryRunSupport::kNone;
+  return http::CheckDryRun(call.request(), support);
+}
+
 }  // namespace
 
 const std::vector<Route>& Routes() {
@@ -36,7 +49,8 @@ const std::vector<Route>& Routes() {
   constexpr auto kInfo = log::Level::kInfo;
   constexpr auto kDebug = log::Level::kDebug;
   static const std::vector<Route> routes = {
-      {"POST", "/execute", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::Execute},
+      {"POST", "/execute", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::Execute,
+       Parameters::kBinaryBody},
       {"GET", "/", Right::kAuthenticated, WhenClosing::k500, kDebug, routes::Snapshot},
       {"GET", "/lease", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Lease},
       {"GET", "/leases", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::ListLeases},
@@ -47,12 +61,17 @@ const std::vector<Route>& Routes() {
       {"GET", "/shard-map", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShardMap},
       {"GET", "/shard-map/cell", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShardMapCellShards},
-      {"GET", "/events", Right::kMonitor, WhenClosing::k503, kDebug, routes::GetEvents},
+      {"GET", "/events", Right::kMonitor, WhenClosing::k503, kDebug, routes::GetEvents,
+       Parameters::kStrict},
       {"GET", "/backup-extras", Right::kAdmin, WhenClosing::k503, kDebug, routes::GetBackupExtras},
-      {"POST", "/restore", Right::kAdmin, WhenClosing::k503, kInfo, routes::RestoreBackup},
-      {"GET", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ShowRestores},
-      {"POST", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ChangeRestore},
-      {"POST", "/backups", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportBackup},
+      {"POST", "/restore", Right::kAdmin, WhenClosing::k503, kInfo, routes::RestoreBackup,
+       Parameters::kBinaryBody},
+      {"GET", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ShowRestores,
+       Parameters::kStrict},
+      {"POST", "/restores", Right::kAdmin, WhenClosing::k503, kDebug, routes::ChangeRestore,
+       Parameters::kBinaryBody},
+      {"POST", "/backups", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportBackup,
+       Parameters::kStrict},
       {"GET", "/ping", Right::kNone, WhenClosing::kServe, kDebug, routes::Ping},
       {"GET", "/status", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::GetStatus},
       {"GET", "/peers", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Peers},
@@ -73,7 +92,8 @@ const std::vector<Route>& Routes() {
        routes::ConfirmRemoval},
       {"POST", "/announce", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::Announce},
       {"POST", "/readdress", Right::kInternal, WhenClosing::k503, kInfo, routes::Readdress},
-      {"GET", "/show-shards", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowShards},
+      {"GET", "/show-shards", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowShards,
+       Parameters::kStrict},
       {"GET", "/data-nodes", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShowDataNodes},
       {"GET", "/dry-run", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::DryRun},
@@ -87,25 +107,34 @@ const std::vector<Route>& Routes() {
       {"POST", "/truncate-shards", Right::kManageShard, WhenClosing::k503, kInfo,
        routes::TruncateShards},
       {"POST", "/expect-data", Right::kInternal, WhenClosing::k503, kDebug, routes::ExpectData},
-      {"POST", "/move-shard", Right::kCopyShard, WhenClosing::k503, kInfo, routes::MoveShard},
-      {"POST", "/rebalance", Right::kRebalance, WhenClosing::k503, kInfo, routes::Rebalance},
-      {"POST", "/drain", Right::kRebalance, WhenClosing::k503, kInfo, routes::Drain},
-      {"POST", "/heal", Right::kRebalance, WhenClosing::k503, kInfo, routes::Heal},
+      {"POST", "/move-shard", Right::kCopyShard, WhenClosing::k503, kInfo, routes::MoveShard,
+       Parameters::kWithDryRun},
+      {"POST", "/rebalance", Right::kRebalance, WhenClosing::k503, kInfo, routes::Rebalance,
+       Parameters::kWithDryRun},
+      {"POST", "/drain", Right::kRebalance, WhenClosing::k503, kInfo, routes::Drain,
+       Parameters::kWithDryRun},
+      {"POST", "/heal", Right::kRebalance, WhenClosing::k503, kInfo, routes::Heal,
+       Parameters::kWithDryRun},
       {"POST", "/entropy/compare", Right::kManageShard, WhenClosing::k503, kInfo,
-       routes::CompareReplicas},
+       routes::CompareReplicas, Parameters::kWithDryRun},
       {"POST", "/entropy/repair", Right::kManageShard, WhenClosing::k503, kInfo,
-       routes::RepairReplicas},
+       routes::RepairReplicas, Parameters::kWithDryRun},
       {"POST", "/entropy/kill-repair", Right::kManageShard, WhenClosing::k503, kInfo,
-       routes::KillRepair},
-      {"GET", "/jobs", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowJobs},
-      {"POST", "/jobs/pause", Right::kRebalance, WhenClosing::k503, kInfo, routes::PauseJob},
-      {"POST", "/jobs/resume", Right::kRebalance, WhenClosing::k503, kInfo, routes::ResumeJob},
-      {"POST", "/jobs/cancel", Right::kRebalance, WhenClosing::k503, kInfo, routes::CancelJob},
+       routes::KillRepair, Parameters::kWithDryRun},
+      {"GET", "/jobs", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowJobs,
+       Parameters::kStrict},
+      {"POST", "/jobs/pause", Right::kRebalance, WhenClosing::k503, kInfo, routes::PauseJob,
+       Parameters::kWithDryRun},
+      {"POST", "/jobs/resume", Right::kRebalance, WhenClosing::k503, kInfo, routes::ResumeJob,
+       Parameters::kWithDryRun},
+      {"POST", "/jobs/cancel", Right::kRebalance, WhenClosing::k503, kInfo, routes::CancelJob,
+       Parameters::kWithDryRun},
       {"GET", "/copy-shard-status", Right::kAuthenticated, WhenClosing::k503, kDebug,
-       routes::ShowCopies},
-      {"POST", "/kill-copy-shard", Right::kCopyShard, WhenClosing::k503, kInfo, routes::KillCopy},
+       routes::ShowCopies, Parameters::kStrict},
+      {"POST", "/kill-copy-shard", Right::kCopyShard, WhenClosing::k503, kInfo, routes::KillCopy,
+       Parameters::kWithDryRun},
       {"POST", "/node-labels", Right::kAddRemoveNode, WhenClosing::k503, kInfo,
-       routes::ChangeNodeLabels},
+       routes::ChangeNodeLabels, Parameters::kWithDryRun},
       {"GET", "/live", Right::kNone, WhenClosing::kServe, kDebug, routes::Live},
       {"GET", "/ready", Right::kNone, WhenClosing::k503, kDebug, routes::Ready},
       {"GET", "/health", Right::kNone, WhenClosing::kServe, kDebug, routes::GetHealth},
@@ -155,6 +184,7 @@ void Api::Handle(std::shared_ptr<http::Exchange> exchange) {
 
 void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> principal) const {
   if (!principal) {
+    if (route.handle == routes::Announce) routes::NoteRefusedAnnouncement(call, principal.error());
     call->Fail(principal.error());
     return;
   }
@@ -168,6 +198,10 @@ void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> princ
   if (meant && !meant->empty() && !call->IsOfGroup(*meant)) {
     call->Fail(503,
                "not for this server: it is not a member of the cluster that the request names");
+    return;
+  }
+  if (const Status checked = CheckParameters(*call, route.parameters); !checked) {
+    call->Fail(checked.error());
     return;
   }
   route.handle(call);

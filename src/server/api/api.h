@@ -21,6 +21,15 @@ namespace almanac::server {
 /// What a route answers once the server is closing.
 enum class WhenClosing { kServe, k503, k500 };
 
+/// How a route reads its parameters. Unless it is kWithDryRun, a request for a dry run in any
+/// spelling gets 400 (http/dry_run.h).
+enum class Parameters {
+  kAsRecorded,  ///< A malformed pair is dropped, as in the reference.
+  kBinaryBody,  ///< The same; the body is no form.
+  kStrict,      ///< A malformed pair gets 400.
+  kWithDryRun,  ///< Strict, and `dry-run=true` returns a plan.
+};
+
 struct Route {
   std::string_view method;
   std::string_view path;
@@ -28,6 +37,7 @@ struct Route {
   WhenClosing when_closing;
   log::Level log_level;  ///< Of the lines of those who are let in.
   void (*handle)(const CallPtr& call);
+  Parameters parameters = Parameters::kAsRecorded;
 };
 
 /// All routes; a test holds them against the documentation.

@@ -13,6 +13,7 @@
 #include "base/os/thread.h"
 #include "base/random.h"
 #include "server/announcements/announcement_table.h"
+#include "server/api/access/admin_removals.h"
 #include "server/api/expected_nodes.h"
 #include "server/api/shared_question.h"
 #include "server/auth/authenticator.h"
@@ -64,6 +65,8 @@ struct ReadServices {
 struct AccessServices {
   Authenticator& auth;
   PasswordChecks& passwords;
+  bool are_new_users_admins = true;  ///< new-user-rights
+  bool retention_autocreate = true;
 };
 
 /// What data nodes are asked for, and what they ask for.
@@ -117,6 +120,7 @@ struct ApiContext {
   std::string version;  ///< 1.8.11-almanac0.1.0
   std::string scheme;   ///< http or https: this node's own.
   std::shared_ptr<ExpectedNodes> expected_nodes = std::make_shared<ExpectedNodes>();
+  std::shared_ptr<AdminRemovals> admin_removals = std::make_shared<AdminRemovals>();
 };
 
 }  // namespace almanac::server

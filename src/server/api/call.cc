@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "base/text/valid_utf8.h"
 #include "http/error_body.h"
 #include "http/error_kind.h"
 #include "http/gzip.h"
@@ -146,6 +147,8 @@ http::Response Call::Start(int status, std::string_view content_type) const {
 }
 
 void Call::Reply(int status, std::string_view content_type, std::string body) {
+  // Names may hold any bytes, and JSON may not.
+  if (content_type == "application/json") body = ValidUtf8(std::move(body));
   http::Response response = Start(status, content_type);
   if (status == 200 && WantsGzip()) {
     response.headers.Set("Content-Encoding", "gzip");

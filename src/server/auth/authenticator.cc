@@ -105,10 +105,28 @@ void Authenticator::Authenticate(const http::Request& request, Right right,
   }
 }
 
+const std::string& Authenticator::InternalSecretOf(
+    const credentials::UnverifiedToken& token) const {
+  const WallTime now = clock_.WallNow();
+  for (const std::string& secret : settings_.previous_secrets) {
+    if (token.Verify(secret, now) || token.IsUntimely(secret, now)) return secret;
+  }
+  return settings_.internal_secret;
+}
+
+bool Authenticator::IsSignedWithPreviousSecret(const http::Request& request) const {
+  if (settings_.previous_secrets.empty()) return false;
+  const PresentedCredentials presented = ParseCredentials(request);
+  const auto* bearer = std::get_if<BearerCredentials>(&presented);
+  if (bearer == nullptr) return false;
+  const auto token = credentials::UnverifiedToken::Parse(bearer->token);
+  return token && token->username() == "" && InternalSecretOf(*token) != settings_.internal_secret;
+}
+
 bool Authenticator::IsInternalToken(std::string_view text) const {
   const auto token = credentials::UnverifiedToken::Parse(text);
   return token && token->username() == "" &&
-         token->Verify(settings_.internal_secret, clock_.WallNow()).has_value();
+         token->Verify(InternalSecretOf(*token), clock_.WallNow()).has_value();
 }
 
 Result<Principal> Authenticator::CheckToken(std::string_view text,
@@ -118,7 +136,7 @@ Result<Principal> Authenticator::CheckToken(std::string_view text,
   if (!token->username()) return Refuse("username in token must be a string");
   const bool is_internal = token->username()->empty();
   if (!is_internal && settings_.shared_secret.empty()) return Refuse("bearer auth disabled");
-  const std::string& secret = is_internal ? settings_.internal_secret : settings_.shared_secret;
+  const std::string& secret = is_internal ? InternalSecretOf(*token) : settings_.shared_secret;
   const WallTime now = clock_.WallNow();
   if (const Status verified = token->Verify(secret, now); !verified) {
     // Users' tokens run out every day.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "credentials/token.h"
 #include "http/message.h"
 #include "server/auth/password_checks.h"
 #include "server/auth/principal.h"
@@ -27,6 +28,8 @@ struct AuthSettings {
   std::string internal_secret;  ///< Of the nodes' tokens.
   /// Hosts by which this server is called, besides its addresses and localhost.
   std::vector<std::string> names = {};
+  /// Further values of `internal_secret` that are accepted.
+  std::vector<std::string> previous_secrets = {};
 };
 
 /// Everything around it, borrowed for its life.
@@ -55,7 +58,13 @@ class Authenticator {
   /// runs once: inside this call unless a password must be checked, then on a worker.
   void Admit(const http::Request& request, Right right, AdmitDone done);
 
+  /// Whether the request has a cluster token of a previous secret, even with authentication off.
+  [[nodiscard]] bool IsSignedWithPreviousSecret(const http::Request& request) const;
+
  private:
+  /// The accepted secret that signed this cluster token, or else the current one.
+  [[nodiscard]] const std::string& InternalSecretOf(
+      const credentials::UnverifiedToken& token) const;
   void Authenticate(const http::Request& request, Right right, const model::Cluster& cluster,
                     AdmitDone done) const;
   [[nodiscard]] Result<Principal> CheckToken(std::string_view text,

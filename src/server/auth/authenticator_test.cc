@@ -104,6 +104,20 @@ TEST_F(AuthenticatorTest, SwitchedOffEverybodyIsAnybody) {
   EXPECT_EQ(Admit("", Right::kAddRemoveNodeHere, false).error().code, ErrorCode::kDenied);
 }
 
+TEST_F(AuthenticatorTest, PreviousSecretsSignClusterTokensOnly) {
+  Use({true, "shared", "internal", {}, {"older", "old"}});
+  EXPECT_TRUE(Admit(Bearer("old", ""), Right::kInternal));
+  SetUsers({MakeUser("ann", true)});
+  for (const std::string secret : {"internal", "older", "old"}) {
+    EXPECT_TRUE(Admit(Bearer(secret, ""), Right::kInternal)) << secret;
+    EXPECT_EQ(Refusal(Bearer(secret, "ann")).code, ErrorCode::kUnauthenticated) << secret;
+    http::Request request;
+    request.headers.Set("Authorization", Bearer(secret, ""));
+    EXPECT_EQ(auth_->IsSignedWithPreviousSecret(request), secret != "internal");
+  }
+  EXPECT_EQ(Refusal(Bearer("other", "")).code, ErrorCode::kUnauthenticated);
+}
+
 TEST_F(AuthenticatorTest, SwitchedOffWebPagesOfOthersAreRefused) {
   Use({false, "shared", "internal", {"meta1"}});
   const auto is_let_in = [&](const http::Headers& headers, Right right) {

@@ -4,6 +4,7 @@
 
 #include "model/events/event.h"
 #include "model/restores.h"
+#include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"
 
@@ -38,6 +39,19 @@ std::vector<IdleRestore> IdleRestores(const model::Cluster& cluster, WallTime no
   return idle;
 }
 
+void GatherSecretUse(const HealthSources& sources, const model::Cluster& cluster,
+                     HealthFacts* facts) {
+  const std::vector<Announcement> live = sources.announcements.All();
+  const model::PublicState& state = cluster.public_state();
+  for (const auto* nodes : {&state.meta_nodes->nodes, &state.data_nodes->nodes}) {
+    for (const model::Node& node : *nodes) {
+      const SecretUse use = SecretUseOf(node.tcp_address, live);
+      if (use == SecretUse::kPrevious) facts->nodes_on_previous_secret.push_back(node.http_address);
+      if (use == SecretUse::kRefused) facts->refused_nodes.push_back(node.http_address);
+    }
+  }
+}
+
 }  // namespace
 
 HealthFacts GatherHealth(const HealthSources& sources) {
@@ -64,6 +78,7 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.is_directory_gone = sources.is_directory_gone();
   facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
+  GatherSecretUse(sources, *view->cluster, &facts);
   facts.census = sources.census.report();
   facts.idle_restores = IdleRestores(*view->cluster, sources.clock.WallNow());
   return facts;

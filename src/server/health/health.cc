@@ -152,6 +152,19 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
                     "new features are off: " + facts.upgrade_blockers,
                     "run the new version of influxd-meta on every member, or remove the member"});
   }
+  if (!facts.nodes_on_previous_secret.empty()) {
+    out->push_back({Verdict::kDegraded, "previous-secret",
+                    "a secret of previous-shared-secrets is still used by " +
+                        Join(facts.nodes_on_previous_secret),
+                    "restart these nodes with the new secret before you remove the old one"});
+  }
+  if (!facts.refused_nodes.empty()) {
+    out->push_back({Verdict::kDegraded, "token-refused",
+                    "the cluster token is missing or refused in announcements from " +
+                        Join(facts.refused_nodes),
+                    "give these nodes the servers' internal-shared-secret (on a data node: "
+                    "meta-auth-enabled and meta-internal-shared-secret), and check their clocks"});
+  }
   if (!facts.silent_nodes.empty()) {
     out->push_back(
         {Verdict::kDegraded, "silent-nodes",

@@ -64,6 +64,9 @@ struct HealthFacts {
   bool is_directory_gone = false;  ///< Deleted, or replaced by a copy.
   /// Nodes of the metadata that have not said a word for announcement-expiration.
   std::vector<std::string> silent_nodes;
+  /// Nodes whose latest announcement was signed with one of previous-shared-secrets, or refused.
+  std::vector<std::string> nodes_on_previous_secret;
+  std::vector<std::string> refused_nodes;
   std::string upgrade_blockers;  ///< The members that keep the feature level from rising.
   std::shared_ptr<const CensusReport> census;  ///< May be null.
   std::vector<IdleRestore> idle_restores;

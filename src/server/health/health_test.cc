@@ -88,6 +88,9 @@ TEST(Health, EachReasonHasItsVerdictAndAdvice) {
       {"apply-behind", [](auto* f) { f->raft->applied = LogIndex(1); }, Verdict::kDegraded, true},
       {"snapshot-failing", [](auto* f) { f->is_snapshot_failing = true; }, Verdict::kDegraded,
        true},
+      {"previous-secret", [](auto* f) { f->nodes_on_previous_secret = {"d:8086"}; },
+       Verdict::kDegraded, true},
+      {"token-refused", [](auto* f) { f->refused_nodes = {"d:8086"}; }, Verdict::kDegraded, true},
       {"silent-nodes", [](auto* f) { f->silent_nodes = {"d:8086"}; }, Verdict::kDegraded, true},
   };
   for (const Case& each : cases) {

@@ -13,6 +13,8 @@
 #include <prometheus/text_serializer.h>
 
 #include "base/log_queue.h"
+#include "base/text/valid_utf8.h"
+#include "model/events/event.h"
 #include "model/restores.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
@@ -33,6 +35,15 @@ std::uint64_t Lag(LogIndex ahead, LogIndex behind) {
   return ahead.value() - std::min(ahead.value(), behind.value());
 }
 
+/// Prometheus rejects a whole scrape for one invalid byte. Escapes keep different values apart.
+Labels WithValidText(Labels labels) {
+  for (auto& label : labels) {
+    if (ValidUtf8Bytes(label.value) < label.value.size())
+      label.value = model::EventText(label.value);
+  }
+  return labels;
+}
+
 /// Families in the order in which they are begun; a value belongs to the one begun last.
 class Families {
  public:
@@ -45,12 +56,12 @@ class Families {
   void Value(double value, Labels labels = {}) {
     prometheus::MetricFamily& family = families_.back();
     prometheus::ClientMetric& metric = family.metric.emplace_back();
-    metric.label = std::move(labels);
+    metric.label = WithValidText(std::move(labels));
     (family.type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
   }
   void Values(const DurationHistogram& histogram, Labels labels = {}) {
     prometheus::ClientMetric& metric = families_.back().metric.emplace_back();
-    metric.label = std::move(labels);
+    metric.label = WithValidText(std::move(labels));
     std::uint64_t seen = 0;
     const auto counts = histogram.counts();
     for (std::size_t i = 0; i < counts.size(); ++i) {

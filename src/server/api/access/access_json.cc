@@ -8,35 +8,22 @@
 
 #include <boost/json.hpp>
 
-#include "base/text/utf8.h"
-
 namespace almanac::server {
 namespace {
 
-/// The protocol allows any bytes in a name, and JSON does not.
-std::string JsonName(std::string_view name) {
-  std::string valid;
-  while (!name.empty()) {
-    const std::size_t bytes = Utf8CharacterBytes(name);
-    valid.append(bytes != 0 ? name.substr(0, bytes) : std::string_view("\uFFFD"));
-    name.remove_prefix(bytes != 0 ? bytes : 1);
-  }
-  return valid;
-}
-
 boost::json::object GranteeJson(const model::Grantee& grantee) {
   boost::json::object object;
-  object["name"] = JsonName(grantee.name);
+  object["name"] = grantee.name;
   boost::json::object scopes;
   for (const model::ScopedPermissions& scope : grantee.permissions) {
-    boost::json::array& names = scopes[JsonName(scope.database)].emplace_array();
+    boost::json::array& names = scopes[scope.database].emplace_array();
     for (const std::string_view name : model::PermissionNames(scope.bits)) {
       names.emplace_back(std::string(name));
     }
   }
   if (!scopes.empty()) object["permissions"] = std::move(scopes);
   boost::json::array roles;
-  for (const std::string& role : grantee.roles) roles.emplace_back(JsonName(role));
+  for (const std::string& role : grantee.roles) roles.emplace_back(role);
   if (!roles.empty()) object["roles"] = std::move(roles);
   return object;
 }
@@ -80,7 +67,7 @@ std::string RolesJson(const model::Cluster& cluster, std::string_view name) {
   std::map<std::string_view, boost::json::array> members;
   access.accounts.ForEach([&](const model::Grantee& account) {
     for (const std::string& role : account.roles) {
-      if (name.empty() || role == name) members[role].emplace_back(JsonName(account.name));
+      if (name.empty() || role == name) members[role].emplace_back(account.name);
     }
   });
   ListText list("roles");

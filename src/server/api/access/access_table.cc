@@ -8,6 +8,8 @@
 #include <variant>
 
 #include "base/limits.h"
+#include "model/apply/retention_rules.h"
+#include "model/barrier_database.h"
 #include "model/commands.h"
 #include "model/lookups.h"
 #include "server/api/api.h"
@@ -105,20 +107,48 @@ constexpr std::array kCommandRows = {
 /// Names and times take less. Larger ones, which every member has to store, would keep others out.
 constexpr std::size_t kUsersCommandMax = 64 * limits::kKiB;
 
-/// Whether a user who lacks the row's permission cluster-wide may still send this command.
-bool IsAllowedOnItsDatabase(const Principal& principal, const CommandRow& row,
-                            std::string_view body, const model::Cluster& cluster) {
+/// CreateDatabase for an existing database adds a missing policy, and makes it the default.
+bool ChangesExistingDatabase(const model::CreateDatabase& command, const model::Cluster& cluster,
+                             bool retention_autocreate) {
+  const model::Database* database = cluster.public_state().databases.Find(command.name);
+  if (database == nullptr || (!command.retention_policy && !retention_autocreate)) return false;
+  const std::string policy = command.retention_policy ? command.retention_policy->name : "autogen";
+  return database->retention_policies.Find(policy) == nullptr;
+}
+
+bool ShortensRetention(const model::UpdateRetentionPolicy& command, const model::Cluster& cluster) {
+  const model::Database* database = cluster.public_state().databases.Find(command.database);
+  if (database == nullptr) return false;
+  const model::RetentionPolicy* policy =
+      model::FindRetentionPolicyOrDefault(*database, command.name);
+  return policy != nullptr &&
+         model::IsShorterDuration(command.duration.value_or(0), policy->duration);
+}
+
+/// For a user who is no admin, and a row that names a database.
+Status CheckOnItsDatabase(const Principal& principal, const CommandRow& row,
+                          const model::Command& command, const model::Cluster& cluster,
+                          bool retention_autocreate) {
   const model::Access& access = cluster.private_state().access;
   const model::User* user = model::FindUser(cluster, principal.user);
-  const std::optional<model::Permission> permission = PermissionOf(row.right);
-  if (user == nullptr || !permission || row.database == nullptr) return false;
-  if (row.type == model::CreateDatabase::kType) {
-    const model::Grantee* account = access.accounts.Find(user->name);
-    if (account == nullptr || !account->is_restricted) return true;
+  const std::string database = row.database(command);
+  // Shard jobs rely on their barrier databases.
+  if (user == nullptr || model::IsBarrierDatabase(database)) {
+    return CheckRight(principal, Right::kAdmin);
   }
-  const auto command = wire::DecodeCommand(body, wire::Source::kClient);
-  return command &&
-         (model::HeldOn(access, *user, row.database(*command)) & model::BitOf(*permission)) != 0;
+  Principal on_database = principal;
+  on_database.permissions = model::HeldOn(access, *user, database);
+  if (const auto* create = std::get_if<model::CreateDatabase>(&command)) {
+    const model::Grantee* account = access.accounts.Find(user->name);
+    const bool may_create = account == nullptr || !account->is_restricted;
+    if (may_create && !ChangesExistingDatabase(*create, cluster, retention_autocreate)) return {};
+  }
+  Status allowed = CheckRight(on_database, row.right);
+  const auto* update = std::get_if<model::UpdateRetentionPolicy>(&command);
+  if (!allowed || update == nullptr || !ShortensRetention(*update, cluster)) return allowed;
+  allowed = CheckRight(on_database, Right::kDropDatabase);
+  if (!allowed) allowed.error().message += ", because a shorter duration deletes points";
+  return allowed;
 }
 
 }  // namespace
@@ -149,7 +179,8 @@ Right RightOfAdminRoute(std::string_view method, std::string_view path) {
   return Right::kAdmin;
 }
 
-Status CheckCommand(const Principal& principal, std::string_view body, const store::Store& store) {
+Status CheckCommand(const Principal& principal, std::string_view body, const store::Store& store,
+                    bool retention_autocreate) {
   Status is_admin = CheckRight(principal, Right::kAdmin);
   if (is_admin || principal.kind != PrincipalKind::kUser) return is_admin;
   // The body of a command that is refused anyway is not decoded: that can cost a GiB.
@@ -157,9 +188,11 @@ Status CheckCommand(const Principal& principal, std::string_view body, const sto
   if (!type) return {};
   const auto* row = std::ranges::find(kCommandRows, *type, &CommandRow::type);
   if (row == kCommandRows.end() || body.size() > kUsersCommandMax) return is_admin;
-  Status allowed = CheckRight(principal, row->right);
-  if (!allowed && IsAllowedOnItsDatabase(principal, *row, body, *store.view()->cluster)) return {};
-  return allowed;
+  if (row->database == nullptr) return CheckRight(principal, row->right);
+  const auto command = wire::DecodeCommand(body, wire::Source::kClient);
+  if (!command) return {};
+  return CheckOnItsDatabase(principal, *row, *command, *store.view()->cluster,
+                            retention_autocreate);
 }
 
 }  // namespace almanac::server

@@ -16,6 +16,7 @@
 #include "model/lookups.h"
 #include "server/api/access/access_json.h"
 #include "server/api/access/access_table.h"
+#include "server/api/access/command_guards.h"
 #include "server/api/access/user_operation.h"
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
@@ -67,6 +68,12 @@ bool ChangesMembers(AccessAction action) {
   return action == AccessAction::kAddRoleUsers || action == AccessAction::kRemoveRoleUsers;
 }
 
+/// A "create" of a user that says nothing about its rights.
+bool IsBareCreation(AccessAction action, const UserOperation::Subject& subject) {
+  return action == AccessAction::kCreateUser && !subject.admin && !subject.permissions &&
+         !subject.members;
+}
+
 /// Takes only the fields that the action uses.
 ChangeAccess CommandOf(const CallPtr& call, AccessAction action,
                        const UserOperation::Subject& subject) {
@@ -81,9 +88,13 @@ ChangeAccess CommandOf(const CallPtr& call, AccessAction action,
   if (subject.members && (IsCreation(action) || ChangesMembers(action))) {
     command.members = *subject.members;
   }
-  // A bare "create" makes an admin, as recorded.
-  command.admin = action == AccessAction::kCreateUser &&
-                  subject.admin.value_or(!subject.permissions && !subject.members);
+  const ApiContext& context = call->context();
+  if (IsBareCreation(action, subject)) {
+    command.admin =
+        context.access.are_new_users_admins || !context.store.view()->cluster->admin_user_exists();
+  } else {
+    command.admin = action == AccessAction::kCreateUser && subject.admin.value_or(false);
+  }
   return command;
 }
 
@@ -118,10 +129,11 @@ std::string FindIgnoredField(const UserOperation& operation, const UserOperation
   if (const std::string_view field = FindUnusedField(command.action, subject); !field.empty()) {
     return operation.action + " does not take \"" + std::string(field) + "\"; nothing was changed";
   }
-  if (!command.admin || subject.admin || !operation.further_key) return "";
+  if (!IsBareCreation(command.action, subject) || !operation.further_key) return "";
   return "the key \"" + *operation.further_key +
-         R"(" is unknown, misplaced or null, so this would create an admin; correct it, or set )"
-         R"("admin" in "user" to true or false)";
+         "\" is unknown, misplaced or null, so this would create " +
+         (command.admin ? "an admin" : "a user without permissions") +
+         R"(; correct it, or set "admin" in "user" to true or false)";
 }
 
 /// What is wrong with a change to a user as far as this server can tell; empty: nothing.
@@ -208,6 +220,13 @@ std::optional<model::Command> ReleasedForm(const ChangeAccess& command) {
   return std::nullopt;
 }
 
+/// Whether the change ends the admin status of its user, if that is an admin.
+bool RemovesAdmin(const ChangeAccess& command) {
+  return command.action == AccessAction::kDeleteUser ||
+         (command.action == AccessAction::kRemoveUserPermissions &&
+          !model::Union(command.permissions, {}).empty());
+}
+
 void ProposeChange(const CallPtr& call, const ChangeAccess& command) {
   store::Store& store = call->context().store;
   // The released commands name no actor. Only a caller who needs no further check may use them.
@@ -218,8 +237,15 @@ void ProposeChange(const CallPtr& call, const ChangeAccess& command) {
   if (is_trusted && store.view()->cluster->feature_level() < ChangeAccess::kLevel) {
     released = ReleasedForm(command);
   }
+  // The state machine keeps the last admin too, but cannot see removals on their way to /execute.
+  AdminRemovals::Removal removal;
+  if (is_trusted && RemovesAdmin(command)) {
+    removal = call->context().admin_removals->Begin(store, command.name);
+    const bool is_exempt = command.action == AccessAction::kDeleteUser && command.actor.empty();
+    if (removal.leaves_no_admin && !is_exempt) return call->Fail(400, model::text::kLastAdmin);
+  }
   store.ExecuteOwn(released.value_or(command), call->origin(),
-                   [call, command](const Result<store::Executed>& executed) {
+                   [call, command, hold = removal.hold](const Result<store::Executed>& executed) {
                      AnswerChange(call, command, executed);
                    });
 }
@@ -235,7 +261,8 @@ void OrderUserChange(const CallPtr& call, const ChangeAccess& command,
       ChangeAccess with_hash = command;
       with_hash.hash = std::move(*hash);
       ProposeChange(call, with_hash);
-    } else if (hash.error().code == ErrorCode::kExhausted) {
+    } else if (hash.error().code == ErrorCode::kExhausted ||
+               hash.error().code == ErrorCode::kInvalid) {
       call->Fail(hash.error());
     } else {
       call->Fail(500, hash.error().message);
@@ -277,6 +304,9 @@ void ChangeUser(const CallPtr& call) {
   }
   if (!action) return call->Fail(400, "invalid action: " + parsed->action);
   if (!user) return call->Fail(400, "invalid user");
+  if (const Status fits = CheckNewName("user", user->name); !fits && IsCreation(*action)) {
+    return call->Fail(400, fits.error().message);
+  }
   const ChangeAccess command = CommandOf(call, *action, *user);
   if (const std::string ignored = FindIgnoredField(*parsed, *user, command); !ignored.empty()) {
     return call->Fail(400, ignored);

@@ -43,6 +43,7 @@ Result<model::Permissions> ReadPermissionMap(const json::value& value) {
     if (!names) return tl::unexpected(names.error());
     model::PermissionBits bits = 0;
     for (const std::string& name : *names) {
+      if (name == "NoPermissions") continue;  // Chronograf offers it beside the real ones.
       const std::optional<model::Permission> permission = model::ParsePermission(name);
       if (!permission) {
         return Fail(ErrorCode::kInvalid, "unknown permission \"" + name + "\"; use one of " +

@@ -43,7 +43,6 @@ Result<std::int64_t> ParseSince(const std::string& text, WallTime now) {
 
 Result<EventQuery> ParseEventQuery(Call& call) {
   const http::Form& form = call.form();
-  if (const Status whole = form.CheckWhole(); !whole) return tl::unexpected(whole.error());
   EventQuery query;
   const auto after = ParseUnsigned(form.Get("after").value_or("0"));
   if (!after) return Fail(ErrorCode::kInvalid, "after must be the id of an event, or 0");

@@ -9,9 +9,11 @@
 #include "base/limits.h"
 #include "model/commands.h"
 #include "server/api/access/access_table.h"
+#include "server/api/access/command_guards.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/stall_guard.h"
+#include "server/failover/data_node_requests.h"
 #include "store/apply_cost.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"
@@ -44,17 +46,27 @@ void Answer(const CallPtr& call, const Result<store::Executed>& executed) {
   }
 }
 
+/// A data node retries every status but 200, and shows its user only the error of a Response.
+void RefuseCommand(const CallPtr& call, const Error& error) {
+  if (error.code != ErrorCode::kRejected) return call->Fail(error);
+  if (!IsDataNode(call->request())) return call->Fail(400, error.message);
+  Answer(call, store::Executed{MetaIndex(), model::Rejected(error.message)});
+}
+
 void DecodeAndPropose(const CallPtr& call) {
-  if (const Status may =
-          CheckCommand(call->principal(), call->request().body, call->context().store);
+  const ApiContext& context = call->context();
+  if (const Status may = CheckCommand(call->principal(), call->request().body, context.store,
+                                      context.access.retention_autocreate);
       !may) {
     call->Fail(may.error());
     return;
   }
+  const auto hold = GuardCommand(*call);
+  if (!hold) return RefuseCommand(call, hold.error());
   const StallGuard guard(call);
-  call->context().store.Execute(
+  context.store.Execute(
       call->request().body, OriginOfCommand(*call),
-      [call, guard](Result<store::Executed> executed) {
+      [call, guard, held = *hold](Result<store::Executed> executed) {
         if (!guard.Claim()) return;
         // The raft loop has more to do than to write answers.
         http::Loop& loop = call->exchange().loop();

@@ -6,7 +6,9 @@
 #include <limits>
 #include <utility>
 
+#include "base/limits.h"
 #include "server/announcements/announcement.h"
+#include "server/announcements/secret_marks.h"
 #include "server/api/access/access_table.h"
 #include "server/api/routes.h"
 
@@ -55,6 +57,9 @@ void Announce(const CallPtr& call) {
   if (const auto written = request->own.time) {
     ToOwnClock(*written, call->context().clock.WallNow(), &request->heard);
   }
+  if (call->context().access.auth.IsSignedWithPreviousSecret(call->request())) {
+    request->own.status = kPreviousSecretStatus;
+  }
   AnnouncementTable& table = call->context().observed.announcements;
   if (const Status heard = table.Hear(std::move(request->own)); !heard) {
     call->Fail(heard.error());
@@ -63,6 +68,25 @@ void Announce(const CallPtr& call) {
   // Hearsay counts from nodes of the cluster only: it can speak for anybody.
   if (call->principal().is_internal()) table.Merge(std::move(request->heard));
   call->Empty(204);
+}
+
+void NoteRefusedAnnouncement(const CallPtr& call, const Error& refusal) {
+  // Bounds the work for an unauthenticated caller; the gossip of 200 nodes fits.
+  constexpr std::size_t kRefusedBodyBytesMax = 64 * limits::kKiB;
+  // kInvalid: the token is wrong, and there is no admin user yet.
+  const bool is_credential =
+      refusal.code == ErrorCode::kUnauthenticated || refusal.code == ErrorCode::kInvalid;
+  if (!is_credential || call->request().body.size() > kRefusedBodyBytesMax) return;
+  const auto request = ParseAnnounceRequest(call->request().body);
+  if (!request) return;
+  const std::string& address = request->own.tcp_address;
+  const auto view = call->context().store.view();
+  const model::PublicState& state = view->cluster->public_state();
+  const auto is_sender = [&](const model::Node& node) { return node.tcp_address == address; };
+  if (std::ranges::any_of(state.data_nodes->nodes, is_sender) ||
+      std::ranges::any_of(state.meta_nodes->nodes, is_sender)) {
+    static_cast<void>(call->context().observed.announcements.Hear(RefusalMark(address)));
+  }
 }
 
 }  // namespace almanac::server::routes

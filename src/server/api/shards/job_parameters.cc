@@ -38,10 +38,7 @@ bool IsLabelText(std::string_view text) {
 }  // namespace
 
 JobParameters::JobParameters(CallPtr call)
-    : call_(std::move(call)), cluster_(call_->context().store.view()->cluster) {
-  // The dropped parameter may be `dry-run`.
-  if (const Status whole = call_->form().CheckWhole(); !whole) Reject(whole.error().message);
-}
+    : call_(std::move(call)), cluster_(call_->context().store.view()->cluster) {}
 
 void JobParameters::Reject(std::string message) {
   if (!error_) error_ = std::move(message);

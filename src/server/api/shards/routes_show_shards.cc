@@ -28,7 +28,6 @@ bool HasListedPolicy(const model::PublicState& state, const ShardSelection& list
 
 /// A filter that names nothing is an error: an empty list would hide a typing mistake.
 Result<ShardSelection> ReadListing(const CallPtr& call) {
-  if (const Status whole = call->form().CheckWhole(); !whole) return tl::unexpected(whole.error());
   const auto view = call->context().store.view();
   const model::PublicState& state = view->cluster->public_state();
   ShardSelection listing{.now = call->context().clock.WallNow(),

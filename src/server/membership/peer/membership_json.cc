@@ -6,6 +6,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/text/valid_utf8.h"
 #include "http/json.h"
 #include "model/group_id.h"
 
@@ -13,6 +14,8 @@ namespace almanac::server {
 namespace {
 
 namespace json = boost::json;
+
+std::string PeerJsonText(const json::object& object) { return ValidUtf8(json::serialize(object)); }
 
 constexpr std::size_t kMembersMax = 1000;
 
@@ -94,11 +97,11 @@ std::optional<EnlistStep> ParseStep(const json::object& object) {
 }  // namespace
 
 std::string FormatEnlistRequest(const EnlistRequest& request) {
-  return json::serialize(json::object{{"group_id", model::GroupIdText(request.group)},
-                                      {"raft_id", request.raft_id.value()},
-                                      {"members", MemberArray(request.members)},
-                                      {"step", StepName(request.step)},
-                                      {"node_id", request.node_id.value()}});
+  return PeerJsonText(json::object{{"group_id", model::GroupIdText(request.group)},
+                                   {"raft_id", request.raft_id.value()},
+                                   {"members", MemberArray(request.members)},
+                                   {"step", StepName(request.step)},
+                                   {"node_id", request.node_id.value()}});
 }
 
 Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
@@ -126,7 +129,7 @@ Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
 }
 
 std::string FormatMembers(const std::vector<MemberAddress>& members) {
-  return json::serialize(json::object{{"members", MemberArray(members)}});
+  return PeerJsonText(json::object{{"members", MemberArray(members)}});
 }
 
 Result<std::vector<MemberAddress>> ParseMembers(std::string_view text) {
@@ -138,7 +141,7 @@ Result<std::vector<MemberAddress>> ParseMembers(std::string_view text) {
 std::string FormatReaddressRequest(const ReaddressRequest& request) {
   json::object object = MemberObject(request.member);
   object["group_id"] = model::GroupIdText(request.group);
-  return json::serialize(object);
+  return PeerJsonText(object);
 }
 
 Result<ReaddressRequest> ParseReaddressRequest(std::string_view text) {
@@ -153,9 +156,9 @@ Result<ReaddressRequest> ParseReaddressRequest(std::string_view text) {
 }
 
 std::string FormatConfirmRemovalRequest(const ConfirmRemovalRequest& request) {
-  return json::serialize(json::object{{"group_id", model::GroupIdText(request.group)},
-                                      {"raft_id", request.raft_id.value()},
-                                      {"voter_address", request.voter_address}});
+  return PeerJsonText(json::object{{"group_id", model::GroupIdText(request.group)},
+                                   {"raft_id", request.raft_id.value()},
+                                   {"voter_address", request.voter_address}});
 }
 
 Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) {
