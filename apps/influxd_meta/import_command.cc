@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -72,8 +73,9 @@ Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::Meta
   const auto is_refused = [&backup] {
     return !backup && backup.error().code == ErrorCode::kUnauthenticated;
   };
-  if (!is_refused() || !credential->verbatim) return backup;
-  backup = read_with(*credential->verbatim);
+  const std::optional<std::string> verbatim = credential->verbatim;
+  if (!is_refused() || !verbatim) return backup;
+  backup = read_with(*verbatim);
   if (!is_refused()) environment.caller.Tell("warning: " + credentials::VerbatimWarning(file));
   return backup;
 }
