@@ -965,6 +965,43 @@ paths:
                 <<: *planning
                 node: *data-node
       responses: *plan
+  /strays:
+    get:
+      operationId: listStrays
+      summary: Asks every data node for the copies that it holds but does not own, and lists up to 10,000.
+      x-right: authenticated
+      responses:
+        "200":
+          description: As this server sees it.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/UnownedCopies"}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /strays/merge:
+    post:
+      operationId: mergeStrays
+      summary: Starts a job that merges stray copies on `node` into the owners, and deletes them.
+      x-right: manage-shard
+      requestBody: &strays
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [node]
+              properties:
+                <<: *planning
+                node: *data-node
+                shards: {type: string, description: "Shard ids, separated by commas. Without it, every stray copy of the node."}
+      responses: *plan
+  /strays/delete:
+    post:
+      operationId: deleteStrays
+      summary: Starts a job that deletes stray copies on `node` without a merge. Needs feature level 5.
+      x-right: manage-shard
+      requestBody: *strays
+      responses: *plan
   /entropy/compare:
     post:
       operationId: compareReplicas
@@ -1332,7 +1369,7 @@ components:
       type: object
       required: [kind, dry-run, job, started-earlier, move-count, bytes, omitted-count, refusal-count, moves, refusals, warnings, nodes]
       properties:
-        kind: {enum: [move, rebalance, drain, heal, repair, compare]}
+        kind: {enum: [move, rebalance, drain, heal, repair, compare, remove]}
         dry-run: {type: boolean}
         job: {type: [integer, "null"], description: Null for an empty plan and for a dry run of a new job.}
         started-earlier: {type: boolean, description: "The job is that of an earlier request: one with the same id, or a drain of the same node."}
@@ -1346,7 +1383,7 @@ components:
             type: object
             required: [action, shard, database, policy, src, dest, replaces, bytes, reason]
             properties: &planned-move
-              action: {enum: [move, copy, replace, drop, repair, compare, retire]}
+              action: {enum: [move, copy, replace, drop, repair, compare, retire, erase]}
               shard: {type: integer}
               database: {type: string}
               policy: {type: string}
@@ -1423,7 +1460,28 @@ components:
     NodeLabels:
       type: object
       required: [node, dry-run, labels]
-      properties: {node: {type: integer}, dry-run: {type: boolean}, labels: {type: object}}
+      properties: {node: {type: integer}, dry-run: {type: boolean}, labels: {type: object}, warning: {type: string}}
+      additionalProperties: false
+    UnownedCopies:
+      type: object
+      required: [total, copies, unlisted-nodes]
+      properties:
+        total: {type: integer}
+        unlisted-nodes: {type: array, items: {type: string}, description: Nodes that are down or busy.}
+        copies:
+          type: array
+          items:
+            type: object
+            required: [node, shard, database, policy, bytes, origin, stray]
+            properties:
+              node: {type: string}
+              shard: {type: integer}
+              database: {type: string, description: Empty if the metadata does not list the shard.}
+              policy: {type: string}
+              bytes: {type: integer}
+              origin: {enum: [unknown, former-owner, unfinished, surplus]}
+              stray: {type: boolean, description: False if the sweep will clear the copy.}
+            additionalProperties: false
       additionalProperties: false
     ShardCopy:
       type: object

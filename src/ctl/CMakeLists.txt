@@ -11,7 +11,7 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
           commands/access.cc new_password.cc output/access_tables.cc
-          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc
+          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
           backup/comparison.cc backup/nodes.cc backup/options.cc backup/plan.cc backup/report.cc backup/run.cc backup/transfers.cc
   DEPS almanac_backup_files almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)

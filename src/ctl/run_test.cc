@@ -167,6 +167,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       {"remove-data", {"a:1"}},
       {"remove-meta", {kNobody}},
       {"remove-shard", {"a:1", "1"}},
+      {"strays", {"delete", "a:1"}},
       {"update-data", {"a:1", "b:1"}}};
   for (const Command& command : Commands()) {
     const std::string name(command.name);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/os/socket.h"
+#include "server/shards/orders/adoption.h"
 #include "tls/context.h"
 
 namespace almanac::apps {
@@ -29,12 +30,6 @@ http::ClientTls TlsOf(const server::MetaConfig& config) {
 
 http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
   return {config.data_use_tls, TlsOf(config), kConnectTimeout};
-}
-
-server::DataPathOptions DataPathOptionsOf(const server::MetaConfig& config,
-                                          const server::ShardsConfig& shards) {
-  return {StreamOptions(config), shards.merge_read_rate, shards.merge_write_rate, shards.debug_user,
-          shards.debug_password};
 }
 
 }  // namespace
@@ -71,13 +66,18 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       client_(env.client),
       dialer_(env.clock, StreamOptions(config)),
       rpc_(env.clock, dialer_, stop_.get_token()),
-      data_path_(env.clock, client_, DataPathOptionsOf(config, env.shards)),
+      handoff_(env.clock, client_,
+               {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
+      files_(rpc_, handoff_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
       job_store_(env.store, env.clock),
-      jobs_(env.shards, {job_store_, rpc_, data_path_, env.clock, env.random}),
+      jobs_(env.shards, {job_store_, files_, env.clock, env.random}),
       probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
       census_({env.store, env.announcements, rpc_,
-               [this](const std::string& address) { return probe_.Ping(address); }, env.clock}),
-      shards_({env.store, rpc_, census_, data_path_, env.clock, stop_.get_token(),
+               [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
+               [&store = env.store, &clock = env.clock](const server::CensusReport& report) {
+                 return server::AdoptOwnerless(report, store, clock);
+               }}),
+      shards_({env.store, rpc_, census_, files_, env.clock, stop_.get_token(),
                std::min<Duration>(server::kCommandGrace, env.shards.move_grace)}),
       nodes_({env.store, env.member, rpc_, probe_, shards_, calls_, env.clock}),
       held_(

@@ -19,8 +19,8 @@
 #include "http/client/client.h"
 #include "server/api/api_context.h"
 #include "server/census/census.h"
-#include "server/merge/tcp_data_path.h"
 #include "server/nodes/data_nodes.h"
+#include "server/shards/copies/file_copies.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/watch/departed_hosts.h"
@@ -54,7 +54,6 @@ class DataNodeParts {
   DataNodeParts& operator=(const DataNodeParts&) = delete;
 
   [[nodiscard]] server::Census& census() { return census_; }
-  [[nodiscard]] server::DataPath& data_path() { return data_path_; }
   [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
   [[nodiscard]] server::ShardMoves& shards() { return shards_; }
@@ -78,7 +77,8 @@ class DataNodeParts {
   http::Sender& client_;
   datanode::TcpDialer dialer_;
   datanode::Client rpc_;
-  server::TcpDataPath data_path_;
+  datanode::HandoffProbe handoff_;
+  server::copies::FileCopies files_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;

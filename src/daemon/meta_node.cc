@@ -190,6 +190,7 @@ server::MetricsSources MetaNode::Parts::MetricsFrom() {
           reads.hub(),
           announcements,
           data_nodes.census(),
+          data_nodes.jobs(),
           environment.measurements,
           requests,
           environment.certificate_expiry,

@@ -11,6 +11,7 @@
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
+#include "ctl/jobs/strays.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {
@@ -292,6 +293,9 @@ CommandResult RunNodeLabels(JobClient& client, const CommandFlags& flags, const 
                    (flags.dry_run ? " would have" : " has") + " the labels " +
                    boost::json::serialize((*reply)["labels"]),
                invocation.out());
+  if (const std::string warning = http::JsonText(*reply, "warning"); !warning.empty()) {
+    PrintWrapped("warning: " + warning, invocation.err());
+  }
   invocation.SetAnswer(boost::json::serialize(*reply));
   if (flags.dry_run || flags.wait == Duration::zero()) return {};
   return AwaitEverywhere(invocation, FindWitnesses(invocation, invocation.flags().bind),
@@ -354,6 +358,8 @@ std::vector<Command> JobCommands() {
        WithJobClient<RunNodeLabels>},
       {"rebalance", "", "even out the data nodes, and fix replica counts", JobFlags(),
        WithJobClient<RunRebalance>},
+      {"strays", "[merge|delete <tcpAddr> [shardID...]]",
+       "list, merge or delete copies that no query reads", JobFlags(), WithJobClient<RunStrays>},
   };
 }
 

@@ -6,10 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
 #include "model/lookups.h"
 #include "model/placement.h"
-#include "store/execute_and_wait.h"
 
 namespace almanac::server {
 namespace {
@@ -31,9 +29,13 @@ constexpr seconds kListingLifeWithFaults{10};
 constexpr unsigned kCensusThreads = 32;
 constexpr std::size_t kCensusCallsMax = 4096;
 
-Duration ListingLife(const ShardTally& tally) {
+Duration ListingLife(const CensusReport& report) {
+  const ShardTally& tally = *report.shards;
   if (tally.ownerless > 0 || tally.doubtful > 0) return Duration::zero();
-  return tally.faults.empty() ? kListingLife : kListingLifeWithFaults;
+  const auto is_clean = [](const DataNodeReport& node) { return node.unowned.empty(); };
+  return tally.faults.empty() && std::ranges::all_of(report.nodes, is_clean)
+             ? kListingLife
+             : kListingLifeWithFaults;
 }
 
 void FillListing(const std::map<ShardId, datanode::HeldShard>& listed, const ShardListing* previous,
@@ -55,11 +57,6 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
-}
-
-bool HasRegisteredOwner(const model::Cluster& cluster, const model::ShardOwners& owners) {
-  return std::ranges::any_of(cluster.public_state().data_nodes->nodes,
-                             [&](const model::Node& node) { return owners.Contains(node.id); });
 }
 
 }  // namespace
@@ -121,7 +118,7 @@ void Census::Round(Scope scope) {
   AskNodes(scope);
   if (is_stopped_) return;
   Publish();
-  AdoptOwnerless();
+  if (env_.on_round && env_.on_round(*report())) Publish();
 }
 
 void Census::AskNodes(Scope scope) {
@@ -129,8 +126,7 @@ void Census::AskNodes(Scope scope) {
   const Instant began = env_.clock.Now();
   std::vector<ContactPtr> asked;
   std::unique_lock lock(mutex_);
-  const Instant stale_before =
-      scope == Scope::kEverything ? began : began - ListingLife(*report_->shards);
+  const Instant stale_before = scope == Scope::kEverything ? began : began - ListingLife(*report_);
   std::map<NodeId, ContactPtr> current;
   for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
     ContactPtr contact = contacts_[node.id];
@@ -229,6 +225,11 @@ void Census::Publish() {
   next.shards = HasSameInputs(*last, next)
                     ? last->shards
                     : std::make_shared<const ShardTally>(TallyShards(next, env_.clock.WallNow()));
+  for (DataNodeReport& node : next.nodes) {
+    if (!node.listing) continue;
+    node.unowned =
+        FindUnownedCopies(*next.cluster, node.node.id, *node.listing, env_.clock.WallNow());
+  }
   tally_took_ = env_.clock.Now() - began;
   for (DataNodeReport& node : next.nodes) {
     const auto owned = next.shards->owned.find(node.node.id);
@@ -240,25 +241,6 @@ void Census::Publish() {
   auto published = std::make_shared<const CensusReport>(std::move(next));
   const std::lock_guard lock(mutex_);
   report_ = std::move(published);
-}
-
-// CopyShardOwner needs no feature level, and adding the holder of the files loses nothing even if
-// the shard has just gained another owner.
-void Census::AdoptOwnerless() {
-  const auto last = report();
-  if (last->shards->ownerless_files.empty() || !store::AwaitBarrier(env_.store, env_.clock)) return;
-  for (const auto& [shard, holder] : last->shards->ownerless_files) {
-    const auto view = env_.store.view();
-    const auto found = model::FindShard(*view->cluster, shard);
-    if (!found || HasRegisteredOwner(*view->cluster, *found.owners)) continue;
-    if (is_stopped_ ||
-        !store::ExecuteAndWait(env_.store, env_.clock, model::CopyShardOwner{shard, holder})) {
-      return;
-    }
-    log::Info("Gave an ownerless shard to the data node that holds its files",
-              {{"shard", shard.value()}, {"node", holder.value()}});
-  }
-  Publish();
 }
 
 }  // namespace almanac::server

@@ -34,11 +34,13 @@ struct CensusEnvironment {
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Status(const std::string&)> ping;
   const Clock& clock;
+  /// Called with the report of each round, on the round's thread. Returns whether it has changed
+  /// the metadata. May be empty.
+  std::function<bool(const CensusReport&)> on_round = nullptr;
 };
 
 /// Thread-safe. Background rounds contact only nodes that have announced themselves or have
-/// responded before, because any user can register any address. On the leader, each round also
-/// gives ownerless shards to the node that holds their files.
+/// responded before, because any user can register any address.
 class Census {
  public:
   explicit Census(CensusEnvironment environment);
@@ -72,11 +74,10 @@ class Census {
   };
   using ContactPtr = std::shared_ptr<Contact>;
 
-  /// These four need turn_.
+  /// These three need turn_.
   void Round(Scope scope);
   void AskNodes(Scope scope);
   void Publish();
-  void AdoptOwnerless();
   /// On a thread of calls_. Lists the shards if the last listing began before `stale_before`.
   void Ask(const ContactPtr& contact, Instant stale_before);
   /// Needs mutex_.

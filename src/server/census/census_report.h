@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/strong_id.h"
 #include "model/cluster.h"
+#include "server/census/unowned_copies.h"
 
 namespace almanac::server {
 
@@ -62,6 +63,7 @@ struct DataNodeReport {
   std::string problem;                   ///< Why it is down, or why its last listing failed.
   std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
   std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
+  std::vector<UnownedCopy> unowned;             ///< Of `listing`.
 
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
   /// "down", "busy", "draining" or "up": the first that applies.

@@ -63,6 +63,30 @@ TEST_F(ClassifyTest, ADeadOwnerIsNoReplicaButABusyOneIs) {
   EXPECT_EQ(report.Classify(OwnedBy({1}), 1).health, ShardHealth::kUnavailable);
 }
 
+TEST_F(ClassifyTest, ACopyIsAStrayOnlyIfItsNodeDidNotOwnItWhenItWasListed) {
+  const auto with_nodes = [](const std::shared_ptr<const model::Cluster>& cluster) {
+    model::PublicState state = cluster->public_state();
+    state.data_nodes =
+        model::Ref(model::NodeList{{{NodeId(1), "", "a", {}}, {NodeId(2), "", "b", {}}}});
+    return std::make_shared<const model::Cluster>(state, cluster->private_state());
+  };
+  const auto strays = [&](const model::Shard& then, const model::Shard& now, const char* database) {
+    const ShardListing listing{{{kId, 5, false, kEarly}, {ShardId(70), 5, false, kEarly}},
+                               10,
+                               kEarly,
+                               with_nodes(ClusterWith(then, 1, database))};
+    return DescribeStrays(
+        "b", FindUnownedCopies(*with_nodes(ClusterWith(now, 1, database)), NodeId(2), listing, {}));
+  };
+  const std::string only_unknown = "b holds a stray copy of shard 70, which no query reads";
+  EXPECT_EQ(strays(OwnedBy({1}), OwnedBy({1}), "db"),
+            "b holds stray copies of shards 1, 70, which no query reads");
+  EXPECT_EQ(strays(OwnedBy({1, 2}), OwnedBy({1}), "db"), only_unknown);
+  EXPECT_EQ(strays(OwnedBy({1}), OwnedBy({1, 2}), "db"), only_unknown);
+  EXPECT_EQ(strays(OwnedBy({}), OwnedBy({}), "db"), only_unknown) << "the leader adopts it";
+  EXPECT_EQ(strays(OwnedBy({1}), OwnedBy({1}), "_internal"), only_unknown);
+}
+
 TEST_F(ClassifyTest, AFactorAboveTheNumberOfNodesIsNoFault) {
   EXPECT_EQ(report.Classify(OwnedBy({1, 2, 3}), 5).health, ShardHealth::kHealthy);
   EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 5).wanted, 3U);

@@ -44,6 +44,12 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   add(tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + DownNodesText(report),
       "start the data nodes that are down, or run influxd-ctl heal");
+  for (const DataNodeReport& node : report.nodes) {
+    std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
+    if (strays.empty()) continue;
+    reasons.push_back({Verdict::kDegraded, "stray-copies", std::move(strays),
+                       StrayCommands(node.node.tcp_address)});
+  }
   return reasons;
 }
 

@@ -19,6 +19,7 @@
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"
+#include "server/shards/job_driver.h"
 #include "server/watch/deltas.h"
 
 namespace almanac::server {
@@ -238,6 +239,11 @@ void AddCensus(const CensusReport& report, Families& to) {
           [](const DataNodeReport& each) { return each.shard_count; });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",
           [](const DataNodeReport& each) { return each.bytes(); });
+  by_node("data_node_stray_copies", "Copies on the data node that only an operator can clear.",
+          [](const DataNodeReport& each) {
+            return static_cast<std::size_t>(
+                std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
+          });
 }
 
 void AddDeltas(const DeltaCounters& deltas, Families& to) {
@@ -265,6 +271,26 @@ void AddJobs(const model::ShardJobs& jobs, WallTime now, Families& to) {
   }
   to.Gauge("job_stalled_seconds", "The longest time since a running job last took a step.",
            Seconds(Duration(now.unix_nanos - oldest)));
+}
+
+void AddJobWork(JobMeasurements work, Families& to) {
+  to.Counter("job_read_bytes_total", "Shard files that jobs have read.", work.bytes_read);
+  to.Counter("job_uploaded_bytes_total", "Shard files that jobs have sent.", work.bytes_uploaded);
+  to.Counter("job_written_values_total", "Values that merges have written.", work.values_written);
+  const auto by_step = [&](std::string_view name, std::string_view help, const auto& value_of) {
+    using enum model::TaskStep;
+    to.Begin(name, help, MetricType::Counter);
+    for (const auto step :
+         {kClear, kCopy, kAdmit, kCatchUp, kMerge, kRetire, kDelete, kDiscard, kWithdraw}) {
+      to.Value(value_of(work.steps[step]), {{"step", std::string(model::Name(step))}});
+    }
+  };
+  by_step("job_steps_total", "Steps that tasks have completed.",
+          [](const JobMeasurements::Step& step) { return Number(step.completed); });
+  by_step("job_step_seconds_total", "Duration of the completed steps, waits included.",
+          [](const JobMeasurements::Step& step) { return Seconds(step.time); });
+  by_step("job_retries_total", "Attempts after which a task had to wait and retry.",
+          [](const JobMeasurements::Step& step) { return Number(step.retries); });
 }
 
 void AddRequests(const MetricsSources& from, Families& to) {
@@ -302,6 +328,7 @@ std::string MetricsText(const MetricsSources& sources) {
   AddState(sources, *view, families);
   AddCensus(*sources.census.report(), families);
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);
+  AddJobWork(sources.jobs.measurements(), families);
   AddRequests(sources, families);
   return families.Text();
 }

@@ -23,6 +23,7 @@
 namespace almanac::server {
 
 class Census;
+class JobDriver;
 
 /// Where the numbers come from; borrowed.
 struct MetricsSources {
@@ -31,6 +32,7 @@ struct MetricsSources {
   const WatchHub& hub;
   const AnnouncementTable& announcements;
   const Census& census;
+  const JobDriver& jobs;
   const consensus::Measurements& consensus;
   const RequestCounters& requests;
   /// Empty without TLS.

@@ -76,14 +76,17 @@ class LayoutBuilder {
     if (leaves && task.step < model::TaskStep::kRetire) add(task.source, -1);
   }
 
-  /// A repair needs only the owners. Any other change needs every node, for its handoff queues.
+  /// A task needs the owners and its destination. Only a deletion needs every node, for its handoff
+  /// queues.
   void AddStall(const model::Cluster& cluster, const model::ShardTask& task,
                 const std::vector<NodeIndex>& awaited) {
     if (awaited.empty() || task.kind == model::TaskKind::kCompare) return;
     const model::ShardView shard = model::FindShard(cluster, task.shard);
+    const bool deletes =
+        task.kind != model::TaskKind::kRepair && task.kind != model::TaskKind::kAdd;
     for (const NodeIndex at : awaited) {
-      if (task.kind != model::TaskKind::kRepair ||
-          (shard && shard.owners->Contains(layout_.nodes[at].id))) {
+      const NodeId node = layout_.nodes[at].id;
+      if (deletes || node == task.destination || (shard && shard.owners->Contains(node))) {
         stalled_.emplace(task.shard, at);
       }
     }

@@ -1,50 +1,50 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
+//
+// Which tasks run when.
 #include "server/shards/job_driver.h"
 
 #include <algorithm>
-#include <iterator>
-#include <variant>
 
-#include "base/log.h"
+#include "base/text/quantities.h"
 #include "model/barrier_database.h"
+#include "model/copy_records.h"
+#include "model/lookups.h"
 #include "model/placement.h"
 #include "server/shards/sweep.h"
 
 namespace almanac::server {
 namespace {
 
-/// Tasks that do I/O at once. Jobs with their own grace have a caller waiting, and get more.
+/// Tasks that do I/O at once. New owners, cancelled tasks and jobs whose caller waits get more.
 constexpr unsigned kJobWorkers = 6;
 constexpr unsigned kUrgentJobWorkers = 9;
-/// How many unfinished tasks of a job one tick considers. Tasks in progress are always among them,
-/// because they were when they began.
+constexpr unsigned kJobChores = 2;
+/// How many queued tasks of a job one tick considers. Tasks in progress always precede the last of
+/// them, because they were among them when they began.
 constexpr std::size_t kTaskLookahead = 2048;
 /// Per job and destination: one task that copies, and one that is ready to.
 constexpr unsigned kFillingTasksMax = 2;
-constexpr Duration kFirstTaskBackOff = std::chrono::milliseconds(200);
-constexpr unsigned kTaskBackOffDoublingsMax = 4;
-constexpr Duration kUpkeepPause = std::chrono::seconds(1);
+/// A task that begins may use a listing of this age, if the job has not touched its shard.
+constexpr std::chrono::seconds kFirstListingAgeMax{30};
+constexpr std::chrono::seconds kChorePause{1};
 
 bool HasBarrier(const model::Cluster& cluster) {
   return cluster.public_state().databases.ForEachUntil(
       [](model::Ordinal, const model::Database& database) { return model::IsBarrier(database); });
 }
 
-/// A join is completed even in a paused job, because until then queries lack points.
-bool IsTaskPaused(const model::ShardJob& job, const model::ShardTask& task) {
-  return job.state == model::JobState::kPaused && task.result == model::TaskResult::kNone &&
-         task.step != model::TaskStep::kAdmit;
-}
-
-void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& command) {
-  log::Write(model::IsFailure(command.result) ? log::Level::kWarn : log::Level::kInfo,
-             "Finished a shard task",
-             {{"job", command.job.value()},
-              {"shard", task.shard.value()},
-              {"task", model::Name(task.kind)},
-              {"result", model::Name(command.result)},
-              {"detail", command.detail}});
+/// The facts whose change must interrupt an operation, one bit each.
+unsigned CircumstancesOf(const TaskInCluster& at) {
+  const model::ShardTask& task = at.task();
+  const model::ShardView shard = model::FindShard(at.cluster, task.shard);
+  unsigned bits = 0;
+  for (const bool fact : {task.result != model::TaskResult::kNone, shard && shard.is_live,
+                          DataNodeWithId(at.cluster, task.source) != nullptr,
+                          DataNodeWithId(at.cluster, task.destination) != nullptr}) {
+    bits = 2 * bits + (fact ? 1 : 0);
+  }
+  return bits;
 }
 
 }  // namespace
@@ -52,8 +52,7 @@ void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& com
 JobDriver::JobDriver(ShardsConfig config, const JobEnvironment& environment)
     : config_(std::move(config)),
       env_(environment),
-      io_(environment),
-      pool_("shard-job", kUrgentJobWorkers + 1, kUrgentJobWorkers + 1) {}
+      pool_("shard-job", kUrgentJobWorkers + kJobChores, kUrgentJobWorkers + kJobChores) {}
 
 void JobDriver::Stop() {
   {
@@ -67,228 +66,206 @@ void JobDriver::Stop() {
 void JobDriver::Tick() {
   const std::lock_guard lock(mutex_);
   if (is_stopped_) return;
-  if (const auto term = env_.store.leading_term(); term != term_) BeginTerm(term);
-  if (!term_) return;
+  const auto leading = env_.store.leading_term();
   const auto cluster = env_.store.cluster();
-  if (cluster->feature_level() < model::FeatureLevel::kShardJobs) return;
+  // A server that joins another cluster can meet the same term there.
+  const auto term =
+      leading ? std::optional(std::pair(cluster->group_id(), *leading)) : std::nullopt;
+  if (term != term_) BeginTerm(term);
+  if (!term_ || cluster->feature_level() < model::FeatureLevel::kShardJobs) return;
   std::erase_if(runs_, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, entry.first.first);
     return job == nullptr || job->tasks.at(entry.first.second)->step == model::TaskStep::kFinished;
   });
+  std::erase_if(first_seen_, [&](const auto& entry) {
+    return model::FindJob(*cluster, entry.first) == nullptr;
+  });
   // The newest first, so that a long rebalance does not hold up a heal or a single move.
+  std::vector<DueTask> due;
   const auto& jobs = model::JobsOf(*cluster).jobs;
-  for (std::size_t i = jobs.size(); i > 0; --i) Schedule(*jobs[i - 1]);
+  for (std::size_t i = jobs.size(); i > 0; --i) Schedule(*cluster, *jobs[i - 1], due);
+  for (const bool is_admission : {true, false}) {
+    for (const DueTask& task : due) {
+      if (task.is_admission == is_admission) Dispatch(task);
+    }
+  }
   ScheduleUpkeep(*cluster);
 }
 
-void JobDriver::BeginTerm(std::optional<Term> term) {
+void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
   for (const auto& [key, run] : runs_) run->stop.request_stop();
   runs_.clear();
+  first_seen_.clear();
+  std::exchange(term_stop_, std::stop_source()).request_stop();
   term_ = term;
+  io_ = term ? std::make_shared<ShardIo>(env_, config_.move_grace) : nullptr;
   leads_since_ = env_.clock.Now();
   may_have_barriers_ = true;
   sweep_at_ = leads_since_ + config_.sweep_interval;
 }
 
-void JobDriver::Schedule(const model::ShardJob& job) {
-  auto in_progress = static_cast<std::uint64_t>(
-      std::distance(runs_.lower_bound({job.id, 0}), runs_.lower_bound({job.id.Next(), 0})));
+void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& job,
+                         std::vector<DueTask>& due) {
+  if (model::HasEnded(job.state)) return;
+  first_seen_.try_emplace(job.id, env_.clock.Now());
+  auto slots = static_cast<std::uint64_t>(
+      std::count_if(runs_.lower_bound({job.id, 0}), runs_.lower_bound({job.id.Next(), 0}),
+                    [](const auto& entry) { return !entry.second->is_waiting; }));
+  const bool has_down_nodes = io_->probes().HasDownNodes();
   std::set<ShardId> shards;
   std::map<NodeId, unsigned> filling;
   std::size_t considered = 0;
   job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
+    const TaskInCluster at{cluster, job, position};
     const bool is_first_of_shard = shards.insert(task.shard).second;
-    const bool is_queued = task.step == model::TaskStep::kQueued;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
     auto run = runs_.find({job.id, position});
-    const bool may_begin = job.state == model::JobState::kRunning && is_first_of_shard &&
-                           in_progress < config_.concurrent_shards &&
-                           (!fills || filling[task.destination] < kFillingTasksMax);
-    if (run == runs_.end() && (!is_queued || may_begin)) {
-      run = runs_.emplace(TaskKey(job.id, position), std::make_shared<TaskRun>()).first;
-      ++in_progress;
-      // The previous leader may not know yet that it was deposed, and data nodes still obey it.
-      if (!is_queued) run->second->resumes_at = leads_since_ + GraceOf(job);
+    if (run == runs_.end() && task.step == model::TaskStep::kQueued) {
+      if (has_down_nodes && AwaitsDownNode(task)) return false;
+      if (job.state != model::JobState::kRunning || !is_first_of_shard ||
+          slots >= config_.concurrent_shards ||
+          (fills && filling[task.destination] >= kFillingTasksMax)) {
+        return ++considered == kTaskLookahead;
+      }
     }
-    if (run != runs_.end()) {
-      if (fills) ++filling[task.destination];
-      Dispatch(job, position, run->second);
+    if (run == runs_.end()) {
+      run = runs_.emplace(TaskKey(job.id, position), BeginRun(at)).first;
+      ++slots;
     }
-    return ++considered == kTaskLookahead;
+    if (fills && !run->second->is_waiting) ++filling[task.destination];
+    if (IsDue(at, *run->second)) {
+      const bool is_admission = task.step == model::TaskStep::kAdmit;
+      due.push_back({run->first, run->second, is_admission,
+                     is_admission || job.grace > 0 || task.result != model::TaskResult::kNone});
+    }
+    return false;
   });
 }
 
-void JobDriver::Dispatch(const model::ShardJob& job, std::size_t position,
-                         const std::shared_ptr<TaskRun>& run) {
-  const model::ShardTask& task = *job.tasks.at(position);
-  const bool is_paused = IsTaskPaused(job, task);
-  const bool is_undoing = task.result != model::TaskResult::kNone;
-  if (is_paused || is_undoing != run->is_undoing) {
-    run->stop.request_stop();
-    run->is_interrupted = true;
-    run->is_undoing = is_undoing;
-  }
-  if (run->is_working) return;
-  if (std::exchange(run->is_interrupted, false)) {
-    run->memory.seen.clear();
-    run->due_at = Instant();
-    run->stop = std::stop_source();
-  }
+bool JobDriver::AwaitsDownNode(const model::ShardTask& task) const {
+  const auto down = io_->probes().KnownDown(task.destination);
+  return down && down->down_for < NodePatience(config_.move_grace);
+}
+
+JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
+  const model::ShardTask& task = at.task();
   const Instant now = env_.clock.Now();
-  const bool receives = task.step == model::TaskStep::kCopy && !is_undoing;
+  auto run = std::make_shared<TaskRun>();
+  run->io = io_;
+  run->circumstances = CircumstancesOf(at);
+  run->step = task.step;
+  run->step_began = now;
+  run->freshness = {now, at.cluster.index()};
+  if (task.step != model::TaskStep::kQueued) {
+    // The previous leader may not know yet that it was deposed, and data nodes still obey it.
+    run->resumes_at = leads_since_ + GraceOf(at.job);
+  } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
+             at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
+    run->freshness.since = std::max(first_seen_[at.job.id], now - kFirstListingAgeMax);
+  }
+  return run;
+}
+
+bool JobDriver::IsPaused(const TaskInCluster& at) {
+  return at.job.state == model::JobState::kPaused && at.task().result == model::TaskResult::kNone &&
+         at.task().step != model::TaskStep::kAdmit;
+}
+
+bool JobDriver::IsDue(const TaskInCluster& at, TaskRun& run) {
+  const bool is_paused = IsPaused(at);
+  const unsigned circumstances = CircumstancesOf(at);
+  if (std::exchange(run.circumstances, circumstances) != circumstances || is_paused) {
+    run.stop.request_stop();
+    run.is_interrupted = true;
+  }
+  if (run.is_working) return false;
+  const Instant now = env_.clock.Now();
+  if (std::exchange(run.is_interrupted, false)) {
+    run.memory.seen.clear();
+    run.memory.waited.clear();
+    run.freshness.since = now;
+    run.due_at = Instant();
+    run.awaited_turn = NodeId();
+    run.stop = std::stop_source();
+  }
+  // A cancelled task only disowns and deletes the destination, which a deposed leader cannot harm.
+  const bool awaits_leader = now < run.resumes_at && at.task().result == model::TaskResult::kNone;
   if (is_paused) {
-    run->activity = "paused";
-  } else if (now < run->resumes_at) {
-    run->activity = "waiting one move-grace after a change of leader";
-  } else if (now < run->due_at) {
+    run.activity = "paused";
+  } else if (awaits_leader) {
+    run.activity = "waiting one move-grace after a change of leader";
+  }
+  if (is_paused || awaits_leader || now < run.due_at) return false;
+  // A cancelled task does not wait long; its worker then gives up.
+  return !turns_.contains(run.awaited_turn) || (at.task().result != model::TaskResult::kNone &&
+                                                now - run.awaited_since >= kBriefPatience);
+}
+
+void JobDriver::Dispatch(const DueTask& task) {
+  TaskRun& run = *task.run;
+  const bool has_turn = run.awaited_turn != NodeId() && !turns_.contains(run.awaited_turn);
+  // An earlier task of this tick may have taken the turn.
+  if (run.awaited_turn != NodeId() && !has_turn &&
+      (!task.is_urgent || env_.clock.Now() - run.awaited_since < kBriefPatience)) {
     return;
-  } else if (receives && receivers_.contains(task.destination)) {
-    run->activity = "waiting for another copy to the same destination";
-  } else if (working_ >= (job.grace > 0 ? kUrgentJobWorkers : kJobWorkers)) {
-    run->activity = "waiting for a free worker";
-  } else if (pool_.Submit([this, key = TaskKey(job.id, position), run,
-                           stop = run->stop.get_token()] { Work(key, *run, stop); })) {
-    run->is_working = true;
-    ++working_;
-    if (receives) run->receiver = *receivers_.insert(task.destination).first;
   }
+  if (working_ >= (task.is_urgent ? kUrgentJobWorkers : kJobWorkers)) {
+    if (!run.is_waiting) run.activity = "waiting for a free worker";
+    return;
+  }
+  if (!pool_.Submit(
+          [this, task, stop = run.stop.get_token()] { Work(task.key, *task.run, stop); })) {
+    return;
+  }
+  run.is_working = true;
+  ++working_;
+  if (has_turn) run.turn = *turns_.insert(std::exchange(run.awaited_turn, NodeId())).first;
 }
 
-void JobDriver::ReleaseReceiver(TaskRun& run) {
-  receivers_.erase(std::exchange(run.receiver, NodeId()));
-}
+void JobDriver::ReleaseTurn(TaskRun& run) { turns_.erase(std::exchange(run.turn, NodeId())); }
 
-void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop) {
-  std::optional<Duration> wait;
-  while (!wait && !stop.stop_requested()) {
-    const auto cluster = env_.store.cluster();
-    const model::ShardJob* job = model::FindJob(*cluster, key.first);
-    if (job == nullptr) break;
-    const TaskInCluster at{*cluster, *job, key.second};
-    const model::ShardTask& task = at.task();
-    if (task.step == model::TaskStep::kFinished || IsTaskPaused(*job, task)) break;
-    {
-      const std::lock_guard lock(mutex_);
-      if (task.step != model::TaskStep::kCopy) {
-        ReleaseReceiver(run);
-      } else if (run.receiver == NodeId() && task.result == model::TaskResult::kNone) {
-        break;  // Dispatch reserves the destination.
-      }
-    }
-    if (std::exchange(run.step, task.step) != task.step) {
-      run.memory.written = 0;
-      run.memory.rejections = 0;
-      run.retries = 0;
-      if (task.step != model::TaskStep::kDelete) run.memory.seen.clear();
-    }
-    wait = Act(at, run, stop);
-  }
-  {
+void JobDriver::Start(Chore& chore, std::function<void()> work) {
+  chore.is_running = pool_.Submit([this, &chore, work = std::move(work)] {
+    work();
     const std::lock_guard lock(mutex_);
-    ReleaseReceiver(run);
-    run.due_at = env_.clock.Now() + wait.value_or(Duration::zero());
-    run.is_working = false;
-    --working_;
-  }
-  Tick();
-}
-
-std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
-                                       const std::stop_token& stop) {
-  StepMemory& memory = run.memory;
-  const TaskAction action = NextAction(at.cluster, at.job, at.position, memory);
-  if (const auto* operation = std::get_if<ShardOperation>(&action)) {
-    SetActivity(run, DescribeOperation(at.cluster, *operation));
-    const ShardObservation& seen = memory.seen.emplace_back(io_.Perform(at, *operation, stop));
-    memory.written += seen.merge.written;
-    if (operation->kind == ShardOperation::Kind::kCopy &&
-        seen.verdict == ShardObservation::Verdict::kRejected) {
-      ++memory.rejections;
-    }
-    if (operation->kind == ShardOperation::Kind::kGrace) return GraceOf(at.job);
-    return std::nullopt;
-  }
-  if (const auto* retry = std::get_if<TaskRetry>(&action)) {
-    const bool keeps = retry->scope == TaskRetry::Scope::kLastOperation;
-    memory.seen.resize(keeps ? memory.seen.size() - 1 : 0);
-    if (retry->reason.empty()) return std::nullopt;
-    return BackOff(run, retry->reason);
-  }
-  const auto& advance = std::get<model::AdvanceTask>(action);
-  // Only an operator's command reads a shard again that has crashed a node.
-  if (advance.from == model::TaskStep::kQueued && at.job.kind != model::JobKind::kSweep &&
-      at.job.kind != model::JobKind::kHeal) {
-    env_.data_path.ForgetCrashes(at.task().shard);
-  }
-  if (const auto advanced = env_.store.Execute(advance); !advanced) {
-    memory.seen.clear();
-    return BackOff(run, "cannot record the step: " + advanced.error().message);
-  }
-  if (advance.to == model::TaskStep::kFinished) LogFinishedTask(at.task(), advance);
-  return std::nullopt;
-}
-
-Duration JobDriver::BackOff(TaskRun& run, std::string reason) {
-  SetActivity(run, std::move(reason));
-  return kFirstTaskBackOff * (1U << std::min(run.retries++, kTaskBackOffDoublingsMax));
-}
-
-void JobDriver::SetActivity(TaskRun& run, std::string activity) {
-  const std::lock_guard lock(mutex_);
-  run.activity = std::move(activity);
+    chore = {false, env_.clock.Now() + kChorePause};
+  });
 }
 
 void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
   const Instant now = env_.clock.Now();
-  if (is_in_upkeep_ || now < upkeep_at_) return;
+  const std::stop_token stop = term_stop_.get_token();
+  if (!recheck_.is_running && now >= recheck_.due_at && io_->probes().HasDownNodes()) {
+    Start(recheck_, [this, io = io_, stop] { io->probes().Recheck(*env_.store.cluster(), stop); });
+  }
+  if (upkeep_.is_running || now < upkeep_.due_at) return;
   const bool sweeps = config_.sweep_interval > Duration::zero() && now >= sweep_at_;
   if (sweeps) sweep_at_ = now + config_.sweep_interval;
   may_have_barriers_ = (may_have_barriers_ || sweeps) && HasBarrier(cluster);
   const bool sets_zone = model::PlacementOf(cluster).zone_label != config_.zone_label;
   if (!sweeps && !may_have_barriers_ && !sets_zone) return;
-  is_in_upkeep_ = pool_.Submit([this, sweeps, sets_zone, drops = may_have_barriers_] {
+  Start(upkeep_, [this, io = io_, stop, sweeps, sets_zone, drops = may_have_barriers_] {
     // A later tick finds what has failed.
     if (sets_zone) static_cast<void>(env_.store.Execute(model::SetZoneLabel{config_.zone_label}));
-    if (drops) static_cast<void>(io_.DropLeftoverBarriers());
-    if (sweeps) Sweep();
-    const std::lock_guard lock(mutex_);
-    is_in_upkeep_ = false;
-    upkeep_at_ = env_.clock.Now() + kUpkeepPause;
+    if (drops) static_cast<void>(io->probes().DropLeftoverBarriers());
+    if (sweeps) Sweep(env_, stop);
   });
-}
-
-void JobDriver::Sweep() {
-  const auto before = env_.store.cluster();
-  ShardListings listings;
-  for (const model::Node& node : before->public_state().data_nodes->nodes) {
-    auto listing = env_.rpc.ListShards(node.tcp_address);
-    // No copy can be retired while a node is down, because that node may hold a queue for it.
-    if (!listing) return;
-    listings.emplace(node.id, std::move(*listing));
-  }
-  // A job that ended during the listing has already deleted the copies that were listed.
-  const auto cluster = env_.store.cluster();
-  const auto was_busy = model::BusyShards(model::JobsOf(*before));
-  SweepPlan plan = PlanSweep(*cluster, listings);
-  std::erase_if(plan.job.tasks,
-                [&](const model::ShardTask& task) { return was_busy.contains(task.shard); });
-  if (plan.unknown_copies > 0) {
-    log::Warn("Data nodes hold shards that the metadata does not list; they are kept",
-              {{"copies", std::uint64_t{plan.unknown_copies}}});
-  }
-  if (plan.job.tasks.empty()) return;
-  if (const auto started = env_.store.Execute(plan.job); !started) {
-    log::Warn("Failed to start the sweep; will retry", {{"error", started.error().message}});
-  }
 }
 
 std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
   const std::lock_guard lock(mutex_);
   std::map<std::size_t, std::string> activity;
   for (auto run = runs_.lower_bound({id, 0}); run != runs_.end() && run->first.first == id; ++run) {
-    activity.emplace(run->first.second, run->second->activity);
+    const std::uint64_t sent = run->second->progress.bytes_uploaded;
+    activity.emplace(run->first.second,
+                     run->second->activity + (sent > 0 ? ", " + FormatBytes(sent) + " sent" : ""));
   }
   return activity;
+}
+
+JobMeasurements JobDriver::measurements() const {
+  const std::lock_guard lock(mutex_);
+  return measurements_;
 }
 
 Duration JobDriver::GraceOf(const model::ShardJob& job) const {

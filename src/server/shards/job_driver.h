@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the shard jobs of the replicated state while this server leads: admits tasks, hands them to
-// workers, and keeps their timers. What a task does next is decided in next_action.h.
+// workers, and keeps their timers. What a task does next is decided in steps/next_action.h.
 //
 // Layer: server/shards.
 #pragma once
@@ -16,11 +16,13 @@
 #include <stop_token>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "model/shard_jobs.h"
+#include "server/shards/job_measurements.h"
 #include "server/shards/shard_io.h"
 
 namespace almanac::server {
@@ -38,62 +40,99 @@ class JobDriver {
 
   /// What each task in progress does, or why it waits, by its position. Empty on a follower.
   [[nodiscard]] std::map<std::size_t, std::string> Activity(model::JobId id) const;
+  [[nodiscard]] JobMeasurements measurements() const;
 
-  /// Returns when no worker runs. Stop the DataNodeRpc first, or this waits for its calls.
+  /// Returns when no worker runs.
   void Stop();
 
  private:
   using TaskKey = std::pair<model::JobId, std::size_t>;
 
-  /// A task in progress. Guarded by mutex_, except that its worker alone uses `memory` and `step`.
+  /// A task in progress. Guarded by mutex_, except that a worker alone uses the first group.
   struct TaskRun {
     StepMemory memory;
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
-    Instant resumes_at;                               ///< After a change of leader.
-    Instant due_at;
+    Instant step_began;
+    Freshness freshness{};
+    Duration worked{};  ///< Since the last retry.
     unsigned retries = 0;
+
+    std::shared_ptr<ShardIo> io;
+    Instant resumes_at;  ///< After a change of leader.
+    Instant due_at;
     bool is_working = false;
-    bool is_interrupted = false;  ///< Paused or cancelled since `memory` was begun.
-    bool is_undoing = false;
-    NodeId receiver;  ///< Its entry in receivers_, or 0.
+    bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
+    bool is_interrupted = false;  ///< Its circumstances have changed since `memory` was begun.
+    unsigned circumstances = 0;
+    NodeId turn;          ///< Its entry in turns_, or 0.
+    NodeId awaited_turn;  ///< Since `awaited_since`.
+    Instant awaited_since;
     std::stop_source stop;
     std::string activity;
+    copies::Progress progress;  ///< Of the current operation.
+  };
+  using RunPtr = std::shared_ptr<TaskRun>;
+  struct DueTask {
+    TaskKey key;
+    RunPtr run;
+    bool is_admission;  ///< Queries lack points until it has run.
+    bool is_urgent;     ///< Someone waits for it.
+  };
+  /// A periodic chore, on a worker.
+  struct Chore {
+    bool is_running = false;
+    Instant due_at;
   };
 
-  // With mutex_ held.
-  void BeginTerm(std::optional<Term> term);
-  void Schedule(const model::ShardJob& job);
-  void Dispatch(const model::ShardJob& job, std::size_t position,
-                const std::shared_ptr<TaskRun>& run);
+  // job_driver.cc, with mutex_ held.
+  void BeginTerm(std::optional<std::pair<model::GroupId, Term>> term);
+  void Schedule(const model::Cluster& cluster, const model::ShardJob& job,
+                std::vector<DueTask>& due);
+  /// Whether the destination is down, but not for long enough to fail the task.
+  [[nodiscard]] bool AwaitsDownNode(const model::ShardTask& task) const;
+  [[nodiscard]] RunPtr BeginRun(const TaskInCluster& at);
+  [[nodiscard]] bool IsDue(const TaskInCluster& at, TaskRun& run);
+  void Dispatch(const DueTask& task);
   void ScheduleUpkeep(const model::Cluster& cluster);
-  void ReleaseReceiver(TaskRun& run);
+  void Start(Chore& chore, std::function<void()> work);
+  void ReleaseTurn(TaskRun& run);
 
-  // On workers.
+  // task_work.cc, on workers.
   void Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop);
-  /// Takes one action. Returns how long the task waits, or nothing to continue.
+  void BeginStep(const TaskInCluster& at, TaskRun& run);
+  /// These take one action. They return how long the task waits, or nothing to continue.
   [[nodiscard]] std::optional<Duration> Act(const TaskInCluster& at, TaskRun& run,
                                             const std::stop_token& stop);
-  [[nodiscard]] Duration BackOff(TaskRun& run, std::string reason);
-  void SetActivity(TaskRun& run, std::string activity);
-  void Sweep();
+  [[nodiscard]] std::optional<Duration> Perform(const TaskInCluster& at, TaskRun& run,
+                                                const ShardOperation& operation,
+                                                const std::stop_token& stop);
+  [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, TaskRun& run,
+                                              TaskRetry retry);
+  [[nodiscard]] bool TakeTurn(TaskRun& run, NodeId node);
 
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
+  /// A new owner is completed even in a paused job, because until then queries lack points.
+  [[nodiscard]] static bool IsPaused(const TaskInCluster& at);
 
   const ShardsConfig config_;
   const JobEnvironment env_;
-  ShardIo io_;
 
   mutable std::mutex mutex_;  ///< Guards the fields below.
   bool is_stopped_ = false;
-  std::optional<Term> term_;
+  std::optional<std::pair<model::GroupId, Term>> term_;
+  std::shared_ptr<ShardIo> io_;  ///< Of this term.
+  std::stop_source term_stop_;
   Instant leads_since_;
-  std::map<TaskKey, std::shared_ptr<TaskRun>> runs_;
-  std::set<NodeId> receivers_;  ///< Nodes that a worker is filling with a copy.
+  std::map<TaskKey, RunPtr> runs_;
+  std::map<model::JobId, Instant> first_seen_;  ///< In this term.
+  std::set<NodeId> turns_;  ///< Nodes that a worker lists, uploads to or deletes on.
   unsigned working_ = 0;
-  bool is_in_upkeep_ = false;
+  Chore upkeep_;
+  Chore recheck_;
   bool may_have_barriers_ = false;
-  Instant upkeep_at_;
   Instant sweep_at_;
+  Instant retry_logged_at_;
+  JobMeasurements measurements_;
 
   WorkerPool pool_;
 };

@@ -8,53 +8,11 @@
 #include "model/barrier_database.h"
 #include "model/lookups.h"
 #include "model/placement.h"
-#include "testing/sim/shard_world.h"
+#include "server/shards/job_test_kit.h"
 #include "wire/snapshot_codec.h"
 
-namespace almanac::server {
+namespace almanac::server::job_test {
 namespace {
-
-using model::JobId;
-using model::JobState;
-using model::TaskKind;
-using model::TaskResult;
-using model::TaskStep;
-using std::chrono::hours;
-using std::chrono::seconds;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using World = testing::sim::ShardWorld;
-
-constexpr NodeId kA(1);
-constexpr NodeId kB(2);
-constexpr NodeId kC(3);
-
-void InWorld(const std::function<void(World&)>& body) { testing::sim::InShardWorld(1, 3, body); }
-
-JobId StartTask(World& world, model::ShardTask task, std::vector<NodeId> absent = {}) {
-  return JobId(
-      world.Commit(model::StartJob{.tasks = {std::move(task)}, .absent = std::move(absent)}).value);
-}
-JobId StartMove(World& world, ShardId shard) {
-  return StartTask(world, {shard, TaskKind::kMove, kA, kB});
-}
-model::ShardJob JobOf(World& world, JobId id) { return *model::FindJob(world.cluster(), id); }
-model::ShardTask TaskOf(World& world, JobId id) { return *JobOf(world, id).tasks.at(0); }
-
-/// Runs for at most 50 s, which is before the first sweep.
-TaskResult ResultOf(World& world, JobId id) {
-  for (int i = 0; i < 50 && !model::HasEnded(JobOf(world, id).state); ++i) world.RunFor(seconds(1));
-  EXPECT_EQ(TaskOf(world, id).step, TaskStep::kFinished) << world.driver().Activity(id)[0];
-  return TaskOf(world, id).result;
-}
-void AtStep(World& world, TaskStep step, std::function<void()> action) {
-  world.on_step = [step, action = std::move(action)](const model::AdvanceTask& taken) {
-    if (taken.to == step) action();
-  };
-}
-bool Holds(World& world, NodeId node, ShardId shard) {
-  return world.node(node).copies.contains(shard);
-}
 
 TEST(JobDriver, MovesAShardAndDeletesTheSource) {
   InWorld([](World& world) {
@@ -125,6 +83,8 @@ TEST(JobDriver, APausedJobStandsStillAndSurvivesASnapshot) {
   InWorld([](World& world) {
     const JobId id = StartMove(world, world.AddShard({kA}, 10));
     world.Commit(model::SetNodeLabels{kA, {{"az", "east"}}, {}});
+    const ShardId left = world.AddShard({kA, kC}, 1);
+    world.Commit(model::ChangeShardOwners{.shard = left, .remove = kC});
     AtStep(world, TaskStep::kAdmit,
            [&] { world.Commit(model::SetJobState{id, JobState::kPaused}); });
     world.RunFor(seconds(20));
@@ -138,6 +98,7 @@ TEST(JobDriver, APausedJobStandsStillAndSurvivesASnapshot) {
     ASSERT_TRUE(restored) << restored.error().message;
     EXPECT_EQ(*model::FindJob(**restored, id)->tasks.at(0), TaskOf(world, id));
     EXPECT_EQ(model::PlacementOf(**restored).nodes, model::PlacementOf(world.cluster()).nodes);
+    EXPECT_NE(model::CopyRecordsOf(**restored).Find(left, kC), nullptr);
     world.Commit(model::SetJobState{id, JobState::kRunning});
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
   });
@@ -150,7 +111,7 @@ TEST(JobDriver, KeepsTheSourceWhileAnyNodeIsDownAndSaysWhy) {
     AtStep(world, TaskStep::kRetire, [&] { world.Crash(kC, seconds(30)); });
     world.RunFor(seconds(25));
     EXPECT_TRUE(Holds(world, kA, shard));
-    EXPECT_THAT(world.driver().Activity(id)[0], HasSubstr("3: connection refused"));
+    EXPECT_THAT(world.driver().Activity(id)[0], HasSubstr("3 does not respond; start it"));
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
   });
 }
@@ -171,9 +132,10 @@ TEST(JobDriver, HealsWithoutTheDeadNodeAndSweepsItWhenItReturns) {
   });
 }
 
-TEST(JobDriver, MergesWhatTheDestinationHeldAndRevivesNoDeletedPoint) {
+TEST(JobDriver, MergesWhatAFormerOwnerHeldAndRevivesNoDeletedPoint) {
   InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA}, 10);
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    world.Commit(model::ChangeShardOwners{.shard = shard, .remove = kB});
     world.node(kA).copies[shard].deleted.insert(888);
     world.node(kB).copies[shard].points.insert(999);
     EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kDone);
@@ -290,45 +252,45 @@ TEST(ShardJobs, AreBoundedInNumberAndSize) {
 
 // The order of operations, from the step function alone.
 
+TaskAction Next(World& world, JobId id, const StepMemory& memory) {
+  return NextAction({world.cluster(), JobOf(world, id), 0}, memory, World::kGrace);
+}
+
 /// Answers every operation with success, and returns their kinds up to the next other action.
 std::vector<ShardOperation::Kind> Play(World& world, JobId id, StepMemory& memory) {
   std::vector<ShardOperation::Kind> kinds;
   while (true) {
-    const TaskAction action = NextAction(world.cluster(), JobOf(world, id), 0, memory);
+    const TaskAction action = Next(world, id, memory);
     const auto* operation = std::get_if<ShardOperation>(&action);
     if (operation == nullptr) return kinds;
     kinds.push_back(operation->kind);
-    memory.seen.push_back({.operation = *operation, .merge = {MergeOutcome::kDone, ""}});
+    memory.seen.push_back({.operation = *operation,
+                           .merge = {.outcome = copies::Outcome::kDone, .source_version = "v1"}});
   }
 }
 
-TEST(NextAction, DeletesOnlyAVerifiedCopyBehindAFence) {
+TEST(NextAction, DeletesOnlyTheVersionThatEveryOwnerHas) {
   InWorld([](World& world) {
     using enum ShardOperation::Kind;
     const ShardId shard = world.AddShard({kB, kC}, 10);
-    const JobId id = StartTask(world, {shard, TaskKind::kRetire, kA});
+    const JobId id = StartMove(world, shard);
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kRetire});
     StepMemory memory;
-    EXPECT_THAT(Play(world, id, memory),
-                ElementsAre(kList, kBarrier, kGrace, kDrain, kList, kMerge, kMerge, kList));
+    ASSERT_THAT(Play(world, id, memory),
+                ElementsAre(kList, kBarrier, kGrace, kHandoff, kTurn, kWindow, kMerge, kMerge));
+    EXPECT_EQ(memory.seen[3].operation.reach, ShardOperation::Reach::kAllNodes);
+    EXPECT_EQ(memory.seen[7].operation.purpose, ShardOperation::Purpose::kProof);
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kRetire, TaskStep::kDelete});
-
-    StepMemory changed = memory;
-    changed.seen.back().version = "newer";
-    EXPECT_THAT(Play(world, id, changed),
-                ElementsAre(kList, kMerge, kMerge, kList, kList, kFence, kRemove));
-    StepMemory written = memory;
-    written.seen[5].merge.written = 1;
-    EXPECT_EQ(Play(world, id, written).size(), 7U);
-    StepMemory late = memory;
-    late.seen.push_back({.operation = {kList, kA}, .version = "newer"});
-    EXPECT_THAT(Play(world, id, late), ElementsAre());
+    StepMemory lacking = memory;
+    lacking.seen[7].merge.missing = 1;
+    EXPECT_THAT(Play(world, id, lacking), ElementsAre(kMerge, kMerge, kRemove));
     StepMemory quiet = memory;
-    EXPECT_THAT(Play(world, id, quiet), ElementsAre(kList, kFence, kRemove));
-
+    ASSERT_THAT(Play(world, id, quiet), ElementsAre(kRemove));
+    EXPECT_EQ(quiet.seen.back().operation.version, "v1");
+    quiet.seen.back().verdict = ShardObservation::Verdict::kChanged;
+    EXPECT_EQ(std::get<TaskRetry>(Next(world, id, quiet)).kept, 3U) << "the grace is not repeated";
     world.Commit(model::RemoveShardOwner{shard, kB});
-    EXPECT_TRUE(std::holds_alternative<TaskRetry>(
-        NextAction(world.cluster(), JobOf(world, id), 0, memory)));
+    EXPECT_EQ(std::get<TaskRetry>(Next(world, id, memory)).kept, 0U);
   });
 }
 
@@ -339,15 +301,16 @@ TEST(NextAction, CatchesUpUntilARoundWritesNothing) {
     const JobId id = StartMove(world, shard);
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kCatchUp});
     StepMemory memory;
-    ASSERT_THAT(Play(world, id, memory), ElementsAre(kBarrier, kGrace, kDrain, kMerge, kMerge));
-    EXPECT_EQ(memory.seen[3].operation, (ShardOperation{kMerge, kC, kB, MergeMode::kAddMissing}));
-    EXPECT_EQ(memory.seen[4].operation, (ShardOperation{kMerge, kA, kB, MergeMode::kSourceWins}));
-    const auto next = [&] { return NextAction(world.cluster(), JobOf(world, id), 0, memory); };
-    EXPECT_EQ(std::get<model::AdvanceTask>(next()).to, TaskStep::kRetire);
+    ASSERT_THAT(Play(world, id, memory), ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge));
+    EXPECT_EQ(memory.seen[3].operation,
+              (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing}));
+    EXPECT_EQ(memory.seen[4].operation,
+              (ShardOperation{kMerge, kA, kB, copies::Mode::kSourceWins}));
+    EXPECT_EQ(std::get<model::AdvanceTask>(Next(world, id, memory)).to, TaskStep::kRetire);
     memory.seen[3].merge.written = 1;
-    EXPECT_TRUE(std::holds_alternative<TaskRetry>(next()));
+    EXPECT_TRUE(std::holds_alternative<TaskRetry>(Next(world, id, memory)));
   });
 }
 
 }  // namespace
-}  // namespace almanac::server
+}  // namespace almanac::server::job_test

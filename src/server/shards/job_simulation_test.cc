@@ -54,7 +54,7 @@ class ChaosRun {
   }
 
  private:
-  enum Victim : std::uint8_t { kSource, kDestination, kLeader, kJob, kVictims };
+  enum Victim : std::uint8_t { kSource, kDestination, kLeader, kJob, kBystander, kVictims };
   struct Fault {
     Instant at;
     std::uint64_t victim;
@@ -86,12 +86,14 @@ class ChaosRun {
       if (fault.at > world_.now()) return false;
       const model::ShardTask task = *model::FindJob(world_.cluster(), fault.step.job)->tasks.at(0);
       crashes_.emplace(task.step, fault.victim);
-      const NodeId node = fault.victim == kSource ? task.source : task.destination;
+      NodeId node = fault.victim == kSource ? task.source : task.destination;
+      if (fault.victim == kBystander) node = NodeId(1 + world_.random().Below(kNodes));
       if (fault.victim == kLeader) {
         world_.ChangeLeader();
       } else if (fault.victim == kJob) {
         world_.Commit(model::SetJobState{fault.step.job, model::JobState::kCancelling});
       } else if (node != NodeId()) {
+        world_.node(node).is_frozen = world_.random().Chance(0.3);
         world_.Crash(node, std::chrono::milliseconds(world_.random().Below(4000)));
       }
       return true;
@@ -114,7 +116,7 @@ TEST(JobSimulation, LosesNoAcknowledgedPoint) {
     });
   }
   using enum model::TaskStep;
-  for (const model::TaskStep step : {kClear, kCopy, kJoin, kCatchUp, kRetire, kDelete}) {
+  for (const model::TaskStep step : {kClear, kCopy, kAdmit, kCatchUp, kRetire, kDelete}) {
     for (std::uint64_t victim = 0; victim < 3 && !HasFailure(); ++victim) {
       EXPECT_TRUE(crashes.contains({step, victim})) << model::Name(step) << ", victim " << victim;
     }

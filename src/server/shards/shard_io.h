@@ -2,44 +2,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Performs the operations of next_action.h on data nodes, and turns responses into observations.
+// One object serves one term of one cluster.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
 
-#include <cstddef>
 #include <map>
 #include <mutex>
 #include <stop_token>
 #include <string>
-#include <vector>
+#include <utility>
 
-#include "base/clock.h"
-#include "base/os/waiting.h"
-#include "base/random.h"
-#include "datanode/data_node_rpc.h"
-#include "server/merge/data_path.h"
-#include "server/shards/job_store.h"
-#include "server/shards/next_action.h"
+#include "server/shards/node_probes.h"
 
 namespace almanac::server {
-
-/// Borrowed for the life of its user.
-struct JobEnvironment {
-  JobStore& store;
-  datanode::DataNodeRpc& rpc;
-  DataPath& data_path;
-  const Clock& clock;
-  Random& random;
-};
-
-/// A task, with the version of the metadata from which its action was decided.
-struct TaskInCluster {
-  const model::Cluster& cluster;
-  const model::ShardJob& job;
-  std::size_t position;
-
-  [[nodiscard]] const model::ShardTask& task() const { return *job.tasks.at(position); }
-};
 
 /// What the operation does, for an operator: "merging a:8088 into b:8088".
 [[nodiscard]] std::string DescribeOperation(const model::Cluster& cluster,
@@ -48,44 +24,46 @@ struct TaskInCluster {
 /// Thread-safe.
 class ShardIo {
  public:
-  explicit ShardIo(const JobEnvironment& environment) : env_(environment) {}
+  ShardIo(const JobEnvironment& environment, Duration move_grace)
+      : env_(environment), move_grace_(move_grace), probes_(environment) {}
 
-  /// kGrace returns at once; the caller does the waiting. `stop` ends barriers and merges early.
+  /// kGrace and kTurn return at once; the caller does the waiting.
   [[nodiscard]] ShardObservation Perform(const TaskInCluster& at, const ShardOperation& operation,
+                                         Freshness& freshness, copies::Progress& progress,
                                          const std::stop_token& stop);
 
-  /// Drops barrier databases that an earlier leader, or a restored backup, left behind.
-  [[nodiscard]] Status DropLeftoverBarriers();
+  [[nodiscard]] NodeProbes& probes() { return probes_; }
 
  private:
-  struct TimedQueues {
-    Instant asked_at;
-    HandoffQueues queues;
+  /// An operation on the task's shard, with the nodes that it names.
+  struct Request {
+    const TaskInCluster& at;
+    const ShardOperation& operation;
+    const model::Node& node;
+    const model::Node* target;
+    copies::Progress& progress;
+    const std::stop_token& stop;
   };
 
-  [[nodiscard]] ShardObservation Observe(const TaskInCluster& at, const ShardOperation& operation,
-                                         const std::stop_token& stop);
-  [[nodiscard]] Status Barrier(const std::vector<NodeId>& dispensable, const std::stop_token& stop);
-  /// Fails if the barrier cannot be committed. Nodes that pass it enter `installed_`.
-  [[nodiscard]] Status RunBarrierRound(std::vector<model::Node> nodes, const std::stop_token& stop);
-  [[nodiscard]] ShardObservation Drain(const TaskInCluster& at, const ShardOperation& operation,
-                                       const std::stop_token& stop);
-  [[nodiscard]] ShardObservation List(const model::Node& node, ShardId shard);
-  [[nodiscard]] ShardObservation Merge(const CopyPair& copies, MergeMode mode,
-                                       const std::stop_token& stop);
+  [[nodiscard]] ShardObservation Window(const Request& request) const;
+  [[nodiscard]] ShardObservation Upload(const Request& request);
+  [[nodiscard]] ShardObservation Merge(const Request& request);
+  [[nodiscard]] ShardObservation Remove(const Request& request);
+  /// Data nodes cannot tell a deposed leader from the current one. This proves through the log that
+  /// this server leads, that the task is at its step, and that the owners have not changed.
+  [[nodiscard]] ShardObservation Fence(const TaskInCluster& at);
+  /// The failure that one of the two nodes causes, if it is down. `asks`: even if that is new.
+  [[nodiscard]] std::optional<ShardObservation> DownNode(const Request& request, bool asks);
+  [[nodiscard]] ShardObservation Judge(const Request& request, copies::Outcome outcome,
+                                       const std::string& reason);
 
   const JobEnvironment env_;
-
-  /// One barrier exists at a time, and serves every task that waited for its turn.
-  WaitableMutex barrier_turn_;
-  std::map<NodeId, MetaIndex> installed_;  ///< Guarded by barrier_turn_.
-
-  WaitableMutex queues_turn_;
-  std::map<NodeId, TimedQueues> queues_;  ///< Guarded by queues_turn_.
+  const Duration move_grace_;
+  NodeProbes probes_;
 
   std::mutex mutex_;
-  Condition merge_ended_;
-  unsigned merges_ = 0;  ///< Guarded by mutex_.
+  /// Uploads in a row that a node did not accept. Guarded by mutex_.
+  std::map<std::pair<model::JobId, NodeId>, unsigned> unaccepted_;
 };
 
 }  // namespace almanac::server

@@ -1,28 +1,35 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The sweep: late handoff recreates a shard on a former owner, where no query reads it.
+// The sweep finishes what jobs have left on nodes that were down, and collects late handoff, which
+// creates a shard again on a former owner. It touches only copies that a job has recorded.
 //
-// Layer: server/shards. Pure.
+// Layer: server/shards.
 #pragma once
 
 #include <map>
+#include <stop_token>
 
-#include "datanode/data_node_rpc.h"
 #include "model/cluster.h"
 #include "model/shard_commands.h"
+#include "server/shards/node_probes.h"
 
 namespace almanac::server {
 
+/// Of the nodes that responded.
 using ShardListings = std::map<NodeId, std::map<ShardId, datanode::HeldShard>>;
 
 struct SweepPlan {
-  /// Retires every copy of a live shard that has other owners and that no job is working on.
+  /// Merges and deletes the copies of former owners, and deletes unfinished ones.
   model::StartJob job;
-  /// Copies of shards that the metadata does not list. They are never deleted.
-  std::size_t unknown_copies = 0;
+  model::ForgetCopies forget;
 };
 
-[[nodiscard]] SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings);
+/// Pure. `cluster` must be older than the listings.
+[[nodiscard]] SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings,
+                                  WallTime now);
+
+/// Lists the data nodes and commits the plan, if any copy is recorded. Blocks.
+void Sweep(const JobEnvironment& environment, const std::stop_token& stop);
 
 }  // namespace almanac::server

@@ -14,20 +14,21 @@
 
 #include "server/announcements/announcement_table.h"
 #include "server/census/census.h"
-#include "server/merge/data_path.h"
+#include "server/shards/copies/shard_copies.h"
+#include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
 
 namespace almanac::server {
 
 /// A point is a number, and takes one byte. Set the fields only while no call is running.
-class PlayedDataNodes final : public datanode::DataNodeRpc, public DataPath {
+class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::ShardCopies {
  public:
   using Points = std::set<int>;
 
   std::map<std::string, std::map<ShardId, Points>> disks;  ///< By TCP address.
   std::set<std::string> dead;
-  std::map<std::string, HandoffQueues> queues;  ///< By HTTP address; empty if absent.
-  bool is_copy_cut = false;                     ///< CopyShard copies nothing, and succeeds.
+  std::map<std::string, datanode::HandoffQueues> queues;  ///< By HTTP address; empty if absent.
+  bool is_copy_cut = false;  ///< An upload copies nothing, and succeeds.
   std::function<Result<wire::data_node::NodeInfo>()> on_join;
   std::function<void(const std::string&)> on_list;
   std::function<void()> on_leave;
@@ -49,11 +50,8 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public DataPath {
     disks.erase(address);
     return {};
   }
-  Status CopyShard(const std::string& destination,
-                   const wire::data_node::CopyShardRequest& request) override {
-    const bool has_files = disks[request.host].contains(request.shard) && !is_copy_cut;
-    disks[destination][request.shard] = has_files ? disks[request.host][request.shard] : Points();
-    return {};
+  Status CopyShard(const std::string&, const wire::data_node::CopyShardRequest&) override {
+    return Fail(ErrorCode::kRejected, "not played");
   }
   Status RemoveShard(const std::string& address, ShardId shard) override {
     if (disks[address].erase(shard) > 0) return {};
@@ -72,18 +70,36 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public DataPath {
   Result<bool> KnowsDatabase(const std::string&, const std::string&, std::stop_token) override {
     return true;
   }
-  HandoffQueues ListQueues(const std::string& http_address, std::stop_token) override {
+  datanode::HandoffQueues ListQueues(const std::string& http_address, std::stop_token) override {
     if (queues.contains(http_address)) return queues.at(http_address);
-    return {HandoffQueues::State::kListed, {}, ""};
+    return {datanode::HandoffQueues::State::kListed, {}, ""};
   }
-  MergeReport Merge(const CopyPair& copies, MergeMode, MergeProgress*, std::stop_token) override {
-    Points source = disks[copies.source].at(copies.shard);
-    disks[copies.destination][copies.shard].merge(source);
-    MergeReport report;
-    report.outcome = MergeOutcome::kDone;
-    return report;
+  Result<std::map<ShardId, datanode::HeldShard>> List(const std::string& node,
+                                                      std::stop_token) override {
+    return ListShards(node);
   }
-  void ForgetCrashes(ShardId) override {}
+  copies::MergeReport Merge(const copies::Pair& pair, const copies::MergeOptions& options,
+                            copies::Progress&, std::stop_token) override {
+    Points lacking = disks[pair.source].at(pair.shard.id);
+    Points& destination = disks[pair.destination][pair.shard.id];
+    std::erase_if(lacking, [&](int point) { return destination.contains(point); });
+    if (options.mode != copies::Mode::kCompare) destination.insert(lacking.begin(), lacking.end());
+    return {.outcome = copies::Outcome::kDone, .missing = lacking.size()};
+  }
+  copies::UploadReport Upload(const copies::Pair& pair, const copies::UploadOptions&,
+                              copies::Progress&, std::stop_token) override {
+    disks[pair.destination][pair.shard.id] =
+        is_copy_cut ? Points() : disks[pair.source].at(pair.shard.id);
+    return {copies::Outcome::kDone};
+  }
+  Result<bool> IsUnchanged(const std::string&, const copies::ShardIdentity&, const std::string&,
+                           std::stop_token) override {
+    return true;
+  }
+  Status Remove(const std::string& node, ShardId shard, std::stop_token) override {
+    disks[node].erase(shard);
+    return {};
+  }
 
  private:
   std::mutex listing_;  ///< The census lists all nodes at once.
@@ -92,7 +108,10 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public DataPath {
 struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
       : census({store, announcements, nodes,
-                [this](const std::string& address) { return nodes.Ping(address); }, clock}),
+                [this](const std::string& address) { return nodes.Ping(address); }, clock,
+                [this, &store](const CensusReport& report) {
+                  return AdoptOwnerless(report, store, clock);
+                }}),
         moves({store, nodes, census, nodes, clock, {}, Duration::zero(), Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.

@@ -51,8 +51,7 @@ server::ShardsConfig SimShardsConfig() {
 class ShardWorld::Leader final : public server::JobStore {
  public:
   explicit Leader(ShardWorld& world)
-      : world_(world),
-        driver_(SimShardsConfig(), {*this, world, world, world.clock_, world.random_}) {}
+      : world_(world), driver_(SimShardsConfig(), {*this, world, world.clock_, world.random_}) {}
 
   server::JobDriver& driver() { return driver_; }
   void Depose() {
@@ -136,11 +135,13 @@ ShardId ShardWorld::AddShard(const std::vector<NodeId>& owners, unsigned points)
   return shard;
 }
 
-void ShardWorld::Store(SimDataNode& target, ShardId shard, const PointSet& points) {
-  if (points.empty()) return;
+bool ShardWorld::Store(SimDataNode& target, ShardId shard, const PointSet& points) {
+  if (points.empty()) return true;
   SimCopy& copy = target.copies[shard];
-  copy.points.insert(points.begin(), points.end());
+  copy.is_unflushed = target.is_full;
+  if (!target.is_full) copy.points.insert(points.begin(), points.end());
   copy.version = ++last_number_;
+  return !target.is_full;
 }
 
 void ShardWorld::Write(ShardId shard) {
@@ -158,9 +159,7 @@ void ShardWorld::Deliver(NodeId coordinator, ShardId shard, std::vector<NodeId> 
   if (!node(coordinator).is_up || owners.empty()) return;
   const std::uint64_t point = ++last_number_;
   for (const NodeId owner : owners) {
-    if (node(owner).is_up) {
-      Store(node(owner), shard, {point});
-    } else {
+    if (!node(owner).is_up || !Store(node(owner), shard, {point})) {
       node(coordinator).queues[{owner, shard}].insert(point);
     }
   }
@@ -173,8 +172,7 @@ void ShardWorld::Advance(SimDataNode& data_node) {
   std::erase_if(data_node.queues, [&](const auto& queue) {
     SimDataNode& target = node(queue.first.first);
     if (!target.is_up || !random_.Chance(0.02)) return false;
-    Store(target, queue.first.second, queue.second);
-    return true;
+    return Store(target, queue.first.second, queue.second);
   });
 }
 
@@ -213,95 +211,122 @@ void ShardWorld::Pause(std::uint64_t milliseconds_max) {
   SleepFor(clock_, std::chrono::milliseconds(1 + random_.Below(milliseconds_max)));
 }
 
-SimDataNode* ShardWorld::Reach(const std::string& address) {
+void ShardWorld::Wait(Duration time, const std::stop_token& stop) {
+  for (const Instant end = now() + time; now() < end && !stop.stop_requested();) {
+    SleepFor(clock_, std::min<Duration>(end - now(), kShardWorldTick));
+  }
+}
+
+SimDataNode* ShardWorld::Reach(const std::string& address, const std::stop_token& stop) {
   Pause(20);
   SimDataNode& reached = node(NodeAt(address));
-  return reached.is_up ? &reached : nullptr;
+  if (!reached.is_up && reached.is_frozen) Wait(std::chrono::seconds(5), stop);
+  return reached.is_up && !stop.stop_requested() ? &reached : nullptr;
 }
 
-Result<wire::data_node::NodeInfo> ShardWorld::JoinCluster(
-    const std::string&, const wire::data_node::JoinClusterRequest&) {
-  PANIC("a job never adds a node");
-}
-Status ShardWorld::LeaveCluster(const std::string&) { PANIC("a job never wipes a node"); }
-Status ShardWorld::RemoveHintedHandoff(const std::string&, NodeId) {
-  PANIC("a job never drops a queue");
-}
-
-Status ShardWorld::CopyShard(const std::string& destination,
-                             const wire::data_node::CopyShardRequest& request) {
-  SimDataNode* target = Reach(destination);
-  if (target == nullptr) return NodeIsDown();
-  const SimDataNode& source = node(NodeAt(request.host));
-  const auto held = source.copies.find(request.shard);
-  if (!source.is_up || held == source.copies.end()) return Fail(ErrorCode::kRejected, "no backup");
-  PointSet files = held->second.points;
-  files.insert(held->second.deleted.begin(), held->second.deleted.end());
-  most_copies_into_one_node = std::max(most_copies_into_one_node, ++target->incoming_copies);
-  Pause(400);
-  --target->incoming_copies;
-  // A source that dies leaves a partial copy, which the destination reports as a success.
-  if (!source.is_up || !target->is_up) std::erase_if(files, [](auto point) { return point % 2; });
-  target->copies[request.shard] = {std::move(files), {}, ++last_number_};
-  return target->is_up ? Status() : NodeIsDown();
-}
-
-Status ShardWorld::RemoveShard(const std::string& address, ShardId shard) {
-  SimDataNode* target = Reach(address);
-  if (target == nullptr) return NodeIsDown();
-  if (target->copies.erase(shard) == 0) return Fail(ErrorCode::kRejected, "shard not found");
-  return {};
-}
-
-Result<std::map<ShardId, datanode::HeldShard>> ShardWorld::ListShards(const std::string& address) {
-  const SimDataNode* target = Reach(address);
-  if (target == nullptr) return NodeIsDown();
-  while (target->incoming_copies > 0) Pause(20);
-  std::map<ShardId, datanode::HeldShard> listing;
-  for (const auto& [shard, copy] : target->copies) {
-    listing[shard] = {NodeAt(address), "hot", std::to_string(copy.version), copy.points.size(), ""};
-  }
-  return listing;
-}
-
-Result<bool> ShardWorld::KnowsDatabase(const std::string& tcp_address, const std::string& database,
-                                       std::stop_token) {
-  const SimDataNode* target = Reach(tcp_address);
+Result<bool> ShardWorld::KnowsDatabase(const std::string& node, const std::string& database,
+                                       std::stop_token stop) {
+  const SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
   return model::FindDatabase(*target->metadata, database) != nullptr;
 }
 
-server::HandoffQueues ShardWorld::ListQueues(const std::string& http_address, std::stop_token) {
-  using State = server::HandoffQueues::State;
-  const SimDataNode* target = Reach(http_address);
+datanode::HandoffQueues ShardWorld::ListQueues(const std::string& http_address,
+                                               std::stop_token stop) {
+  using State = datanode::HandoffQueues::State;
+  const SimDataNode* target = Reach(http_address, stop);
   if (target == nullptr) return {State::kUnreachable, {}, "connection refused"};
   if (target->hides_queues) return {State::kHidden, {}, "status 401"};
-  server::HandoffQueues listed{State::kListed, {}, ""};
+  datanode::HandoffQueues listed{State::kListed, {}, ""};
   for (const auto& [key, points] : target->queues) listed.queues.insert(key);
   return listed;
 }
 
-server::MergeReport ShardWorld::Merge(const server::CopyPair& copies, server::MergeMode mode,
-                                      server::MergeProgress*, std::stop_token) {
-  using server::MergeOutcome;
-  if (unmergeable.contains(copies.shard)) return {MergeOutcome::kRefused, "partial write"};
-  const SimDataNode* source = Reach(copies.source);
-  if (source == nullptr) return {MergeOutcome::kRetry, "connection refused"};
-  if (!source->copies.contains(copies.shard)) return {MergeOutcome::kSourceUnlisted, "unlisted"};
-  const PointSet ours = PointsOf(*source, copies.shard);
-  SimDataNode* target = Reach(copies.destination);
-  if (target == nullptr) return {MergeOutcome::kRetry, "connection refused"};
-  const PointSet theirs = PointsOf(*target, copies.shard);
-  const PointSet lacking = Without(ours, theirs);
-  server::MergeReport report{MergeOutcome::kDone, ""};
-  report.only_in_source = lacking.size();
-  report.only_in_destination = Without(theirs, ours).size();
-  if (mode == server::MergeMode::kCompareOnly) return report;
+Result<std::map<ShardId, datanode::HeldShard>> ShardWorld::List(const std::string& node,
+                                                                std::stop_token stop) {
+  const SimDataNode* target = Reach(node, stop);
+  if (target == nullptr) return NodeIsDown();
+  while (target->incoming_copies > 0) Pause(20);
+  ++listings;
+  std::map<ShardId, datanode::HeldShard> listing;
+  for (const auto& [shard, copy] : target->copies) {
+    listing[shard] = {NodeAt(node), "hot", std::to_string(copy.version), copy.points.size(), ""};
+  }
+  return listing;
+}
+
+server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
+                                              const server::copies::MergeOptions& options,
+                                              server::copies::Progress&, std::stop_token stop) {
+  using enum server::copies::Outcome;
+  const ShardId shard = pair.shard.id;
+  if (unmergeable.contains(shard)) return {kRefused, "a damaged file"};
+  const SimDataNode* source = Reach(pair.source, stop);
+  if (source == nullptr) return {kRetry, "connection refused"};
+  if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
+  const SimCopy ours = source->copies.at(shard);
+  if (ours.is_unflushed) return {kSourceUnflushed, "no flush"};
+  SimDataNode* target = Reach(pair.destination, stop);
+  if (target == nullptr) return {kRetry, "connection refused"};
+  const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
+  if (theirs.is_unflushed) return {kDestinationUnflushed, "no flush"};
+  const PointSet lacking = Without(ours.points, theirs.points);
+  server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
+  report.is_explained = options.explains_missing && Without(lacking, theirs.deleted).empty();
+  report.source_version = std::to_string(ours.version);
+  if (options.mode == server::copies::Mode::kCompare || lacking.empty()) return report;
+  if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   Pause(100);
-  if (!source->is_up || !target->is_up) return {MergeOutcome::kRetry, "connection reset"};
-  Store(*target, copies.shard, lacking);
+  if (!source->is_up || !target->is_up) return {kRetry, "connection reset"};
+  report.has_created = !target->copies.contains(shard);
+  if (!Store(*target, shard, lacking)) return {kRetry, "no space left on device"};
   report.written = lacking.size();
   return report;
+}
+
+server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair,
+                                                const server::copies::UploadOptions& options,
+                                                server::copies::Progress&, std::stop_token stop) {
+  using enum server::copies::Outcome;
+  const ShardId shard = pair.shard.id;
+  const SimDataNode* source = Reach(pair.source, stop);
+  SimDataNode* target = Reach(pair.destination, stop);
+  if (source == nullptr || target == nullptr) return {kRetry, "connection refused"};
+  if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
+  SimCopy files = source->copies.at(shard);
+  if (files.is_unflushed) return {kSourceUnflushed, "no flush"};
+  ++uploads;
+  // An upload replaces files of the same name.
+  target->copies[shard] = {.version = ++last_number_};
+  if (!files.deleted.empty() && !options.omits_tombstoned) return {kTombstones, "a tombstone"};
+  if (!files.deleted.empty()) files.points.clear();
+  most_copies_into_one_node = std::max(most_copies_into_one_node, ++target->incoming_copies);
+  Wait(upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
+  --target->incoming_copies;
+  if (target->is_full) return {kNotAccepted, "the node did not take the files in"};
+  const bool is_whole = source->is_up && target->is_up && !stop.stop_requested();
+  if (!is_whole) std::erase_if(files.points, [](auto point) { return point % 2 == 1; });
+  target->copies[shard] = {.points = files.points, .version = ++last_number_};
+  if (!is_whole) return {kRetry, "connection reset"};
+  if (on_uploaded) on_uploaded();
+  return {kDone, "", files.points.size()};
+}
+
+Result<bool> ShardWorld::IsUnchanged(const std::string& node,
+                                     const server::copies::ShardIdentity& shard,
+                                     const std::string& version, std::stop_token stop) {
+  const SimDataNode* target = Reach(node, stop);
+  if (target == nullptr) return NodeIsDown();
+  const auto copy = target->copies.find(shard.id);
+  return copy != target->copies.end() && std::to_string(copy->second.version) == version;
+}
+
+Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_token stop) {
+  SimDataNode* target = Reach(node, stop);
+  if (target == nullptr) return NodeIsDown();
+  most_copies_into_one_node = std::max(most_copies_into_one_node, target->incoming_copies + 1);
+  target->copies.erase(shard);
+  return {};
 }
 
 void InShardWorld(std::uint64_t seed, std::uint64_t nodes,

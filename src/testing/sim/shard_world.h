@@ -26,13 +26,16 @@ namespace almanac::testing::sim {
 using PointSet = std::set<std::uint64_t>;
 
 struct SimCopy {
-  PointSet points;
-  PointSet deleted;  ///< Still in the files, so CopyShard revives them.
+  PointSet points{};
+  PointSet deleted{};         ///< Still in the files, so an upload would revive them.
+  bool is_unflushed = false;  ///< A write has reached only the cache of a full node.
   std::uint64_t version = 0;
 };
 
 struct SimDataNode {
   bool is_up = true;
+  bool is_frozen = false;  ///< While it is not up, calls time out instead of failing.
+  bool is_full = false;
   bool hides_queues = false;
   unsigned incoming_copies = 0;
   std::shared_ptr<const model::Cluster> metadata;  ///< What it has installed.
@@ -41,7 +44,7 @@ struct SimDataNode {
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
-class ShardWorld final : public datanode::DataNodeRpc, public server::DataPath {
+class ShardWorld final : public server::copies::ShardCopies {
  public:
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = std::chrono::seconds(2);
@@ -79,30 +82,40 @@ class ShardWorld final : public datanode::DataNodeRpc, public server::DataPath {
   unsigned most_copies_into_one_node = 0;
   std::uint64_t commits = 0;
 
-  // DataNodeRpc.
-  Result<wire::data_node::NodeInfo> JoinCluster(
-      const std::string& address, const wire::data_node::JoinClusterRequest& request) override;
-  Status LeaveCluster(const std::string& address) override;
-  Status CopyShard(const std::string& destination,
-                   const wire::data_node::CopyShardRequest& request) override;
-  Status RemoveShard(const std::string& address, ShardId shard) override;
-  Result<std::map<ShardId, datanode::HeldShard>> ListShards(const std::string& address) override;
-  Status RemoveHintedHandoff(const std::string& address, NodeId target) override;
-  // DataPath.
-  Result<bool> KnowsDatabase(const std::string& tcp_address, const std::string& database,
+  std::uint64_t listings = 0;
+  std::uint64_t uploads = 0;
+  Duration upload_time_max = std::chrono::milliseconds(400);
+  std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
+  std::function<void()> on_uploaded;
+
+  Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                              std::stop_token stop) override;
-  server::HandoffQueues ListQueues(const std::string& http_address, std::stop_token stop) override;
-  server::MergeReport Merge(const server::CopyPair& copies, server::MergeMode mode,
-                            server::MergeProgress* progress, std::stop_token stop) override;
-  void ForgetCrashes(ShardId) override {}
+  datanode::HandoffQueues ListQueues(const std::string& http_address,
+                                     std::stop_token stop) override;
+  Result<std::map<ShardId, datanode::HeldShard>> List(const std::string& node,
+                                                      std::stop_token stop) override;
+  server::copies::MergeReport Merge(const server::copies::Pair& pair,
+                                    const server::copies::MergeOptions& options,
+                                    server::copies::Progress& progress,
+                                    std::stop_token stop) override;
+  server::copies::UploadReport Upload(const server::copies::Pair& pair,
+                                      const server::copies::UploadOptions& options,
+                                      server::copies::Progress& progress,
+                                      std::stop_token stop) override;
+  Result<bool> IsUnchanged(const std::string& node, const server::copies::ShardIdentity& shard,
+                           const std::string& version, std::stop_token stop) override;
+  Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override;
 
  private:
   class Leader;
 
   void Pause(std::uint64_t milliseconds_max);
   /// After the network's delay; null if the node is down.
-  [[nodiscard]] SimDataNode* Reach(const std::string& address);
-  void Store(SimDataNode& target, ShardId shard, const PointSet& points);
+  [[nodiscard]] SimDataNode* Reach(const std::string& address, const std::stop_token& stop);
+  /// Ends early at a stop.
+  void Wait(Duration time, const std::stop_token& stop);
+  /// False if the node is full.
+  bool Store(SimDataNode& target, ShardId shard, const PointSet& points);
   void Deliver(NodeId coordinator, ShardId shard, std::vector<NodeId> owners);
   void Advance(SimDataNode& data_node);
 

@@ -14,6 +14,7 @@
 
 #include "model/commands.h"
 #include "server/api/call.h"
+#include "server/shards/orders/shard_operations.h"
 
 namespace almanac::server::routes {
 
@@ -42,6 +43,9 @@ class JobParameters {
   const std::shared_ptr<const model::Cluster> cluster_;
   std::optional<std::string> error_;
 };
+
+/// Reads the parameters that all plans have, and answers the call.
+void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order);
 
 /// As Call::Fail(), but 409 for what the state of the cluster does not allow.
 void FailJobRequest(const CallPtr& call, const Error& error);

@@ -167,7 +167,7 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
   out["refusals"] = std::move(refusals);
   out["warnings"] = boost::json::array(planned.plan.warnings.begin(), planned.plan.warnings.end());
   // A plan for one shard has not counted the others.
-  out["nodes"] = order.shard ? boost::json::array() : UsageJson(planned);
+  out["nodes"] = order.shard || order.strays ? boost::json::array() : UsageJson(planned);
   return out;
 }
 

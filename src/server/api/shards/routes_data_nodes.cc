@@ -97,7 +97,11 @@ void AddData(const CallPtr& call) {
     ExpectAtLeader(call, address);
     const auto added = call->context().data.nodes.Add(address);
     if (!added) return FailOperation(call, added.error());
-    if (!added->warning.empty()) call->SetHeader(kWarningHeader, added->warning);
+    const std::string warning =
+        added->warning.empty()
+            ? call->context().data.shards.WarnOfStrays(added->node.id, added->node.tcp_address)
+            : added->warning;
+    if (!warning.empty()) call->SetHeader(kWarningHeader, warning);
     call->Json(DataNodeJson(added->node.id, added->node.tcp_address, added->node.http_address));
   });
 }

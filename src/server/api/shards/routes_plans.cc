@@ -7,34 +7,18 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "http/json.h"
 #include "model/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
+#include "server/placement/capacity.h"
 #include "server/shards/job_driver.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server::routes {
 namespace {
-
-/// Reads the parameters that all plans have, and answers the call.
-void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order) {
-  order.is_dry_run = parameters->Flag("dry-run");
-  order.request_id = parameters->RequestId();
-  order.origin = call->origin();
-  const std::size_t limit = parameters->Limit();
-  if (!parameters->Accept()) return;
-  call->context().jobs.operations.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
-    if (!planned) return FailJobRequest(call, planned.error());
-    if (order.shard && !planned->plan.refusals.empty()) {
-      return call->Fail(409, "cannot " + std::string(model::Name(order.kind)) + " shard " +
-                                 std::to_string(order.shard->value()) + ": " +
-                                 planned->plan.refusals.front().reason);
-    }
-    call->Json(boost::json::serialize(PlanJson(order, *planned, limit)));
-  });
-}
 
 /// Removes the mark, and cancels the node's drain jobs. Blocks.
 void CancelDrain(const CallPtr& call, NodeId node, bool is_dry_run) {
@@ -77,6 +61,23 @@ boost::json::object LabelsAfter(const model::Cluster& cluster, const model::SetN
 }
 
 }  // namespace
+
+void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order) {
+  order.is_dry_run = parameters->Flag("dry-run");
+  order.request_id = parameters->RequestId();
+  order.origin = call->origin();
+  const std::size_t limit = parameters->Limit();
+  if (!parameters->Accept()) return;
+  call->context().jobs.operations.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
+    if (!planned) return FailJobRequest(call, planned.error());
+    if (order.shard && !planned->plan.refusals.empty()) {
+      return call->Fail(409, "cannot " + std::string(model::Name(order.kind)) + " shard " +
+                                 std::to_string(order.shard->value()) + ": " +
+                                 planned->plan.refusals.front().reason);
+    }
+    call->Json(boost::json::serialize(PlanJson(order, *planned, limit)));
+  });
+}
 
 void MoveShard(const CallPtr& call) {
   JobParameters parameters(call);
@@ -156,8 +157,12 @@ void ChangeNodeLabels(const CallPtr& call) {
     return call->Fail(400,
                       "a node has at most " + std::to_string(model::kLabelsPerNodeMax) + " labels");
   }
-  const std::string body = boost::json::serialize(
-      boost::json::object{{"node", node.value()}, {"dry-run", is_dry_run}, {"labels", labels}});
+  boost::json::object reply{{"node", node.value()}, {"dry-run", is_dry_run}, {"labels", labels}};
+  const std::string capacity = http::JsonText(labels, placement::kCapacityLabel);
+  if (!capacity.empty() && !placement::ParseCapacity(capacity)) {
+    reply["warning"] = placement::CapacityWarning("node " + std::to_string(node.value()), capacity);
+  }
+  const std::string body = boost::json::serialize(reply);
   if (is_dry_run) return call->Json(body);
   store.ExecuteOwn(*change, call->origin(), [call, body](const Result<store::Executed>& done) {
     if (!done) return FailJobRequest(call, done.error());

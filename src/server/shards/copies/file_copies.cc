@@ -140,11 +140,13 @@ Result<std::map<ShardId, HeldShard>> FileCopies::List(const std::string& node,
 
 MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Progress& progress,
                               std::stop_token stop) {
-  if (pair.source == pair.destination) {
+  if (pair.source == pair.destination && (options.mode != Mode::kCompare || options.is_proof)) {
     return {Outcome::kRefused, "the copy on " + pair.source + " cannot be compared with itself"};
   }
   const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
   if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
+  if (!shared_.notes.TailOf({pair.source, pair.shard.id}))
+    return CompareAndMerge(operation, pair, {});
   ValueWriter writer(operation, pair);
   const Attempt<> written = WriteTail(operation, pair, writer);
   MergeReport report{.outcome = Outcome::kDone, .written = writer.written()};

@@ -69,7 +69,8 @@ enum class Mode : std::uint8_t {
   kAddMissing,  ///< Writes the values that the destination lacks.
   kSourceWins,  ///< Also overwrites the values that differ.
   /// Writes what the source has flushed since it was last read, without a comparison. It only
-  /// shortens the time in which queries lack points, and proves nothing.
+  /// shortens the time in which queries lack points, and proves nothing. If this server has not
+  /// read the source yet, it acts as kAddMissing.
   kTail,
 };
 
@@ -145,7 +146,8 @@ class ShardCopies {
                                                                   std::stop_token stop) = 0;
 
   /// Flushes and compares both copies, in bounded memory, and writes to the destination as the mode
-  /// says. A destination without a copy counts as empty.
+  /// says. A destination without a copy counts as empty. Comparing a copy with itself, without
+  /// `is_proof`, only checks its files and its identity.
   [[nodiscard]] virtual MergeReport Merge(const Pair& pair, const MergeOptions& options,
                                           Progress& progress, std::stop_token stop) = 0;
 

@@ -7,13 +7,14 @@
 #include <tuple>
 #include <utility>
 
+#include "model/copy_records.h"
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
-#include "server/merge/data_path.h"
 #include "server/shards/orders/holdings.h"
 #include "server/shards/orders/shard_moves.h"
+#include "server/shards/removal_window.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {
@@ -99,8 +100,8 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
   const auto& members = view->cluster->public_state().data_nodes->nodes;
   std::string doubt;
   for (const model::Node& sender : asked) {
-    const HandoffQueues found = env_.path.ListQueues(sender.http_address, env_.stop);
-    if (found.state != HandoffQueues::State::kListed) {
+    const datanode::HandoffQueues found = env_.copies.ListQueues(sender.http_address, env_.stop);
+    if (found.state != datanode::HandoffQueues::State::kListed) {
       doubt = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
               found.reason + ")";
     }
@@ -166,6 +167,10 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
         "its copy of " + NameShards(holdings.unknown) +
         " cannot be checked (never written, failed to open, or not in the metadata)";
   }
+  if (!holdings.strays.empty()) {
+    survey->keeps_files_because = "its stray copy of " + NameShards(holdings.strays) +
+                                  " was not merged (add the node again for influxd-ctl strays)";
+  }
   return {};
 }
 
@@ -197,8 +202,7 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
       return tl::unexpected(leads.error());
     }
     std::vector<model::ShardTask>& tasks = survey->holdings.tasks;
-    std::erase_if(tasks,
-                  [&](const auto& task) { return out.merged_but_kept.contains(task.shard); });
+    std::erase_if(tasks, [&](const auto& task) { return out.left_in_place.contains(task.shard); });
     if (Status may = CheckEvacuation(node, env_.handoff_patience, &*survey); !may) {
       return tl::unexpected(may.error());
     }
@@ -206,6 +210,7 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
       if (Status kept = KeepGroupsAlive(node, *survey, origin); !kept) {
         return tl::unexpected(kept.error());
       }
+      out.left_in_place.insert(survey->holdings.strays.begin(), survey->holdings.strays.end());
       out.unreachable = survey->unreachable;
       out.keeps_files_because = kept_by_job.empty() ? survey->keeps_files_because : kept_by_job;
       out.newest_shard = survey->report->cluster->public_state().max_shard_id;
@@ -224,7 +229,7 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
     }
     job->tasks.ForEach([&](const model::Ref<model::ShardTask>& task) {
       if (task->result != model::TaskResult::kFilesKept) return;
-      out.merged_but_kept.insert(task->shard);
+      out.left_in_place.insert(task->shard);
       kept_by_job = task->detail.empty() ? "a copy could not be deleted safely" : task->detail;
     });
   }
@@ -244,6 +249,15 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
   if (!report) return tl::unexpected(report.error());
   std::vector<ShardId> adopted;
   for (const auto& [shard, holder] : FindSpareCopies(**report, node, env_.clock.WallNow())) {
+    // A stray copy may be that of another cluster's shard.
+    const model::Cluster& cluster = *(*report)->cluster;
+    const std::string& address = (*report)->Find(holder)->node.tcp_address;
+    if (model::CopyRecordsOf(cluster).Find(shard, holder) == nullptr &&
+        Merge({IdentityOf(shard, model::FindShard(cluster, shard)), address, address},
+              copies::Mode::kCompare)
+                .outcome == copies::Outcome::kRefused) {
+      continue;
+    }
     const auto owned =
         store::ExecuteAndWait(env_.store, env_.clock, model::CopyShardOwner{shard, holder}, origin);
     if (!owned) return tl::unexpected(owned.error());
@@ -272,15 +286,16 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
     // The removal itself may have ended the group of a new shard.
     const bool matters =
         shard > evacuation.newest_shard || IsKeptShard(cluster, shard, env_.clock.WallNow());
-    if (matters && !evacuation.merged_but_kept.contains(shard)) written.push_back(shard);
+    if (matters && !evacuation.left_in_place.contains(shard)) written.push_back(shard);
   }
   if (!written.empty()) {
     return Fail(ErrorCode::kRejected,
                 node.tcp_address +
                     " is no longer in the metadata and keeps its data: it received " +
                     "points of " + NameShards(written) +
-                    " during the removal, which may exist only on its disk; add it again and "
-                    "repeat remove-data to merge them");
+                    " during the removal, which may exist only on its disk; add it again, "
+                    "run influxd-ctl strays merge " +
+                    node.tcp_address + ", and repeat remove-data");
   }
   if (!evacuation.keeps_files_because.empty() || evacuation.newest_shard == ShardId()) {
     return evacuation.keeps_files_because;

@@ -4,12 +4,11 @@
 
 #include <algorithm>
 
+#include "model/copy_records.h"
 #include "model/lookups.h"
 
 namespace almanac::server {
 namespace {
-
-constexpr std::size_t kShardsNamed = 20;
 
 /// UpdateDataNode can give two nodes one address, and with it one disk.
 template <typename Holds>
@@ -45,7 +44,14 @@ void SurveyShard(const CensusReport& report, const model::Node& node, const Held
   } else if (!listed->contains(shard.id)) {
     if (is_owner || HasNoOwnerBut(report, node.id, shard)) out->unknown.push_back(shard.id);
   } else if (HasOtherLiveOwner(report, node, shard.owners)) {
+    const model::CopyRecord* record = model::CopyRecordsOf(*report.cluster).Find(shard.id, node.id);
+    if (!is_owner && (record == nullptr || record->origin == model::CopyOrigin::kSurplus)) {
+      return out->strays.push_back(shard.id);
+    }
     out->tasks.push_back(RemovalTask(node, shard.id, is_owner, *listed));
+    if (!is_owner && record->origin == model::CopyOrigin::kUnfinished) {
+      out->tasks.back().kind = model::TaskKind::kErase;
+    }
   } else {
     out->last_copies.push_back(shard.id);
   }
@@ -77,6 +83,7 @@ Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
   std::ranges::sort(out.last_copies);
   std::ranges::sort(out.doubtful);
   std::ranges::sort(out.unknown);
+  std::ranges::sort(out.strays);
   return out;
 }
 
@@ -113,17 +120,6 @@ model::ShardTask RemovalTask(const model::Node& node, ShardId shard, bool is_own
           .kind = is_owner ? model::TaskKind::kDrop : model::TaskKind::kRetire,
           .source = node.id,
           .bytes = held == listed.end() ? 0 : held->second.size_bytes};
-}
-
-std::string NameShards(const std::vector<ShardId>& shards) {
-  std::string out = shards.size() == 1 ? "shard " : "shards ";
-  for (std::size_t i = 0; i < shards.size() && i < kShardsNamed; ++i) {
-    out += (i == 0 ? "" : ", ") + std::to_string(shards[i].value());
-  }
-  if (shards.size() > kShardsNamed) {
-    out += " and " + std::to_string(shards.size() - kShardsNamed) + " more";
-  }
-  return out;
 }
 
 }  // namespace almanac::server

@@ -32,6 +32,8 @@ struct Holdings {
   /// Owned or ownerless but not listed, or listed but not in the metadata. The node's disk may hold
   /// points of them that cannot be merged.
   std::vector<ShardId> unknown;
+  /// Listed, but neither owned nor recorded by a job. Only an operator may merge them.
+  std::vector<ShardId> strays;
   /// One shard of each group that DeleteDataNode would end, which deletes its files everywhere.
   std::vector<ShardId> in_ending_groups;
   /// Merges and deletes each of the other listed copies.
@@ -55,8 +57,5 @@ struct Holdings {
 /// The task that merges the node's copy into the other owners and deletes it.
 [[nodiscard]] model::ShardTask RemovalTask(const model::Node& node, ShardId shard, bool is_owner,
                                            const HeldShards& listed);
-
-/// "shard 1", "shards 1, 2", or the first 20 and how many more there are.
-[[nodiscard]] std::string NameShards(const std::vector<ShardId>& shards);
 
 }  // namespace almanac::server

@@ -7,15 +7,15 @@
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
-#include "server/merge/data_path.h"
+#include "server/placement/layout_of.h"
+#include "server/placement/planner.h"
 #include "server/shards/orders/holdings.h"
+#include "server/shards/removal_window.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {
 namespace {
 
-/// Before the epoch: all of the shard. The number that the reference sends.
-constexpr std::int64_t kSinceEver = -6795364578871345152;
 /// The error of a data node that does not have the shard.
 constexpr std::string_view kNoSuchShard = "shard not found";
 
@@ -54,7 +54,7 @@ Result<Preview> PreviewOf(const Error& error, Preview preview) {
 }  // namespace
 
 struct ShardMoves::CopyPlan {
-  CopyPair pair;
+  copies::Pair pair;
   NodeId source;
   NodeId destination;
   bool is_destination_owner = false;
@@ -76,7 +76,7 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     return Fail(ErrorCode::kPrecondition, from + " does not own " + ShardName(shard));
   }
   CopyPlan plan;
-  plan.pair = {shard, found->database->name, found->policy->name, from, to};
+  plan.pair = {IdentityOf(shard, *found), from, to};
   plan.source = source->id;
   plan.destination = destination->id;
   plan.is_destination_owner = found->owners->Contains(destination->id);
@@ -84,6 +84,20 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     const auto listed = env_.rpc.ListShards(address);
     if (!listed) return tl::unexpected(listed.error());
     if (listed->contains(shard)) *held = listed->at(shard);
+  }
+  if (!plan.is_destination_owner) {
+    const auto report = env_.census.Refresh();
+    if (!report) return tl::unexpected(report.error());
+    // The rules of a move: the reference's way to move a shard begins with this copy.
+    const placement::Layout layout =
+        placement::LayoutOf(*view->cluster, **report, env_.clock.WallNow(), {shard});
+    const placement::Plan checked =
+        placement::PlanMove(layout, shard, placement::IndexOf(layout, plan.source),
+                            placement::IndexOf(layout, plan.destination));
+    if (!layout.shards.empty() && !checked.refusals.empty()) {
+      return Fail(ErrorCode::kPrecondition,
+                  "cannot copy " + ShardName(shard) + ": " + checked.refusals.front().reason);
+    }
   }
   plan.is_job =
       plan.original && found->is_live && view->cluster->feature_level() >= model::StartJob::kLevel;
@@ -99,7 +113,8 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   const auto plan = PlanCopy(from, to, shard);
   if (!plan) return tl::unexpected(plan.error());
   if (!plan->is_job) return CopyWithoutJob(*plan, origin);
-  const auto report = env_.census.Refresh();
+  // PlanCopy() has just refreshed it for a new owner.
+  const auto report = plan->is_destination_owner ? env_.census.Refresh() : env_.census.report();
   if (!report) return tl::unexpected(report.error());
   model::ShardTask task{.shard = shard, .kind = model::TaskKind::kRepair};
   task.bytes = plan->original.value_or(datanode::HeldShard{}).size_bytes;
@@ -125,36 +140,66 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   return Completion{done.detail};
 }
 
+copies::MergeReport ShardMoves::Merge(const copies::Pair& pair, copies::Mode mode) {
+  copies::Progress progress;
+  return env_.copies.Merge(pair, {.mode = mode}, progress, env_.stop);
+}
+
+Status ShardMoves::UploadWithoutJob(const CopyPlan& plan) {
+  const copies::Pair& pair = plan.pair;
+  copies::Progress progress;
+  const copies::UploadReport upload =
+      env_.copies.Upload(pair,
+                         {.upcoming = UpcomingShards(*env_.store.view()->cluster, plan.destination,
+                                                     env_.clock.WallNow())},
+                         progress, env_.stop);
+  // An upload drops the tombstones of a delete that overlaps it.
+  if (upload.outcome == copies::Outcome::kDone &&
+      Merge({pair.shard, pair.destination, pair.source}, copies::Mode::kCompare).IsSettled()) {
+    return {};
+  }
+  // Another request may have made the destination an owner meanwhile.
+  if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) return leads;
+  const auto view = env_.store.view();
+  const auto shard = model::FindShard(*view->cluster, pair.shard.id);
+  if (!shard || !shard.owners->Contains(plan.destination)) {
+    Status removed = env_.copies.Remove(pair.destination, pair.shard.id, env_.stop);
+    if (!removed) return removed;
+  }
+  if (upload.outcome == copies::Outcome::kDone || upload.outcome == copies::Outcome::kTombstones) {
+    return {};
+  }
+  return Fail(ErrorCode::kRejected, upload.reason);
+}
+
 // For what a job cannot copy: a source that does not list the shard, a deleted group, and any shard
 // while an upgrade is pending. It overwrites and deletes no point, so it needs no barrier.
 Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model::Origin& origin) {
-  const CopyPair& pair = plan.pair;
-  std::optional<datanode::HeldShard> copy = plan.existing;
-  // CopyShard replaces files of the same name, and an owner may receive points at any time.
-  if (!plan.existing && !plan.is_destination_owner) {
-    const Status copied = env_.rpc.CopyShard(
-        pair.destination, {pair.source, pair.database, pair.policy, pair.shard, kSinceEver});
-    if (!copied) return tl::unexpected(copied.error());
-    const auto listed = env_.rpc.ListShards(pair.destination);
-    if (!listed) return tl::unexpected(listed.error());
-    if (listed->contains(pair.shard)) copy = listed->at(pair.shard);
-  }
+  const copies::Pair& pair = plan.pair;
+  const ShardId shard = pair.shard.id;
   const auto not_copied = [&](const std::string& why) {
     return Fail(ErrorCode::kRejected,
-                "cannot copy " + ShardName(pair.shard) + " from " + pair.source + ": " + why);
+                "cannot copy " + ShardName(shard) + " from " + pair.source + ": " + why);
   };
   const std::string unlisted =
       "the node does not list it, so it was never written or failed to open";
-  if (!plan.original && (!copy || copy->size_bytes == 0)) {
+  if (!plan.original && (!plan.existing || plan.existing->size_bytes == 0)) {
     return not_copied(unlisted + "; copy it from another owner, or reassign it with move-shard");
   }
-  const auto merge = [&] {
-    return env_.path.Merge(pair, MergeMode::kAddMissing, nullptr, env_.stop);
-  };
-  // A source that fails ends the stream of CopyShard, which the destination reports as success.
+  if (plan.original && !plan.is_destination_owner && plan.existing) {
+    const auto surplus = Merge({pair.shard, pair.destination, pair.source}, copies::Mode::kCompare);
+    if (surplus.outcome != copies::Outcome::kDone) return not_copied(surplus.reason);
+    if (surplus.missing > 0) {
+      return not_copied(pair.destination + " has a stray copy with values that the source " +
+                        "lacks; discard it with remove-shard -force, or finish the upgrade and " +
+                        "run strays merge");
+    }
+  } else if (plan.original && !plan.is_destination_owner) {
+    if (const Status sent = UploadWithoutJob(plan); !sent) return not_copied(sent.error().message);
+  }
   if (plan.original) {
-    const MergeReport merged = merge();
-    if (merged.outcome != MergeOutcome::kDone) return not_copied(merged.reason);
+    const copies::MergeReport merged = Merge(pair, copies::Mode::kAddMissing);
+    if (merged.outcome != copies::Outcome::kDone) return not_copied(merged.reason);
   }
   if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
     return tl::unexpected(leads.error());
@@ -163,14 +208,14 @@ Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model:
   if (!destination || destination->id != plan.destination) {
     return not_copied(pair.destination + " was removed from the cluster meanwhile");
   }
-  const auto owned = store::ExecuteAndWait(
-      env_.store, env_.clock, model::CopyShardOwner{pair.shard, plan.destination}, origin);
+  const auto owned = store::ExecuteAndWait(env_.store, env_.clock,
+                                           model::CopyShardOwner{shard, plan.destination}, origin);
   if (!owned) return tl::unexpected(owned.error());
   if (!plan.original) return Completion{"nothing was merged from " + pair.source + ": " + unlisted};
   (void)Pause(env_.grace);
-  const MergeReport caught_up = merge();
-  if (caught_up.outcome == MergeOutcome::kDone) return Completion{};
-  return Fail(ErrorCode::kRejected, pair.destination + " owns " + ShardName(pair.shard) +
+  const copies::MergeReport caught_up = Merge(pair, copies::Mode::kAddMissing);
+  if (caught_up.outcome == copies::Outcome::kDone) return Completion{};
+  return Fail(ErrorCode::kRejected, pair.destination + " owns " + ShardName(shard) +
                                         " now, but may lack its newest points: " +
                                         caught_up.reason + "; repeat copy-shard");
 }
@@ -257,6 +302,18 @@ Status ShardMoves::DeleteCopy(const model::Node& node, ShardId shard, const mode
   const auto disowned = store::ExecuteAndWait(env_.store, env_.clock,
                                               model::RemoveShardOwner{shard, node.id}, origin);
   return disowned ? Status{} : Status(tl::unexpected(disowned.error()));
+}
+
+std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
+  ShardListing listing;
+  listing.cluster = env_.store.view()->cluster;
+  const auto listed = env_.rpc.ListShards(address);
+  if (!listed) return "";
+  for (const auto& [shard, held] : *listed)
+    listing.copies.push_back({shard, held.size_bytes, false, {}});
+  const std::string strays = DescribeStrays(
+      address, FindUnownedCopies(*env_.store.view()->cluster, node, listing, env_.clock.WallNow()));
+  return strays.empty() ? "" : strays + "; " + StrayCommands(address);
 }
 
 Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::string& to,

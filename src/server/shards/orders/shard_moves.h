@@ -22,6 +22,7 @@
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "model/node.h"
+#include "server/shards/copies/shard_copies.h"
 #include "store/store.h"
 
 namespace almanac::model {
@@ -31,7 +32,6 @@ struct ShardJob;
 namespace almanac::server {
 
 class Census;
-class DataPath;
 struct CensusReport;
 
 enum class Force { kNo, kYes };
@@ -45,7 +45,7 @@ struct ShardMovesEnvironment {
   store::Store& store;
   datanode::DataNodeRpc& rpc;
   Census& census;
-  DataPath& path;
+  copies::ShardCopies& copies;
   const Clock& clock;
   std::stop_token stop;
   Duration grace = kCommandGrace;
@@ -73,7 +73,7 @@ struct Evacuation {
   std::string keeps_files_because;  ///< Empty if its disk may be wiped.
   ShardId newest_shard;             ///< When the node was last examined.
   bool expects_first_writes = false;
-  std::set<ShardId> merged_but_kept;
+  std::set<ShardId> left_in_place;  ///< Copies that were merged but kept, and strays.
 };
 
 /// Thread-safe. Nodes are named by TCP address. Errors of a data node are kRejected with its text;
@@ -83,7 +83,7 @@ class ShardMoves {
  public:
   explicit ShardMoves(ShardMovesEnvironment environment) : env_(std::move(environment)) {}
 
-  /// Makes `to` an owner with all points of `from`. Points that `to` has already are kept.
+  /// Makes `to` an owner with all points of `from`. An owner keeps the points that it has.
   [[nodiscard]] Result<Completion> Copy(const std::string& from, const std::string& to,
                                         ShardId shard, const model::Origin& origin);
   /// Merges the node's copy into the other owners, disowns it and deletes it. With force, and for
@@ -102,6 +102,9 @@ class ShardMoves {
   [[nodiscard]] Result<std::string> CheckDeparted(const model::Node& node,
                                                   const Evacuation& evacuation);
 
+  /// Names the stray copies of a node that has just been added; empty if it lists none.
+  [[nodiscard]] std::string WarnOfStrays(NodeId node, const std::string& address);
+
   [[nodiscard]] Result<Preview> PreviewCopy(const std::string& from, const std::string& to,
                                             ShardId shard);
   [[nodiscard]] Result<Preview> PreviewRemove(const std::string& from, ShardId shard, Force force);
@@ -116,6 +119,10 @@ class ShardMoves {
                                           ShardId shard);
   [[nodiscard]] Result<Completion> CopyWithoutJob(const CopyPlan& plan,
                                                   const model::Origin& origin);
+  /// Fills a destination that is no owner and has no copy. Without a faithful upload it stays
+  /// empty.
+  [[nodiscard]] Status UploadWithoutJob(const CopyPlan& plan);
+  [[nodiscard]] copies::MergeReport Merge(const copies::Pair& pair, copies::Mode mode);
   /// No task: the copy is deleted without a merge.
   [[nodiscard]] Result<std::optional<model::ShardTask>> PlanRemoval(const model::Node& node,
                                                                     ShardId shard, Force force);

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "model/lookups.h"
@@ -132,6 +133,28 @@ TEST_F(PendingUpgradeTest, ADestinationThatWasRemovedMeanwhileBecomesNoOwner) {
   EXPECT_FALSE(model::FindShard(*store.view()->cluster, kShard).owners->Contains(gone));
 }
 
+TEST_F(PendingUpgradeTest, AStrayCopyWithPointsOfItsOwnBecomesNoReplica) {
+  nodes.disks[kB][kShard] = {2, 3};
+  ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "has a stray copy");
+  EXPECT_FALSE(Owns(kB));
+  EXPECT_THAT(moves.WarnOfStrays(IdOf(kB), kB), ::testing::HasSubstr("a stray copy of shard 1"));
+  EXPECT_EQ(moves.WarnOfStrays(IdOf(kA), kA), "");
+}
+
+TEST_F(ShardMovesTest, ADrainingNodeGetsNoCopy) {
+  Run(model::SetNodeDraining{IdOf(kB), true});
+  ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kPrecondition, "is draining");
+}
+
+TEST_F(ShardMovesTest, ANodeWithAStrayCopyKeepsItsFiles) {
+  nodes.disks[kB][kShard] = {3};
+  const auto evacuation = moves.Evacuate(NodeAt(kB), {});
+  ASSERT_TRUE(evacuation) << evacuation.error().message;
+  EXPECT_THAT(moves.CheckDeparted(NodeAt(kB), *evacuation).value_or(""),
+              ::testing::HasSubstr("stray copy of shard 1"));
+  EXPECT_EQ(nodes.disks[kA][kShard], (Points{1, 2}));
+}
+
 TEST_F(ShardMovesTest, ASourceWithoutTheShardHasNothingToGive) {
   nodes.disks[kA].clear();
   ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "does not list it");
@@ -185,7 +208,7 @@ TEST_F(ShardMovesTest, ACancelledJobIsNoSuccess) {
 
 TEST_F(ShardMovesTest, ANodeStaysWhileHandoffIsQueuedOnItOrForIt) {
   ShareWithB({1, 2});
-  nodes.queues = {{"a:8086", {HandoffQueues::State::kListed, {{IdOf(kB), kShard}}, ""}}};
+  nodes.queues = {{"a:8086", {datanode::HandoffQueues::State::kListed, {{IdOf(kB), kShard}}, ""}}};
   ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
   ExpectError(moves.Evacuate(NodeAt(kB), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
 }

@@ -11,9 +11,11 @@
 #include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "server/census/census.h"
+#include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/orders/stray_tasks.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {
@@ -38,7 +40,9 @@ const model::ShardJob* FindRequested(const model::Cluster& cluster, const ShardO
 std::string DescriptionOf(const ShardOrder& order) {
   std::string text = order.is_automatic ? "automatic" : "";
   const auto add = [&text](const std::string& word) { text += (text.empty() ? "" : " ") + word; };
-  add(std::string(model::Name(order.kind)));
+  add(!order.strays                    ? std::string(model::Name(order.kind))
+      : order.kind == JobKind::kRepair ? "stray merge"
+                                       : "stray deletion");
   if (order.shard) {
     add("of shard " + std::to_string(order.shard->value()));
   } else if (!order.compared.empty()) {
@@ -192,7 +196,11 @@ void ShardOperations::Submit(ShardOrder order, std::function<void(Result<Planned
 
 Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
   Status ready = store::AwaitBarrier(env_.store, env_.clock);
-  if (ready) ready = env_.store.CheckFeature(model::StartJob::kLevel);
+  const bool erases = order.strays && order.kind == JobKind::kRemove;
+  if (ready) {
+    ready = env_.store.CheckFeature(erases ? model::FeatureLevel::kShardFiles
+                                           : model::StartJob::kLevel);
+  }
   if (!ready) return tl::unexpected(ready.error());
   const auto cluster = env_.store.view()->cluster;
   const model::ShardJob* earlier = FindRequested(*cluster, order);
@@ -263,7 +271,7 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   placement::Layout layout = placement::LayoutOf(
       *cluster, **census, env_.clock.WallNow(),
       {order.shard, earlier == nullptr ? model::JobId() : earlier->id, ignores_stalled_jobs});
-  auto plan = PlanOrder(order, &layout);
+  auto plan = order.strays ? placement::Plan() : PlanOrder(order, &layout);
   if (!plan) return tl::unexpected(plan.error());
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
@@ -277,6 +285,13 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
     planned.job = earlier->id;
     planned.was_started_earlier = true;
     return planned;
+  }
+  if (order.strays) return PlanStrays(order, **census, &planned).map([&] { return planned; });
+  for (const DataNodeReport& node : (*census)->nodes) {
+    const auto label = node.labels.find(std::string(placement::kCapacityLabel));
+    if (label == node.labels.end() || placement::ParseCapacity(label->second)) continue;
+    planned.plan.warnings.push_back(
+        placement::CapacityWarning(node.node.tcp_address, label->second));
   }
   const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);
   planned.omitted = moves.size() - count;

@@ -39,6 +39,8 @@ struct ShardOrder {
   std::string request_id = {};
   model::Origin origin = {};
   std::set<ShardId> compared = {};  ///< Restricts kCompare; unknown shards are left out.
+  /// If set, kRepair merges and kRemove deletes these stray copies on `nodes[0]`; none means all.
+  std::optional<std::vector<ShardId>> strays = {};
 };
 
 struct PlannedJob {

@@ -1,0 +1,109 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The questions to data nodes whose answers all tasks share: barriers, handoff queues, listings,
+// and which nodes do not respond. One object serves one term of one cluster.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "base/clock.h"
+#include "base/os/waiting.h"
+#include "base/random.h"
+#include "server/shards/copies/shard_copies.h"
+#include "server/shards/job_store.h"
+#include "server/shards/steps/next_action.h"
+
+namespace almanac::server {
+
+/// Borrowed for the life of its user.
+struct JobEnvironment {
+  JobStore& store;
+  copies::ShardCopies& copies;
+  const Clock& clock;
+  Random& random;
+};
+
+/// How recent a shared answer must be for a task. The probes advance it.
+struct Freshness {
+  Instant since;    ///< A listing or a look at the queues must have begun after this.
+  MetaIndex index;  ///< A barrier must cover this.
+};
+
+/// Thread-safe. A node that has failed to respond costs no further worker any time: every question
+/// about it fails at once, until Recheck() reaches it.
+class NodeProbes {
+ public:
+  explicit NodeProbes(const JobEnvironment& environment) : env_(environment) {}
+
+  [[nodiscard]] ShardObservation Barrier(const TaskInCluster& at, ShardOperation::Reach reach,
+                                         MetaIndex index, const std::stop_token& stop);
+  [[nodiscard]] ShardObservation Handoff(const TaskInCluster& at, const ShardOperation& operation,
+                                         Freshness& freshness, const std::stop_token& stop);
+  [[nodiscard]] ShardObservation List(const model::Node& node, ShardId shard, Instant since,
+                                      const std::stop_token& stop);
+  /// Keeps the size in the node's shared listing current.
+  void CountUpload(NodeId node, std::uint64_t bytes);
+
+  /// The failure that the node causes, if it is known to be down.
+  [[nodiscard]] std::optional<ShardObservation> KnownDown(NodeId node) const;
+  /// The same, but asks a node that is not known to be down.
+  [[nodiscard]] std::optional<ShardObservation> FindDown(const model::Node& node,
+                                                         const std::stop_token& stop);
+  [[nodiscard]] bool HasDownNodes() const;
+  /// Asks each node that is down whether it is back.
+  void Recheck(const model::Cluster& cluster, const std::stop_token& stop);
+
+  /// Drops barrier databases that an earlier leader, or a restored backup, left behind.
+  [[nodiscard]] Status DropLeftoverBarriers();
+
+ private:
+  struct Outage {
+    Instant since;
+    std::string reason;
+  };
+  /// The last answer to a question whose cost grows with the number of shards on the node.
+  template <typename T>
+  struct Shared {
+    std::shared_ptr<const T> answer;
+    Instant asked_at = Instant::min();
+    Instant next_at = Instant::min();  ///< The earliest time to ask again.
+    bool is_asking = false;
+  };
+  struct Listing {
+    Result<std::map<ShardId, datanode::HeldShard>> shards;
+    std::uint64_t bytes = 0;
+  };
+
+  /// An answer asked after `since`; its time goes to `asked_at`. Null: try again after `pause`.
+  template <typename T, typename Ask>
+  [[nodiscard]] std::shared_ptr<const T> Fresh(std::map<NodeId, Shared<T>>& all, NodeId node,
+                                               Instant since, const Ask& ask, Instant* asked_at,
+                                               Duration* pause);
+  [[nodiscard]] std::optional<ShardObservation> Probe(const model::Node& node,
+                                                      const std::stop_token& stop);
+  /// Fails if the barrier cannot be committed. Nodes that pass it enter `installed_`.
+  [[nodiscard]] Status RunBarrierRound(std::vector<model::Node> nodes, const std::stop_token& stop);
+
+  const JobEnvironment env_;
+
+  /// One barrier exists at a time, and serves every task that waited for its turn.
+  WaitableMutex barrier_turn_;
+  std::map<NodeId, MetaIndex> installed_;  ///< Guarded by barrier_turn_.
+
+  mutable std::mutex mutex_;  ///< Guards the fields below.
+  std::map<NodeId, Outage> outages_;
+  std::map<NodeId, Shared<datanode::HandoffQueues>> queues_;
+  std::map<NodeId, Shared<Listing>> listings_;
+  std::map<NodeId, std::uint64_t> uploaded_;  ///< Bytes since the node's last listing.
+};
+
+}  // namespace almanac::server

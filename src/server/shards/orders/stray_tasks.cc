@@ -1,0 +1,45 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/orders/stray_tasks.h"
+
+#include <set>
+
+#include "model/lookups.h"
+
+namespace almanac::server {
+
+Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJob* planned) {
+  const DataNodeReport* node = census.Find(order.nodes.at(0));
+  if (node == nullptr) return Fail(ErrorCode::kPrecondition, "the data node has left the cluster");
+  const std::string& address = node->node.tcp_address;
+  if (node->state != DataNodeState::kUp || !node->listing || !node->problem.empty()) {
+    return Fail(ErrorCode::kPrecondition, address + " does not list its shards now: it is " +
+                                              std::string(node->state_name()) + "; retry later");
+  }
+  const bool merges = order.kind == model::JobKind::kRepair;
+  std::set<ShardId> named(order.strays->begin(), order.strays->end());
+  for (const UnownedCopy& copy : node->unowned) {
+    if (order.strays->empty() ? !copy.is_stray() : named.erase(copy.shard) == 0) continue;
+    if (merges && !model::FindShard(*census.cluster, copy.shard)) {
+      planned->plan.refusals.push_back(
+          {copy.shard, "not in the metadata, so there is nothing to merge it into"});
+    } else if (planned->tasks.size() == model::kTasksPerJobMax) {
+      ++planned->omitted;
+    } else {
+      planned->tasks.push_back(
+          {.shard = copy.shard,
+           .kind = merges ? model::TaskKind::kRetire : model::TaskKind::kErase,
+           .source = node->node.id,
+           .bytes = copy.bytes,
+           .reason = merges ? "adds the copy's points to the owners, deleted points included, and "
+                              "then deletes the copy"
+                            : "deletes the copy; points that only it holds are lost"});
+    }
+  }
+  for (const ShardId shard : named) {
+    planned->plan.refusals.push_back({shard, address + " has no stray copy of it; see `strays`"});
+  }
+  return {};
+}
+
+}  // namespace almanac::server

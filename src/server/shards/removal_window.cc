@@ -1,0 +1,84 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/removal_window.h"
+
+#include <algorithm>
+
+#include "base/numbers.h"
+#include "model/shard_jobs.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+/// visit(policy, group, shard) for the shards of `database` that `node` owns in the live groups
+/// that have part in [min, max].
+template <typename Visit>
+void ForEachOwnedShard(const model::Database& database, NodeId node, model::UnixNanos min,
+                       model::UnixNanos max, const Visit& visit) {
+  database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    model::ForEachGroupIn(policy.shard_groups, min, max, [&](const model::ShardGroup& group) {
+      for (const model::Shard& shard : group.shards) {
+        if (shard.owners.Contains(node)) visit(policy, group, shard);
+      }
+    });
+  });
+}
+
+}  // namespace
+
+copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard) {
+  return {id, shard.database->name, shard.policy->name, shard.group->start_time,
+          shard.group->end_time};
+}
+
+std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId node, WallTime now,
+                            Duration margin) {
+  const model::ShardView removed = model::FindShard(cluster, shard);
+  // A copy that the metadata does not list may belong to any database.
+  const auto is_at_risk = [&](const model::Database& database) {
+    return database.name != kMonitorDatabaseName &&
+           (!removed || database.name == removed.database->name);
+  };
+  const model::UnixNanos first = ClampedSum(now.unix_nanos, -margin.count());
+  const model::UnixNanos last = ClampedSum(now.unix_nanos, margin.count());
+  std::string why;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    if (!is_at_risk(database)) return;
+    ForEachOwnedShard(database, node, first, last,
+                      [&](const auto&, const model::ShardGroup& group, const model::Shard& next) {
+                        if (group.start_time < first) return;
+                        why = "shard " + std::to_string(next.id.value()) + " starts around now";
+                      });
+  });
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.destination != node ||
+          (task.step != model::TaskStep::kAdmit && task.step != model::TaskStep::kCatchUp)) {
+        return false;
+      }
+      const model::ShardView arriving = model::FindShard(cluster, task.shard);
+      if (!arriving || !is_at_risk(*arriving.database)) return false;
+      why = "shard " + std::to_string(task.shard.value()) + " is moving there";
+      return true;
+    });
+  }
+  return why;
+}
+
+std::vector<copies::ShardIdentity> UpcomingShards(const model::Cluster& cluster, NodeId node,
+                                                  WallTime now) {
+  std::vector<copies::ShardIdentity> upcoming;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    ForEachOwnedShard(database, node, now.unix_nanos, model::kMaxTime,
+                      [&](const model::RetentionPolicy& policy, const model::ShardGroup& group,
+                          const model::Shard& shard) {
+                        if (group.effective_end() <= now.unix_nanos) return;
+                        upcoming.push_back({shard.id, database.name, policy.name, group.start_time,
+                                            group.end_time});
+                      });
+  });
+  return upcoming;
+}
+
+}  // namespace almanac::server

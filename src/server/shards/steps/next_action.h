@@ -1,0 +1,138 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The protocol that moves, heals and repairs a shard under writes, as one pure function
+// (decision 0034).
+//
+// Layer: server/shards. No clock, no I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/clock.h"
+#include "model/cluster.h"
+#include "model/shard_commands.h"
+#include "model/shard_jobs.h"
+#include "server/shards/copies/shard_copies.h"
+
+namespace almanac::server {
+
+/// A task, with the version of the metadata from which its action is decided.
+struct TaskInCluster {
+  const model::Cluster& cluster;
+  const model::ShardJob& job;
+  std::size_t position;
+
+  [[nodiscard]] const model::ShardTask& task() const { return *job.tasks.at(position); }
+};
+
+/// One effect on the task's shard. Every operation can be repeated.
+struct ShardOperation {
+  enum class Kind : std::uint8_t {
+    kBarrier,  ///< The data nodes have installed the task's last change of owners.
+    kGrace,    ///< Writes that were routed before now have landed.
+    kHandoff,  ///< No data node has writes queued for the copy on `node`.
+    kList,     ///< Whether `node` lists the shard.
+    /// Until the task waits, no other task uploads to `node`, deletes on it or makes it an owner.
+    /// A wait forgets this observation and all later ones.
+    kTurn,
+    kWindow,  ///< A deletion on `node` hides no series now (removal_window.h).
+    kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
+    kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
+    kRemove,  ///< Deletes the files on `node`, which is no owner.
+  };
+  /// Which nodes a barrier or a look at the handoff queues must reach.
+  enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
+  /// What a merge is for, beyond its mode.
+  enum class Purpose : std::uint8_t {
+    kPlain,
+    kProof,        ///< Justifies deleting the copy on `node`; on kRemove, that deletion.
+    kCheckUpload,  ///< `node` has an upload of `target`.
+    kOrRefill,     ///< Gives up if `target` lacks too much.
+  };
+  Kind kind = Kind::kBarrier;
+  NodeId node{};
+  NodeId target{};
+  copies::Mode mode = copies::Mode::kAddMissing;
+  Purpose purpose = Purpose::kPlain;
+  Reach reach = Reach::kRunningNodes;
+  bool omits_tombstoned = false;  ///< kUpload.
+  std::string version{};          ///< kRemove with kProof: only if the copy is still this.
+  friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
+};
+
+/// What an operation found.
+struct ShardObservation {
+  enum class Verdict : std::uint8_t {
+    kOk,
+    kNotYet,       ///< A shared request to the node is due after `pause`.
+    kUnlisted,     ///< `node` has no such shard. Its copy is unknown, not empty.
+    kHidden,       ///< kHandoff: a node does not show its queues.
+    kQueued,       ///< kHandoff: a queue still exists.
+    kOutOfWindow,  ///< kWindow.
+    kChanged,      ///< kRemove: the copy or the owners have changed since the proof.
+    kTombstones,   ///< kUpload: the source has deletes that it has yet to compact.
+    kNeedsUpload,  ///< kMerge: writes cannot complete `target`.
+    kNodeDown,     ///< kUpload, kMerge: `node` does not respond.
+    kUnflushed,    ///< kUpload, kMerge: `node` responds, but cannot flush or stream the shard.
+    kFailed,       ///< Anything else that a retry may change.
+    kExhausted,    ///< kUpload: `target` has not accepted this job's last uploads.
+    kRefused,      ///< Needs an operator.
+  };
+  ShardOperation operation{};
+  Verdict verdict = Verdict::kOk;
+  std::string reason{};
+  Duration pause{};              ///< kNotYet.
+  Duration down_for{};           ///< How long the node that caused a failure has been down.
+  std::uint64_t node_bytes = 0;  ///< kList: the size of all copies on the node.
+  copies::MergeReport merge{};
+};
+
+/// Why a task waits. Each cause has its own bound.
+enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow };
+
+/// What the leader has done in a task's current step. Losing it only repeats the step.
+struct StepMemory {
+  std::vector<ShardObservation> seen{};
+  std::uint64_t written = 0;  ///< Values that are not yet counted in the task.
+  unsigned rounds = 0;        ///< Retries that had no cause to wait.
+  /// Failed attempts and the pauses after them.
+  std::map<WaitCause, Duration> waited{};
+  std::set<NodeId> created{};  ///< A merge created the shard on these nodes.
+};
+
+/// Forget all but the first `kept` observations, wait, and ask NextAction again.
+struct TaskRetry {
+  std::size_t kept = 0;
+  WaitCause cause = WaitCause::kNone;
+  std::string reason{};  ///< With a cause.
+  Duration pause{};      ///< Without a cause; the driver chooses the others.
+};
+
+/// The caller appends an operation's observation to the memory. After a successful command it
+/// clears the memory, except on the way to kDelete, which continues kRetire.
+using TaskAction =
+    std::variant<ShardOperation, model::AdvanceTask, model::RefillReplica, TaskRetry>;
+
+/// The time that must lie between a deletion and the start of a shard group on the same node. A
+/// task also waits this long for a node or a compaction.
+[[nodiscard]] constexpr Duration LongGrace(Duration move_grace) { return move_grace * 10; }
+/// How long a task retries before it gives up on a node. It outlasts a restart.
+[[nodiscard]] Duration NodePatience(Duration move_grace);
+/// The same for sweeps, comparisons and cancelled tasks, which only hold up other work.
+inline constexpr std::chrono::seconds kBriefPatience{5};
+
+/// The next action for an unfinished task.
+[[nodiscard]] TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory,
+                                    Duration move_grace);
+
+/// The data node with that id; null if there is none.
+[[nodiscard]] const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id);
+
+}  // namespace almanac::server

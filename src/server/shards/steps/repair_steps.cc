@@ -1,0 +1,69 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The step that compares or merges all owners of a shard.
+#include <algorithm>
+#include <utility>
+
+#include "server/shards/steps/step_replay.h"
+
+namespace almanac::server {
+namespace {
+
+/// Only a round that writes nothing shows that the values of the previous one have arrived.
+constexpr unsigned kRepairRoundsMax = 5;
+
+}  // namespace
+
+// Values have no version, so a repair never overwrites one.
+void StepReplay::MergeOwners() {
+  const bool repairs = task_.kind == TaskKind::kRepair;
+  const bool may_refill = repairs && cluster_.feature_level() >= model::RefillReplica::kLevel;
+  Nodes owners = OwnersExcept(NodeId(), job_.absent);
+  std::ranges::sort(owners);
+  std::uint64_t missing = 0;
+  std::uint64_t differing = 0;
+  bool is_any_listed = owners.size() < 2;
+  for (const NodeId to : owners) {
+    // Refills go by rising id, so that each owner gets at most one.
+    const Purpose purpose =
+        may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
+    for (const NodeId from : owners) {
+      if (from == to) continue;
+      const ShardObservation* pass =
+          Ask({Kind::kMerge, from, to, repairs ? Mode::kAddMissing : Mode::kCompare, purpose},
+              {Verdict::kUnlisted, Verdict::kNeedsUpload});
+      if (pass == nullptr) return;
+      if (pass->verdict == Verdict::kNeedsUpload) {
+        return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
+      }
+      is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
+      missing += pass->merge.missing;
+      differing = std::max(differing, pass->merge.differing);
+    }
+  }
+  if (repairs && missing > 0 && memory_.rounds < kRepairRoundsMax) {
+    action_ = TaskRetry{};
+    return;
+  }
+  model::AdvanceTask command = Command(TaskStep::kFinished, std::nullopt);
+  command.result = TaskResult::kDone;
+  command.differing_values = differing;
+  if (!repairs) command.missing_values = missing;
+  if (missing > 0 || (!repairs && differing > 0)) command.result = TaskResult::kDiffers;
+  if (repairs && differing > 0) command.detail = "values that differ were left as they are";
+  if (repairs && missing > 0) command.detail = "values were still missing in the last round";
+  if (!is_any_listed) {
+    command.result = TaskResult::kUnknownCopy;
+    command.detail = "no owner lists the shard";
+  }
+  action_ = std::move(command);
+}
+
+// First saves what only `to` has, so that queries keep seeing it while `to` is no owner.
+void StepReplay::Refill(NodeId from, NodeId to) {
+  if (Ask({Kind::kMerge, to, from}, {Verdict::kUnlisted}) == nullptr) return;
+  action_ = model::RefillReplica{job_.id, position_, from, to};
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,278 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all steps share: obstacles, the reaction to failures, and the commands that end a step.
+#include "server/shards/steps/step_replay.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "model/copy_records.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr std::chrono::minutes kNodePatienceMin{1};
+/// A flush can fail for a moment on a healthy node.
+constexpr std::chrono::seconds kFlushPatience{10};
+/// In units of NodePatience. The first is spent waiting for a compaction, the others copying
+/// without it.
+constexpr int kTombstonePatience = 3;
+/// In the same units. Outlasts the window of one shard group, which is two units long.
+constexpr int kWindowPatience = 6;
+
+}  // namespace
+
+Duration NodePatience(Duration move_grace) {
+  return std::max<Duration>(LongGrace(move_grace), kNodePatienceMin);
+}
+
+TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duration move_grace) {
+  return StepReplay(at, memory, move_grace).Run();
+}
+
+const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id) {
+  const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
+  const auto found = std::ranges::find(nodes, id, &model::Node::id);
+  return found == nodes.end() ? nullptr : &*found;
+}
+
+StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace)
+    : cluster_(at.cluster),
+      job_(at.job),
+      position_(at.position),
+      task_(at.task()),
+      memory_(memory),
+      move_grace_(move_grace),
+      shard_(model::FindShard(cluster_, task_.shard)) {
+  if (!IsShardLive()) return;
+  for (const model::ShardOwner& owner : *shard_.owners) {
+    if (Exists(owner.node_id) && !Owns(owner.node_id)) owners_.push_back(owner.node_id);
+  }
+}
+
+TaskAction StepReplay::Run() && {
+  if (!FindObstacle()) RunStep();
+  return std::move(action_);
+}
+
+void StepReplay::RunStep() {
+  const TaskKind kind = task_.kind;
+  switch (task_.step) {
+    case TaskStep::kQueued:
+      if (kind == TaskKind::kMove || kind == TaskKind::kAdd) return Advance(TaskStep::kClear);
+      if (kind == TaskKind::kErase) return Advance(TaskStep::kDelete);
+      return Advance(kind == TaskKind::kRetire ? TaskStep::kRetire : TaskStep::kMerge);
+    case TaskStep::kClear:
+      return Clear();
+    case TaskStep::kCopy:
+      return Copy();
+    case TaskStep::kAdmit:
+      return Admit();
+    case TaskStep::kCatchUp:
+      return CatchUp();
+    case TaskStep::kMerge:
+      return kind == TaskKind::kDrop ? Drop() : MergeOwners();
+    case TaskStep::kRetire:
+    case TaskStep::kDelete:
+      return kind == TaskKind::kErase ? Erase() : Retire();
+    case TaskStep::kDiscard:
+      return Discard();
+    case TaskStep::kWithdraw:
+      return Withdraw();
+    case TaskStep::kFinished:
+      return;
+  }
+}
+
+bool StepReplay::FindObstacle() {
+  if (IsUndoing()) return false;
+  const TaskStep step = task_.step;
+  const bool copies = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kAdd;
+  const bool fills =
+      step == TaskStep::kClear || step == TaskStep::kCopy || (copies && step == TaskStep::kQueued);
+  if (task_.result != TaskResult::kNone) {
+    GiveUp(task_.result, task_.detail);
+  } else if (!IsShardLive() && task_.kind != TaskKind::kErase) {
+    for (const NodeId node : memory_.created) {
+      if (Exists(node) && !Delete(node)) return true;
+    }
+    GiveUp(TaskResult::kShardGone, "the shard expired or was dropped");
+  } else if ((fills || IsAdmitted()) && !Exists(task_.destination)) {
+    GiveUp(TaskResult::kNodeRemoved, "the destination was removed from the cluster");
+  } else if (fills && !Exists(task_.source)) {
+    GiveUp(TaskResult::kNodeRemoved, "the source was removed from the cluster");
+  } else if (fills && !Owns(task_.source)) {
+    GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " does not own the shard");
+  } else if (fills && Owns(task_.destination)) {
+    GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " already owns the shard");
+  } else if (IsAdmitted() && !Owns(task_.destination)) {
+    GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " no longer owns the shard");
+  } else if (IsRetiring() && Owns(task_.source)) {
+    GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " owns the shard");
+  } else if (job_.kind == model::JobKind::kSweep && !IsRecordedForSweep()) {
+    GiveUp(TaskResult::kFilesKept, "no job has recorded this copy; " + StrayAdvice(task_.source));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void StepReplay::GiveUp(TaskResult result, const std::string& why) {
+  if (IsUndoing()) {
+    const std::string cause = task_.detail.empty() ? why : task_.detail;
+    return Finish(task_.result, cause + "; " + Address(task_.destination) + " may keep files");
+  }
+  const bool has_disowned = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kDrop;
+  // An operator who asked only for a deletion must not hear that it succeeded.
+  const bool may_keep_files = has_disowned || job_.kind == model::JobKind::kSweep;
+  if (IsRetiring() && result == TaskResult::kNodeFailed && may_keep_files) {
+    return Finish(TaskResult::kFilesKept, why);
+  }
+  if (IsRetiring() && result == TaskResult::kCancelled && has_disowned) {
+    return Finish(result, "the source was already disowned; the sweep will delete its files");
+  }
+  if (task_.step == TaskStep::kCopy || (IsAdmitted() && result == TaskResult::kShardGone)) {
+    return Conclude(TaskStep::kDiscard, result, why, {});
+  }
+  if (!IsAdmitted() || !Owns(task_.destination) || !Owns(task_.source)) return Finish(result, why);
+  // An incomplete copy must not answer queries. After a failure its files stay for the sweep.
+  Conclude(result == TaskResult::kCancelled ? TaskStep::kWithdraw : TaskStep::kFinished, result,
+           why, Disown(task_.destination, {task_.source}, false));
+}
+
+const ShardObservation* StepReplay::Ask(ShardOperation operation, Verdicts accepted) {
+  if (next_ == memory_.seen.size()) {
+    action_ = std::move(operation);
+    return nullptr;
+  }
+  const ShardObservation& seen = memory_.seen[next_++];
+  if (seen.operation != operation) {
+    action_ = TaskRetry{};
+    return nullptr;
+  }
+  if (seen.verdict == Verdict::kOk || std::ranges::count(accepted, seen.verdict) > 0) return &seen;
+  OnFailure(seen);
+  return nullptr;
+}
+
+void StepReplay::OnFailure(const ShardObservation& seen) {
+  switch (seen.verdict) {
+    case Verdict::kNotYet:
+      action_ = TaskRetry{.kept = next_ - 1, .pause = seen.pause};
+      return;
+    case Verdict::kRefused:
+    case Verdict::kNeedsUpload:
+      return GiveUp(TaskResult::kRefused, seen.reason);
+    case Verdict::kExhausted:
+      return GiveUp(TaskResult::kNodeFailed, seen.reason);
+    case Verdict::kOutOfWindow:
+      return WaitOrGiveUp(WaitCause::kWindow, seen.reason, TaskResult::kNodeFailed);
+    case Verdict::kTombstones:
+      return WaitOrGiveUp(WaitCause::kTombstones, seen.reason, TaskResult::kRefused);
+    case Verdict::kUnflushed:
+      if (Waited(WaitCause::kNode) < kFlushPatience) break;
+      return GiveUp(IsRetiring() ? TaskResult::kNodeFailed : TaskResult::kRefused, seen.reason);
+    default:
+      break;
+  }
+  if (seen.down_for >= NodePatience(move_grace_)) {
+    return GiveUp(TaskResult::kNodeFailed, seen.reason);
+  }
+  WaitOrGiveUp(WaitCause::kNode, seen.reason, TaskResult::kNodeFailed);
+}
+
+void StepReplay::WaitOrGiveUp(WaitCause cause, const std::string& why, TaskResult result) {
+  if (IsOverdue(cause)) return GiveUp(result, why);
+  action_ = TaskRetry{checkpoint_, cause, why};
+}
+
+model::AdvanceTask StepReplay::Command(TaskStep to, Owners owners) const {
+  return {.job = job_.id,
+          .task = position_,
+          .from = task_.step,
+          .to = to,
+          .missing_values = task_.missing_values + memory_.written,
+          .owners = std::move(owners)};
+}
+
+void StepReplay::Advance(TaskStep to, Owners owners) { action_ = Command(to, std::move(owners)); }
+
+void StepReplay::Conclude(TaskStep to, TaskResult result, std::string detail, Owners owners) {
+  model::AdvanceTask command = Command(to, std::move(owners));
+  command.result = result;
+  command.detail = std::move(detail);
+  action_ = std::move(command);
+}
+
+void StepReplay::Finish(TaskResult result, std::string detail, Owners owners) {
+  Conclude(TaskStep::kFinished, result, std::move(detail), std::move(owners));
+}
+
+StepReplay::Owners StepReplay::Disown(NodeId node, Nodes required, bool is_unknown_copy) const {
+  return model::ChangeShardOwners{.shard = task_.shard,
+                                  .remove = node,
+                                  .required = std::move(required),
+                                  .is_unknown_copy = is_unknown_copy};
+}
+
+Duration StepReplay::Waited(WaitCause cause) const {
+  const auto found = memory_.waited.find(cause);
+  return found == memory_.waited.end() ? Duration::zero() : found->second;
+}
+
+bool StepReplay::IsOverdue(WaitCause cause) const {
+  if (IsOptional()) return Waited(cause) >= kBriefPatience;
+  const int units = cause == WaitCause::kWindow       ? kWindowPatience
+                    : cause == WaitCause::kTombstones ? kTombstonePatience
+                                                      : 1;
+  return Waited(cause) >= NodePatience(move_grace_) * units;
+}
+
+bool StepReplay::IsOptional() const {
+  return IsUndoing() || job_.kind == model::JobKind::kSweep || task_.kind == TaskKind::kCompare;
+}
+
+// The record may have ended since the sweep began, and an earlier release swept without any.
+bool StepReplay::IsRecordedForSweep() const {
+  const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, task_.source);
+  return record != nullptr &&
+         record->origin == (task_.kind == TaskKind::kErase ? model::CopyOrigin::kUnfinished
+                                                           : model::CopyOrigin::kFormerOwner);
+}
+
+bool StepReplay::IsExpendable() const {
+  return shard_ && shard_.database->name == kMonitorDatabaseName;
+}
+
+bool StepReplay::Owns(NodeId node) const { return std::ranges::count(owners_, node) > 0; }
+
+bool StepReplay::Exists(NodeId node) const { return DataNodeWithId(cluster_, node) != nullptr; }
+
+std::string StepReplay::Address(NodeId id) const {
+  const model::Node* node = DataNodeWithId(cluster_, id);
+  return node != nullptr ? node->tcp_address : "node " + std::to_string(id.value());
+}
+
+StepReplay::Nodes StepReplay::OwnersExcept(NodeId node, const Nodes& absent) const {
+  Nodes owners = owners_;
+  std::erase_if(owners, [&](NodeId owner) {
+    return owner == node || owner == task_.replaced || std::ranges::count(absent, owner) > 0;
+  });
+  return owners;
+}
+
+StepReplay::Nodes StepReplay::SourceFirst() const {
+  Nodes donors = OwnersExcept(task_.destination, job_.absent);
+  std::erase(donors, task_.source);
+  if (Owns(task_.source)) donors.insert(donors.begin(), task_.source);
+  return donors;
+}
+
+std::string StepReplay::StrayAdvice(NodeId node) const {
+  const std::string copy = Address(node) + " " + std::to_string(task_.shard.value());
+  return "run `strays merge " + copy + "` or `strays delete " + copy + "`";
+}
+
+}  // namespace almanac::server

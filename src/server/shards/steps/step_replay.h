@@ -1,0 +1,147 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The implementation of NextAction. Each step is written as a straight sequence of operations, and
+// is replayed against the memory on every call: the first operation without an observation is the
+// next action. If the metadata has changed so that the sequence differs, the step starts again.
+//
+// Layer: server/shards. Pure.
+#pragma once
+
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "model/lookups.h"
+#include "server/shards/steps/next_action.h"
+
+namespace almanac::server {
+
+class StepReplay {
+ public:
+  StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace);
+  [[nodiscard]] TaskAction Run() &&;
+
+ private:
+  using Kind = ShardOperation::Kind;
+  using Reach = ShardOperation::Reach;
+  using Purpose = ShardOperation::Purpose;
+  using Verdict = ShardObservation::Verdict;
+  using Verdicts = std::initializer_list<Verdict>;
+  using Nodes = std::vector<NodeId>;
+  using Owners = std::optional<model::ChangeShardOwners>;
+  using Mode = copies::Mode;
+  using TaskKind = model::TaskKind;
+  using TaskResult = model::TaskResult;
+  using TaskStep = model::TaskStep;
+
+  // A function that returns null, false or kInProgress has set the action; its caller returns.
+
+  // fill_steps.cc
+  void Clear();
+  void Copy();
+  [[nodiscard]] bool DropEarlierAttempt();
+  [[nodiscard]] bool Fits(std::uint64_t node_bytes);
+  void CompleteUpload(NodeId donor);
+  void Admit();
+  void CatchUp();
+  /// `doubt`: why the destination may lack values; empty if it does not.
+  void Leave(Verdict source, bool is_any_listed, const std::string& doubt);
+
+  // retire_steps.cc
+  enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };
+  void Drop();
+  void Retire();
+  void Erase();
+  void Discard();
+  void Withdraw();
+  /// Shows that the owners have every value of the copy on `node`, whose version it stores. With
+  /// kCompare it writes nothing, and refuses a copy that has more.
+  [[nodiscard]] Spare ProveSpare(NodeId node, Mode mode, Reach reach, std::string* version);
+  /// One merge into each owner. kProven only if none lacked a value.
+  [[nodiscard]] std::optional<Spare> MergeIntoOwners(const Nodes& owners, ShardOperation merge,
+                                                     std::string* version);
+  /// Deletes a copy that never became an owner's, unless no owner lists the shard.
+  [[nodiscard]] bool DeleteUnfinished(NodeId node);
+
+  // repair_steps.cc
+  void MergeOwners();
+  void Refill(NodeId from, NodeId to);
+
+  // step_replay.cc
+  void RunStep();
+  /// Whether the task cannot continue as planned; then the action is set.
+  [[nodiscard]] bool FindObstacle();
+  void GiveUp(TaskResult result, const std::string& why);
+  /// The observation, if its verdict is kOk or one of `accepted`.
+  const ShardObservation* Ask(ShardOperation operation, Verdicts accepted = {});
+  void OnFailure(const ShardObservation& seen);
+  /// Retries from the last checkpoint, or gives up with `result` if the cause has lasted too long.
+  void WaitOrGiveUp(WaitCause cause, const std::string& why, TaskResult result);
+  [[nodiscard]] bool Barrier(Reach reach) {
+    return Ask({.kind = Kind::kBarrier, .reach = reach}) != nullptr;
+  }
+  [[nodiscard]] bool Grace() { return Ask({Kind::kGrace}) != nullptr; }
+  const ShardObservation* List(NodeId node) {
+    return Ask({Kind::kList, node}, {Verdict::kUnlisted});
+  }
+  [[nodiscard]] bool TakeTurn(NodeId node) { return Ask({Kind::kTurn, node}) != nullptr; }
+  [[nodiscard]] bool TakeTurnToDelete(NodeId node) {
+    return TakeTurn(node) && Ask({Kind::kWindow, node}) != nullptr;
+  }
+  [[nodiscard]] bool Delete(NodeId node) { return Ask({Kind::kRemove, node}) != nullptr; }
+  [[nodiscard]] bool Delete(NodeId node, const std::string& version) {
+    return Ask({.kind = Kind::kRemove,
+                .node = node,
+                .purpose = Purpose::kProof,
+                .version = version}) != nullptr;
+  }
+  /// A failure repeats only the operations that follow.
+  void Checkpoint() { checkpoint_ = next_; }
+
+  [[nodiscard]] model::AdvanceTask Command(TaskStep to, Owners owners) const;
+  void Advance(TaskStep to, Owners owners = std::nullopt);
+  void Conclude(TaskStep to, TaskResult result, std::string detail, Owners owners);
+  void Finish(TaskResult result, std::string detail, Owners owners = std::nullopt);
+  [[nodiscard]] Owners Disown(NodeId node, Nodes required, bool is_unknown_copy) const;
+
+  [[nodiscard]] Duration Waited(WaitCause cause) const;
+  [[nodiscard]] bool IsOverdue(WaitCause cause) const;
+  [[nodiscard]] bool IsOptional() const;
+  [[nodiscard]] bool IsRecordedForSweep() const;
+  [[nodiscard]] bool IsUndoing() const {
+    return task_.step == TaskStep::kDiscard || task_.step == TaskStep::kWithdraw;
+  }
+  [[nodiscard]] bool IsRetiring() const {
+    return task_.step == TaskStep::kRetire || task_.step == TaskStep::kDelete;
+  }
+  [[nodiscard]] bool IsAdmitted() const {
+    return task_.step == TaskStep::kAdmit || task_.step == TaskStep::kCatchUp;
+  }
+  [[nodiscard]] bool IsShardLive() const { return shard_ && shard_.is_live; }
+  /// The nodes' own statistics: losing them is better than a node that cannot be emptied.
+  [[nodiscard]] bool IsExpendable() const;
+  [[nodiscard]] bool Owns(NodeId node) const;
+  [[nodiscard]] bool Exists(NodeId node) const;
+  [[nodiscard]] std::string Address(NodeId id) const;
+  [[nodiscard]] Nodes OwnersExcept(NodeId node, const Nodes& absent) const;
+  /// The owners that can fill the destination.
+  [[nodiscard]] Nodes SourceFirst() const;
+  /// The commands that merge or delete the copy on `node`.
+  [[nodiscard]] std::string StrayAdvice(NodeId node) const;
+
+  const model::Cluster& cluster_;
+  const model::ShardJob& job_;
+  const std::size_t position_;
+  const model::ShardTask& task_;
+  const StepMemory& memory_;
+  const Duration move_grace_;
+  const model::ShardView shard_;
+  Nodes owners_;          ///< Those that are data nodes; empty if the shard is gone.
+  std::size_t next_ = 0;  ///< The first observation that the replay has not used.
+  std::size_t checkpoint_ = 0;
+  TaskAction action_ = TaskRetry{0, WaitCause::kNode, "the task is at an unknown step"};
+};
+
+}  // namespace almanac::server

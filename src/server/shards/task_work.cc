@@ -1,0 +1,200 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a worker runs one task until it has to wait.
+#include <algorithm>
+#include <bit>
+#include <variant>
+
+#include "base/log.h"
+#include "server/shards/job_driver.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr Duration kFirstTaskBackOff = std::chrono::milliseconds(200);
+constexpr unsigned kTaskBackOffDoublingsMax = 4;
+/// A task gets at least this many attempts, however long each takes.
+constexpr int kAttemptsMin = 4;
+/// After a cancellation, every write that is routed to the departing copy also goes to the source.
+constexpr std::chrono::seconds kWithdrawalGraceMax{2};
+/// Limits the log lines when many tasks wait for one node.
+constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
+
+/// The node on which the operation must not overlap another task's. A listing blocks during an
+/// upload.
+NodeId TurnOf(const ShardOperation& operation) {
+  using enum ShardOperation::Kind;
+  if (operation.kind == kUpload) return operation.target;
+  const bool is_exclusive =
+      operation.kind == kTurn || operation.kind == kList || operation.kind == kRemove;
+  return is_exclusive ? operation.node : NodeId();
+}
+
+auto FindTurn(std::vector<ShardObservation>& seen) {
+  return std::ranges::find(seen, ShardOperation::Kind::kTurn,
+                           [](const ShardObservation& each) { return each.operation.kind; });
+}
+
+void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& command) {
+  log::Write(model::IsFailure(command.result) ? log::Level::kWarn : log::Level::kInfo,
+             "Finished a shard task",
+             {{"job", command.job.value()},
+              {"shard", task.shard.value()},
+              {"task", model::Name(task.kind)},
+              {"result", model::Name(command.result)},
+              {"detail", command.detail}});
+}
+
+}  // namespace
+
+void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop) {
+  std::optional<Duration> wait;
+  while (!wait && !stop.stop_requested()) {
+    const auto cluster = env_.store.cluster();
+    const model::ShardJob* job = model::FindJob(*cluster, key.first);
+    if (job == nullptr) break;
+    const TaskInCluster at{*cluster, *job, key.second};
+    if (at.task().step != run.step) BeginStep(at, run);
+    if (run.step == model::TaskStep::kFinished || IsPaused(at)) break;
+    wait = Act(at, run, stop);
+  }
+  run.memory.seen.erase(FindTurn(run.memory.seen), run.memory.seen.end());
+  {
+    const std::lock_guard lock(mutex_);
+    ReleaseTurn(run);
+    run.due_at = env_.clock.Now() + wait.value_or(Duration::zero());
+    run.is_working = false;
+    --working_;
+  }
+  Tick();
+}
+
+void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
+  const Instant now = env_.clock.Now();
+  const model::TaskStep ended = std::exchange(run.step, at.task().step);
+  StepMemory next{.created = std::move(run.memory.created)};
+  if (run.step == model::TaskStep::kDelete) {
+    next.seen = std::move(run.memory.seen);
+  } else if (run.step != model::TaskStep::kCatchUp) {
+    run.freshness.index = at.cluster.index();
+  }
+  if (run.step == model::TaskStep::kDiscard) run.freshness.since = now;
+  run.memory = std::move(next);
+  run.retries = 0;
+  run.worked = {};
+  const std::lock_guard lock(mutex_);
+  JobMeasurements::Step& measured = measurements_.steps[ended];
+  ++measured.completed;
+  measured.time += now - std::exchange(run.step_began, now);
+  run.is_waiting = false;
+  if (run.step != model::TaskStep::kDelete) ReleaseTurn(run);
+}
+
+std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
+                                       const std::stop_token& stop) {
+  TaskAction action = NextAction(at, run.memory, config_.move_grace);
+  if (const auto* operation = std::get_if<ShardOperation>(&action)) {
+    return Perform(at, run, *operation, stop);
+  }
+  if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, run, std::move(*retry));
+  const auto* advance = std::get_if<model::AdvanceTask>(&action);
+  const auto executed = advance != nullptr
+                            ? env_.store.Execute(*advance)
+                            : env_.store.Execute(std::get<model::RefillReplica>(action));
+  if (!executed) {
+    return Retry(at, run,
+                 {0, WaitCause::kNode, "cannot record the step: " + executed.error().message});
+  }
+  if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
+    LogFinishedTask(at.task(), *advance);
+  }
+  return std::nullopt;
+}
+
+bool JobDriver::TakeTurn(TaskRun& run, NodeId node) {
+  const std::lock_guard lock(mutex_);
+  if (run.turn == node) return true;
+  ReleaseTurn(run);
+  if (turns_.insert(node).second) {
+    run.turn = node;
+    run.awaited_turn = NodeId();
+    return true;
+  }
+  if (std::exchange(run.awaited_turn, node) != node) run.awaited_since = env_.clock.Now();
+  return false;
+}
+
+std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run,
+                                           const ShardOperation& operation,
+                                           const std::stop_token& stop) {
+  const Instant began = env_.clock.Now();
+  const NodeId turn = TurnOf(operation);
+  const bool is_blocked = turn != NodeId() && !TakeTurn(run, turn);
+  std::unique_lock lock(mutex_);
+  run.activity = DescribeOperation(
+      at.cluster, is_blocked ? ShardOperation{ShardOperation::Kind::kTurn, turn} : operation);
+  if (is_blocked) {
+    if (at.task().result == model::TaskResult::kNone ||
+        began - run.awaited_since < kBriefPatience) {
+      return Duration::zero();
+    }
+    run.awaited_turn = NodeId();
+    run.memory.waited[WaitCause::kNode] += kBriefPatience;
+    run.memory.seen.push_back({operation, ShardObservation::Verdict::kFailed, run.activity});
+    return std::nullopt;
+  }
+  lock.unlock();
+  StepMemory& memory = run.memory;
+  const ShardObservation& seen =
+      memory.seen.emplace_back(run.io->Perform(at, operation, run.freshness, run.progress, stop));
+  memory.written += seen.merge.written;
+  if (seen.merge.has_created) memory.created.insert(operation.target);
+  run.worked += env_.clock.Now() - began;
+  lock.lock();
+  measurements_.bytes_read += run.progress.bytes_read.exchange(0);
+  measurements_.bytes_uploaded += run.progress.bytes_uploaded.exchange(0);
+  measurements_.values_written += run.progress.values_written.exchange(0);
+  if (FindTurn(memory.seen) == memory.seen.end()) ReleaseTurn(run);
+  if (operation.kind != ShardOperation::Kind::kGrace) return std::nullopt;
+  const Duration grace = run.step == model::TaskStep::kWithdraw
+                             ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)
+                             : GraceOf(at.job);
+  run.freshness.since = env_.clock.Now() + grace;
+  run.is_waiting = true;
+  return grace;
+}
+
+std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, TaskRun& run, TaskRetry retry) {
+  run.memory.seen.resize(retry.kept);
+  if (retry.pause > Duration::zero()) return retry.pause;
+  const Instant now = env_.clock.Now();
+  const Duration worked = std::exchange(run.worked, {});
+  run.freshness.since = now;
+  if (retry.cause == WaitCause::kNone) {
+    ++run.memory.rounds;
+    return std::nullopt;
+  }
+  // A long attempt is followed by a long pause, so that a task cannot keep a node busy in vain.
+  const Duration share = NodePatience(config_.move_grace) / kAttemptsMin / 2;
+  const Duration pause =
+      std::max(kFirstTaskBackOff * (1U << std::min(run.retries, kTaskBackOffDoublingsMax)),
+               at.task().result == model::TaskResult::kNone ? std::min(worked, share) : Duration());
+  run.memory.waited[retry.cause] += std::min(worked, share) + pause;
+  ++run.retries;
+  const std::lock_guard lock(mutex_);
+  ++measurements_.steps[run.step].retries;
+  if (std::has_single_bit(run.retries) && now >= retry_logged_at_ + kBetweenRetryLogs) {
+    retry_logged_at_ = now;
+    log::Info("A shard task waits and will retry", {{"job", at.job.id.value()},
+                                                    {"shard", at.task().shard.value()},
+                                                    {"step", model::Name(run.step)},
+                                                    {"retries", std::uint64_t{run.retries}},
+                                                    {"reason", retry.reason}});
+  }
+  run.activity = std::move(retry.reason);
+  run.is_waiting = true;
+  return pause;
+}
+
+}  // namespace almanac::server
