@@ -4,6 +4,7 @@
 import contextlib
 import http.client
 import itertools
+import json
 import random
 import threading
 import time
@@ -20,16 +21,29 @@ BATCH = 10
 NUMBERS_MAX = 10**7
 
 
+def _other_fields(number: int) -> dict[bytes, tsm_files.Value]:
+    return {b"usage": number % 97 / 7, b"up": number % 3 > 0, b"state": b"running %d" % (number % 5)}
+
+
+def _line(number: int, when: int, version: int) -> str:
+    others = ",".join(f"{name.decode()}={json.dumps(value.decode() if isinstance(value, bytes) else value)}"
+                      for name, value in _other_fields(number).items())
+    return f"load,s={number % SERIES} v={10 * number + version}i,{others} {when}"
+
+
 def versions_in(copy: Mapping[tsm_files.Place, tsm_files.Value]) -> dict[int, int]:
-    """The version of each numbered point in the result of DataNode.read_shard()."""
-    return dict(divmod(int(value), 10) for (series, _, _), value in copy.items() if series.startswith(b"load,"))
+    """The version of each numbered point that has all its fields in the result of DataNode.read_shard()."""
+    return dict(divmod(int(value), 10) for (series, field, when), value in copy.items()
+                if series.startswith(b"load,") and field == b"v"
+                and all(copy.get((series, name, when)) == other
+                        for name, other in _other_fields(int(value) // 10).items()))
 
 
 class Load:
     """One writer thread for each node. A writer continues after errors, so nodes may be killed under it.
 
-    Point n has the value 10n + version in the measurement `load`. Every second point is up to `late` nanoseconds
-    old. With `overwrite`, a tenth of the points later get version 2.
+    Point n has v = 10n + version in the measurement `load`, and a float, a boolean and a string. Every second point
+    is up to `late` nanoseconds old. With `overwrite`, a tenth of the points later get version 2.
     """
 
     def __init__(self, nodes: Sequence[data_node.DataNode], database: str, late: int = DAY, overwrite: bool = False,
@@ -72,7 +86,7 @@ class Load:
             batch = [self._next_point() for _ in range(BATCH)]
             if self.overwrite and len(earlier) > 20:
                 batch.append((*earlier.pop(random.randrange(10))[:2], 2))
-            lines = [f"load,s={number % SERIES} v={10 * number + version}i {when}" for number, when, version in batch]
+            lines = [_line(*point) for point in batch]
             with contextlib.suppress(OSError, http.client.HTTPException, data_node.RequestError):
                 node.write(self.database, lines, consistency=next(levels))
                 self.acknowledged.update((number, version) for number, _, version in batch)

@@ -92,10 +92,12 @@ class Moves:
 
 @contextlib.contextmanager
 def under_load(cluster: scenario.Cluster, pause: float = 0.25) -> Iterator[Moves]:
-    """Forms the cluster with three data nodes, each of which takes current and late points."""
+    """Forms the cluster with three data nodes of both index types, each of which takes current and late points."""
     for server in cluster.nodes:
         server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = "1s"
-    nodes = cluster.form().join_data(3, data_node.Settings(quick_handoff=True))
+    cluster.form()
+    nodes = [*cluster.join_data(2, data_node.Settings(quick_handoff=True, index="tsi1")),
+             *cluster.join_data(1, data_node.Settings(quick_handoff=True, index="inmem"))]
     with contextlib.ExitStack() as stack:
         loads = []
         for name, replicas in DATABASES.items():

@@ -1,0 +1,71 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Drains a data node of many small old shards with default settings, and shows how the cost grows with their number."""
+import argparse
+import json
+import os
+import time
+
+from move_bench import DATABASE, START, cpu_seconds, must, verdict  # isort: split
+import data_node
+import process_cluster as pc
+
+HOUR = 3600 * 10**9
+POINTS = 100
+GOAL_SHARDS, GOAL_SECONDS = 1000, 360
+#: How much the CPU time per shard may grow from the smallest to the largest run, if the cost is linear.
+GROWTH_GOAL = 1.5
+
+
+def drain(cluster: pc.Cluster, source: data_node.DataNode, destination: data_node.DataNode, shards: int) -> float:
+    """Returns the CPU seconds of the leader and both nodes."""
+    must(cluster, "add-data", source.tcp)
+    source.query(f"CREATE DATABASE {DATABASE} WITH DURATION INF REPLICATION 1 SHARD DURATION 1h NAME rp")
+    for hour in range(shards):
+        source.write(DATABASE, data_node.points(POINTS, START + hour * HOUR))
+    for shard in source.shards():
+        source.flush_shard(shard)
+    must(cluster, "add-data", destination.tcp)
+
+    leader = cluster.leader()
+    workers = {"leader": leader, "source": source, "destination": destination}
+    before, began = {name: cpu_seconds(process) for name, process in workers.items()}, time.monotonic()
+    job = json.loads(must(cluster, "drain", source.tcp, "-y", "-o", "json"))["job"]
+    pc.wait_for("the drain ends", lambda: leader.get_json(f"/jobs?id={job}&limit=1")["finished"], 3600, 1)
+    seconds = time.monotonic() - began
+    used = {name: cpu_seconds(process) - before[name] for name, process in workers.items()}
+
+    state = leader.get_json(f"/jobs?id={job}&tasks=notable&limit=5")
+    if state["state"] != "done" or source.shards() or destination.count(DATABASE, timeout=120) != shards * POINTS:
+        raise pc.ClusterError(f"the drain did not succeed: {state}")
+    print(f"{shards} shards: {seconds:.0f} s; CPU:", ", ".join(f"{name} {cpu:.1f} s" for name, cpu in used.items()))
+    if shards == GOAL_SHARDS:
+        print(f"goal {GOAL_SECONDS} s:", verdict(seconds < GOAL_SECONDS))
+    return sum(used.values())
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench drain", description=__doc__)
+    parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
+    parser.add_argument("-shards", type=int, nargs="+", default=[250, GOAL_SHARDS])
+    options = parser.parse_args()
+    program = data_node.real_program() or data_node.fake_program(options.bin)
+    print("data nodes:", "real" if program.is_real else "fake", flush=True)
+    per_shard = []
+    for shards in sorted(options.shards):
+        with pc.Cluster(options.bin) as cluster:
+            cluster.form()
+            source, destination = (data_node.DataNode(program, os.path.join(cluster.root, name))
+                                   for name in ("source", "destination"))
+            try:
+                per_shard.append(drain(cluster, source.start(), destination.start(), shards) / shards)
+            finally:
+                source.kill()
+                destination.kill()
+    if len(per_shard) > 1:
+        print("CPU per shard:", ", ".join(f"{1000 * cpu:.0f} ms" for cpu in per_shard) + f"; goal {GROWTH_GOAL} times:",
+              verdict(per_shard[-1] <= GROWTH_GOAL * per_shard[0]))
+
+
+if __name__ == "__main__":
+    main()
