@@ -68,7 +68,7 @@ class Deletes(job_kit.JobCase):
         self.wait_removed(destination.start())
         self.assert_only_on([source], range(400))
 
-    def test_a_copy_that_holds_what_its_source_has_lost_is_kept_and_merged(self):
+    def test_a_copy_that_holds_what_its_source_has_lost_is_kept(self):
         (source,) = self.begin(keys={"merge-read-rate": "1000000", **SWEEPING})
         source.flush_shard(1)
         (first_file,) = disk_kit.files_of(source, DATABASE, 1, ".tsm")
@@ -79,7 +79,9 @@ class Deletes(job_kit.JobCase):
         pc.wait_for("the upload ends", lambda: not is_receiving(destination), 30)
         disk_kit.restart(source, lambda: os.remove(first_file))
         self.assert_ends(job, "refused", 120)
-        self.wait_removed(destination, seconds=120)
+        self.assert_stray_stays(destination)
+        self.assertEqual((numbers_on(source), numbers_on(destination)), ([], list(range(1000))))
+        self.assert_ends(self.start("strays", "merge", destination.tcp), seconds=120)
         self.assert_only_on([source])
 
 
