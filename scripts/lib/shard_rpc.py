@@ -8,12 +8,10 @@ import re
 import struct
 from collections.abc import Iterable, Iterator
 
-WRITE_SHARD, READ_SHARD, BACKUP_SHARD, COPY_SHARD, REMOVE_SHARD, LIST_SHARDS = 1, 17, 31, 33, 35, 37
-EXECUTE_STATEMENT = 3
+WRITE_SHARD, EXECUTE_STATEMENT, BACKUP_SHARD, COPY_SHARD, REMOVE_SHARD, LIST_SHARDS = 1, 3, 31, 33, 35, 37
 #: The first two bytes of an upload, which goes to the snapshotter.
 UPLOAD = bytes([3, 7])
 
-_READ_SOURCE = b"type.googleapis.com/com.github.influxdata.influxdb.services.storage.ReadSource"
 _YEAR_ONE_TO_EPOCH_SECONDS = 62135596800
 
 
@@ -57,11 +55,6 @@ def decode(message: bytes) -> Iterator[tuple[int, bytes]]:
         if tag & 7 == 2:
             yield tag >> 3, message[at:at + length]
             at += length
-
-
-def read_request(database: str, policy: str, shard: int) -> bytes:
-    source = encode((1, _READ_SOURCE), (2, encode((1, database), (2, policy))))
-    return encode((1, shard), (2, encode((1, source), (2, encode((1, -2**63), (2, 2**63 - 1))))))
 
 
 def write_request(database: str, policy: str, shard: int, lines: Iterable[str | bytes]) -> bytes:

@@ -69,10 +69,6 @@ void DataNode::Handle(const DataNodeRequest& request, Answered done) {
       return TakePoints(request.message, done);
     case dn::RecordType::kMeasurementNames:
       return ListMeasurements(request.message, done);
-    case dn::RecordType::kTagKeys:
-      return ListTagKeys(request.message, done);
-    case dn::RecordType::kReadShard:
-      return ReadValues(request.message, done);
     case dn::RecordType::kBackupShard:
       return Backup(request.message, done);
     case dn::RecordType::kCopyShard:
@@ -87,6 +83,8 @@ void DataNode::Handle(const DataNodeRequest& request, Answered done) {
       return Leave(Instant::min(), std::move(done));
     case dn::RecordType::kRemoveHintedHandoff:
       return PurgeHandoff(request.message, done);
+    default:
+      return done({});
   }
 }
 

@@ -148,9 +148,6 @@ class DataNode {
   void TellFieldType(const std::string& message, const Answered& done);
   void CountForPeer(const std::string& message, const Answered& done);
   void CountHere(ShardId id, const PointSelection& selection, const Counted& done);
-  // Reads through the index (read_filter.cc).
-  void ReadValues(const std::string& message, const Answered& done);
-  void ListTagKeys(const std::string& message, const Answered& done);
   // Deletes (data_node_deletes.cc).
   void DeleteHere(const std::string& text, const std::string& database, const Done& done);
   // Points (data_node_points.cc).

@@ -38,9 +38,9 @@ bool IsBare(dn::RecordType type) {
 std::optional<dn::RecordType> KnownType(char byte) {
   using enum dn::RecordType;
   for (const dn::RecordType type :
-       std::array{kWriteShard, kMeasurementNames, kTagKeys, kReadShard, kBackupShard, kCopyShard,
-                  kRemoveShard, kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff,
-                  kStatementRecord, kCountRecord, kFieldTypeRecord}) {
+       std::array{kWriteShard, kMeasurementNames, kBackupShard, kCopyShard, kRemoveShard,
+                  kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff, kStatementRecord,
+                  kCountRecord, kFieldTypeRecord}) {
     if (static_cast<char>(type) == byte) return type;
   }
   return std::nullopt;

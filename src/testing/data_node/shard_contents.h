@@ -28,7 +28,6 @@ class ShardContents {
   [[nodiscard]] Status Add(const Point& point);
 
   [[nodiscard]] const Columns& columns() const { return columns_; }
-  [[nodiscard]] auto& column(const wire::data_node::Column& name) { return columns_[name]; }
   [[nodiscard]] std::set<std::string> Measurements() const;
   /// As in TagKeysAnswer.
   [[nodiscard]] std::string TagKeysJson() const;
