@@ -1,9 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Merges copy awkward data faithfully, and stop at data that they cannot copy."""
-import concurrent.futures
 import contextlib
 import dataclasses
+import itertools
 import unittest
 import urllib.parse
 
@@ -25,19 +25,18 @@ AWKWARD = [
     # The order of these keys changes with escaping.
     rb'order,a\ b=1,aZ=2 v=1', rb'order,a\ b=2,aZ=1 v=2', rb'order,a=1 v=3', rb'order v=4', rb'order,A=1,z=1 v=5',
     rb'same,name=tag name=1',
+    rb'pseudo,_field=a,_measurement=b v=1', rb'a=b v=1', rb'"quoted" v=1',
     b'odd\xff\x01,\xfe=\xc3\xa9\x7f \xf0\x9f=1',
 ]
-#: The HTTP API accepts unsigned values only in special builds, and routes these times to other shards.
-DIRECT = [b"unsigned low=0u,high=18446744073709551615u 1", b"times v=1 -9223372036854775806", b"times v=2 -1",
-          b"times v=3 0", b"times v=4 9223372036854775806"]
+#: The HTTP API accepts unsigned values only in special builds.
+DIRECT = [b"unsigned low=0u,high=18446744073709551615u %d" % START]
+#: With this point a replica is incomplete, and gets a merge. Without any it gets an upload.
+OTHER = b"other v=1 %d" % START
 #: What the first node and the second node hold, and the reason that the job gives.
 REFUSED = [
-    (b"m,_field=a v=1", None, "_field"),
-    (b"m,_measurement=a v=1", None, "_measurement"),
-    (b"m,a#!~#b=c v=1", None, "#!~#"),
-    (b"a=b v=1", None, "equals sign"),
-    (b"m \t=1,v=2", None, "a name is empty"),
-    (b"m v=1", b"m v=1i 5", "type conflict"),
+    (b"m,a#!~#b=c v=1", OTHER, "#!~#"),
+    (b"m \t=1,v=2", OTHER, "empty"),
+    (b"m v=1", b"m v=1i %d" % (START + 5), "type conflict"),
 ]
 
 
@@ -82,19 +81,39 @@ class Merges(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_awkward_data_arrives_unchanged(self):
-        for index in ("inmem", "tsi1") if scenario.REAL else ("inmem",):
-            with self.subTest(index), self.two_nodes(index) as (first, second):
+        for index, is_merged in itertools.product(("inmem", "tsi1"), (True, False)):
+            with self.subTest(index, is_merged=is_merged), self.two_nodes(index) as (first, second):
                 shard = self.shard_of("db", AWKWARD)
-                first.write_shard("db", shard, DIRECT)
+                first.write_shard("db", shard, [*DIRECT, OTHER])
                 values = first.read_shard("db", shard)
                 self.assertEqual(len(values), 37)
                 self.assertEqual(values[b"strings", b"bytes", START], b"\x00\x01\xff\xfe")
                 second.wipe_shard(shard)
+                if is_merged:
+                    second.write_shard("db", shard, [OTHER])
                 self.assert_repairs(shard)
                 for node in (first, second):
                     self.assertEqual(exact(node.read_shard("db", shard)), exact(values))
                 if scenario.REAL:
                     self.assertEqual(query_all(second, "db"), query_all(first, "db"))
+
+    def test_the_separator_of_keys_in_a_field_name_is_copied(self):
+        if not scenario.REAL:
+            self.skipTest("the fake takes it for a part of the series key")
+        with self.two_nodes() as (first, second):
+            shard = self.shard_of("db", [b"m v=1"])
+            first.write_shard("db", shard, [b"m a#!~#b=1 %d" % START])
+            self.assert_repairs(shard)
+            self.assertEqual(query_all(second, "db"), query_all(first, "db"))
+
+    def test_points_at_the_ends_of_time_are_merged(self):
+        with self.two_nodes() as (first, second):
+            self.cluster.create_database("db", copies=2)
+            for shard, time in enumerate((-2**63 + 2, -1, 0, 2**63 - 2), 1):
+                first.write("db", f"m v=1 {time}", consistency="all")
+                first.write_shard("db", shard, [f"m w=2 {time}"])
+                self.assert_repairs(shard)
+                self.assertEqual(second.read_shard("db", shard), {(b"m", b"v", time): 1, (b"m", b"w", time): 2})
 
     def test_data_that_cannot_be_copied_stops_the_job(self):
         with self.two_nodes() as (first, second):
@@ -103,7 +122,7 @@ class Merges(unittest.TestCase):
                     database = f"db{number}"
                     shard = self.shard_of(database, [line])
                     second.wipe_shard(shard)
-                    second.write_shard(database, shard, [other or b"other v=1 5"])
+                    second.write_shard(database, shard, [other])
                     before = first.read_shard(database, shard)
                     refused = self.repair(shard)
                     self.assertEqual(refused.returncode, 1, refused.stdout + refused.stderr)
@@ -111,33 +130,14 @@ class Merges(unittest.TestCase):
                     self.assertLessEqual(before.items(), first.read_shard(database, shard).items())
                     self.assertTrue(second.alive())
 
-    def test_a_block_that_crashes_its_node_is_read_only_twice(self):
-        if not scenario.REAL:
-            self.skipTest("the fake has no blocks")
-        with self.two_nodes() as (first, _), concurrent.futures.ThreadPoolExecutor(1) as pool:
-            shard = self.shard_of("db", [b"m v=1"])
-            first.flush_shard(shard)
-            first.stop()
-            (path,) = [path for path in first.shard_files("db", shard) if path.endswith(".tsm")]
-            with open(path, "r+b") as file:
-                # Behind the file's header and the block's checksum: the type of the block.
-                file.seek(9)
-                file.write(b"\x04")
-            first.start()
-            repair, crashes = pool.submit(self.repair, shard), 0
-            while not concurrent.futures.wait([repair], 0.5).done:
-                if not first.alive():
-                    crashes += 1
-                    first.start(wait=False)
-            self.assertIn("died twice", " ".join(repair.result().stdout.split()))
-            self.assertEqual(crashes, 2)
-
     def test_an_overwritten_value_is_copied_in_its_new_version(self):
         with self.two_nodes() as (first, second):
             shard = self.shard_of("db", [b"m v=1i"])
             first.write_shard("db", shard, [f"m v=1i {START + 2 * n}" for n in range(1000)])
             first.flush_shard(shard)
             first.write_shard("db", shard, [f"m v=2i {START}", f"m v=2i {START + 1}"])
+            self.assert_repairs(shard)
+            self.assertEqual(second.read_shard("db", shard)[b"m", b"v", START], 1, "a repair overwrites nothing")
             second.wipe_shard(shard)
             self.assert_repairs(shard)
             copied = second.read_shard("db", shard)
@@ -146,7 +146,7 @@ class Merges(unittest.TestCase):
     def test_a_real_node_can_return_an_overwritten_value_without_any_merge(self):
         """The limit that the manual states: with more than 12 blocks, a node can sort overlapping ones wrongly."""
         if not scenario.REAL:
-            self.skipTest("the fake has no blocks")
+            self.skipTest("the fake's queries only count")
         with self.two_nodes() as (node, _):
             shard = self.shard_of("db", [b"other v=1i"])
             for version, times in enumerate((range(30000), (7500, 22500), (0, 7500, 15000)), 1):

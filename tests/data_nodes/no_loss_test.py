@@ -5,6 +5,7 @@
 import unittest
 import urllib.parse
 
+import operator_kit
 import scenario
 from scenario import data_node, harness, pc, shard_load
 
@@ -37,7 +38,8 @@ def with_shard(cluster, copies, settings=QUICK):
 
 class NoLoss(unittest.TestCase):
     def test_the_documented_move_keeps_late_points(self):
-        with scenario.Cluster() as cluster:
+        # The truncation starts a shard group, so remove-shard waits for ten times move-grace.
+        with operator_kit.Cluster() as cluster:
             shard, source = with_shard(cluster, 1)
             (target,) = cluster.join_data(1, QUICK)
             with shard_load.Load([source, target], "db") as load:
@@ -97,10 +99,8 @@ class NoLoss(unittest.TestCase):
             shard, source, target = with_shard(cluster, 2)
             source.write_shard("db", shard, lines(range(100, 200)))
             target.write_shard("db", shard, lines(range(200, 300)))
-            # Being copied makes a node write its cache to a file, whose name CopyShard would then reuse.
-            (scratch,) = cluster.join_data(1, QUICK)
-            scratch.copy_shard(target, "db", shard)
-            scratch.wipe_shard(shard)
+            # An upload would replace this file with the source's file of the same name.
+            target.flush_shard(shard)
             self.assertEqual(post(cluster, "/copy-shard", src=source.tcp, dest=target.tcp, shard=shard), (204, ""))
             self.assertEqual(numbers_on(target, shard), list(range(300)))
 
