@@ -65,6 +65,7 @@ class FullDisks(job_kit.JobCase):
 
     def test_a_full_node_gives_up_only_the_flushed_ones_of_its_only_copies(self):
         (full,) = self.begin(small_disks=1)
+        full.write(DATABASE, bulk())  # The space that shard 2 frees must not suffice to flush it.
         full.write(DATABASE, lines(range(100), day=1))
         full.flush_shard(2)
         new = self.add()

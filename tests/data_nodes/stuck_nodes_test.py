@@ -99,16 +99,17 @@ class CopyShard(job_kit.JobCase):
         refused = self.cluster.ctl("copy-shard", source.tcp, destination.tcp, "1")
         self.assertEqual(refused.returncode, 1)
         self.assertIn(reason, refused.stderr)
-        self.assert_only_on([source])
+        self.assertEqual(destination.shards(), {})
 
     def test_it_follows_drain_marks_and_zones(self):
-        (source,) = self.begin(keys={"zone-label": "az"})
+        source, other = self.begin(2, {"zone-label": "az"})
         draining, neighbor = self.add(), self.add()
         self.cluster.must("drain", draining.tcp, "-y")
         self.assert_refused(source, draining, "draining")
-        for node in (source, neighbor):
+        for node in (other, neighbor):
             self.cluster.must("node-labels", "set", "-nodeid", node.tcp, "-labels", '{"az":"east"}')
         self.assert_refused(source, neighbor, "zone")
+        self.assert_only_on([source, other])
 
 
 if __name__ == "__main__":
