@@ -49,6 +49,10 @@ class UnderWrites(unittest.TestCase):
         with kit.Cluster(1) as cluster:
             cluster.begin(2)
             cluster.fill(DAYS, 2000)
+            # A move flushes its shard, which makes it smaller than those whose points are still in a log.
+            for node in cluster.data:
+                for shard in node.shards():
+                    node.flush_shard(shard)
             cluster.join_data(1, QUICK)
             self.assertEqual(cluster.answer("rebalance", *TO_THE_END)["move-count"], 4)
             self.assertEqual([len(cluster.owned_by(node)) for node in cluster.data], [4, 4, 4])

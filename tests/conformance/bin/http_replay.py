@@ -105,6 +105,8 @@ class Tolerance:
                         r["kind"] = "binary"
                     if a.get("any_rpc"):
                         r.pop("rpc", None)
+                    if "rpc_first" in a:
+                        r["rpc"] = a["rpc_first"] + r["rpc"]
                     if "body" in a:
                         r["kind"], r["body"] = "text", a["body"]
                 alt(custom)
@@ -130,6 +132,9 @@ def run_case(path, args, tol):
                 if "action" in ex:
                     w.act(ex)
                     continue
+                for rule in tol.rules:
+                    if (rule["case"], rule.get("id")) == (doc["name"], ex["id"]) and "before" in rule:
+                        w.act(rule["before"])
                 obs = w.send(ex)
                 first = None
                 for cand in tol.expected(doc["name"], ex, obs):
