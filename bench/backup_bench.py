@@ -90,7 +90,8 @@ class Bench:
         if tool.returncode != 0:
             raise pc.ClusterError(f"influxd-ctl {' '.join(words)} exited with {tool.returncode}")
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime, time.monotonic() - began, peak / 1024
+        cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+        return cpu, time.monotonic() - began, peak / 1024
 
     def begin(self, shard_duration: str) -> None:
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -127,8 +128,9 @@ class Bench:
     def memory(self, megabytes: int) -> None:
         self.begin("1d")
         for batch in range(megabytes // 2):
-            self.node.write("db", [f'logs,host=h{batch} text="{base64.b64encode(os.urandom(1536)).decode()}" {START + n}'
-                                   for n in range(1024)], timeout=120)
+            texts = (base64.b64encode(os.urandom(1536)).decode() for _ in range(1024))
+            self.node.write("db", [f'logs,host=h{batch} text="{text}" {START + n}' for n, text in enumerate(texts)],
+                            timeout=120)
         print(f"large shard: {self.cold_shard()[1]:.0f} MB", flush=True)
         for words in (["backup"], ["backup", "-verify"], ["restore", "-y", "-db", "db", "-newdb", "copy"]):
             peak = self.tool(*words, self.directory)[2]

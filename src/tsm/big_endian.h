@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstring>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/error.h"
@@ -35,6 +36,11 @@ template <typename Unsigned>
   Unsigned number = 0;
   std::memcpy(&number, bytes, sizeof number);
   return SwapIfLittle(number);
+}
+
+template <typename Unsigned>
+[[nodiscard]] Unsigned Load(std::string_view bytes) {
+  return Load<Unsigned>(&bytes.front());
 }
 
 [[nodiscard]] inline std::int64_t LoadTime(const char* bytes) {

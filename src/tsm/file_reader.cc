@@ -106,7 +106,7 @@ class FileReader::Cursor {
     has_ended_ = true;
     const Result<std::string_view> footer = index_.Take(kFooterBytes);
     if (!footer) return tl::unexpected(footer.error());
-    if (Load<std::uint64_t>(footer->data()) != index_offset_ || blocks_.remaining() != 0) {
+    if (Load<std::uint64_t>(*footer) != index_offset_ || blocks_.remaining() != 0) {
       return Corrupt("the index of a TSM file does not list all of its blocks");
     }
     return {};
@@ -115,7 +115,7 @@ class FileReader::Cursor {
   Status ReadKey() {
     Result<std::string_view> bytes = index_.Take(2);
     if (!bytes) return tl::unexpected(bytes.error());
-    const std::size_t length = Load<std::uint16_t>(bytes->data());
+    const std::size_t length = Load<std::uint16_t>(*bytes);
     bytes = index_.Take(length + 3);
     if (!bytes) return tl::unexpected(bytes.error());
     const auto type = static_cast<unsigned char>((*bytes)[length]);
@@ -156,7 +156,7 @@ class FileReader::Cursor {
     if (!bytes) return tl::unexpected(bytes.error());
     block_.times = entry.times;
     block_.bytes = bytes->substr(4);
-    if (Load<std::uint32_t>(bytes->data()) != Crc32(block_.bytes)) {
+    if (Load<std::uint32_t>(*bytes) != Crc32(block_.bytes)) {
       return Corrupt("the block at offset " + std::to_string(entry.offset) +
                      " of a TSM file fails its checksum");
     }
@@ -178,8 +178,7 @@ class FileReader::Cursor {
 };
 
 Result<std::uint64_t> ParseFooter(std::string_view footer, std::uint64_t file_size) {
-  const std::uint64_t offset =
-      footer.size() == kFooterBytes ? Load<std::uint64_t>(footer.data()) : 0;
+  const std::uint64_t offset = footer.size() == kFooterBytes ? Load<std::uint64_t>(footer) : 0;
   return CheckIndexOffset(offset, file_size).map([offset] { return offset; });
 }
 

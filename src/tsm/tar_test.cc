@@ -29,10 +29,11 @@ Result<std::vector<TarEntry>> Entries(std::string_view archive) {
   TarReader tar(source);
   std::vector<TarEntry> entries;
   while (true) {
-    const Result<std::optional<TarEntry>> entry = tar.Next();
-    if (!entry) return tl::unexpected(entry.error());
-    if (!*entry) return entries;
-    entries.push_back(**entry);
+    const Result<std::optional<TarEntry>> next = tar.Next();
+    if (!next) return tl::unexpected(next.error());
+    const std::optional<TarEntry>& entry = *next;
+    if (!entry) return entries;
+    entries.push_back(*entry);
   }
 }
 

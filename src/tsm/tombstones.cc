@@ -53,7 +53,7 @@ class RecordParser {
     pending_ += bytes;
     std::string_view rest = pending_;
     while (rest.size() >= 4) {
-      const std::size_t length = Load<std::uint32_t>(rest.data());
+      const std::size_t length = Load<std::uint32_t>(rest);
       if (length > kTombstoneKeyBytesMax) return Corrupt("a tombstone's key is too long");
       if (rest.size() < 4 + length + 16) break;
       const char* times = rest.data() + 4 + length;
@@ -118,7 +118,7 @@ Result<Tombstones> Tombstones::Parse(std::string_view file, std::size_t bytes_ma
   }
   Tombstones tombstones;
   RecordParser parser(&tombstones, bytes_max);
-  const std::uint32_t version = file.size() < 4 ? 0 : Load<std::uint32_t>(file.data());
+  const std::uint32_t version = file.size() < 4 ? 0 : Load<std::uint32_t>(file);
   Status status;
   if (version == kVersion2) {
     status = parser.Feed(file.substr(4));

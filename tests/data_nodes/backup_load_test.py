@@ -69,7 +69,9 @@ class BackupsUnderLoad(unittest.TestCase):
                                      set(), f"round {round_number}, fault {fault}: {saved.answer}")
                     if fault == "none":
                         self.assertEqual(missing, set(), saved.answer)
-                    checked, excused, clean = checked + len(acknowledged), excused + len(missing), clean + (not saved.doubts)
+                    checked += len(acknowledged)
+                    excused += len(missing)
+                    clean += not saved.doubts
             print(f"{index}: {ROUNDS} backups, {clean} without doubts; {checked} points checked, "
                   f"{excused} missing in reported shards")
             self.assertGreater(clean, 0)

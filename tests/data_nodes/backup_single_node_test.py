@@ -16,7 +16,7 @@ DATABASE = "größe " + "d" * 100
 
 class SingleNode(unittest.TestCase):
     def test_influxdb_restores_the_newest_of_several_backups(self) -> None:
-        with scenario.Cluster(size=1) as cluster, single_node.SingleNode(os.path.join(cluster.root, "single")) as single:
+        with scenario.Cluster(size=1) as cluster, single_node.SingleNode(f"{cluster.root}/single") as single:
             cluster.form()
             node, _ = cluster.join_data(2, data_node.Settings(quick_handoff=True))
             cluster.create_database(DATABASE, copies=1)

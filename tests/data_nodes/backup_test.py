@@ -61,7 +61,7 @@ class Backups(unittest.TestCase):
             full = back_up(cluster, "-full", "-keep", "1")
             self.assertEqual((full.answer["copied"], len(full.answer["pruned"])), (3, 5))
             self.assertEqual(len(files_of(full.directory)), 3 + 2 + 1)
-            self.assertEqual({stat.S_IMODE(os.stat(path).st_mode) for path in glob.glob(f"{full.directory}/*")}, {0o600})
+            self.assertEqual({stat.S_IMODE(entry.stat().st_mode) for entry in os.scandir(full.directory)}, {0o600})
             self.assertEqual(stat.S_IMODE(os.stat(full.directory).st_mode), 0o700)
             for path in (only_meta["path"], os.path.join(full.directory, full.manifest["meta"]["fileName"])):
                 self.assertIn("Dry run", cluster.must("restore", "-meta-only-overwrite-force", "-dry-run", path))
@@ -91,6 +91,7 @@ class Backups(unittest.TestCase):
                     (2, "takes none of", ["-strategy", "only-meta", "-db", "db"]),
                     (1, absent, ["-only-prune", "-keep", "1"]), (1, absent, ["-verify"])):
                 self.refused(cluster, status, text, "backup", *flags, absent)
+            self.refused(cluster, 1, "leave out -data-tls", "backup", "-data-tls", absent)
             self.assertFalse(os.path.exists(absent))
 
     def test_diverged_replicas_are_both_saved_and_what_is_unsure_is_a_doubt(self) -> None:
@@ -183,7 +184,7 @@ class Backups(unittest.TestCase):
                 pc.wait_for("the second node knows the admin", lambda: second.databases() == [])
                 cluster.create_database("db")
                 first.write("db", metrics(days=1), consistency="all")
-                self.refused(cluster, 1, "-data-tls", "backup", os.path.join(cluster.root, "plain"))
+                self.refused(cluster, 1, "add -data-tls", "backup", os.path.join(cluster.root, "plain"))
                 self.assertEqual(len(back_up(cluster, "-data-tls").answer["unseen-queues"]), 2)
                 password = os.path.join(cluster.root, "password")
                 with open(password, "w", encoding="utf-8") as file:

@@ -6,8 +6,14 @@
 // Layer: ctl.
 #pragma once
 
+#include <algorithm>
+#include <string>
+#include <vector>
+
 #include "ctl/commands.h"
 #include "http/client/byte_stream.h"
+#include "http/client/identify.h"
+#include "model/node.h"
 
 namespace almanac::ctl {
 
@@ -24,6 +30,24 @@ namespace almanac::ctl {
   options.tls.insecure = invocation.flags().insecure;
   options.tls.ca_file = invocation.environment().ca_file;
   return options;
+}
+
+/// Fails if the first node that responds contradicts -data-tls. A TLS port would otherwise leave a
+/// short request unanswered until its timeout.
+[[nodiscard]] inline CommandResult CheckDataTls(const Invocation& invocation,
+                                                const CommandFlags& flags,
+                                                const std::vector<model::Node>& nodes) {
+  constexpr std::size_t kAskedMax = 3;
+  for (std::size_t i = 0; i < std::min(nodes.size(), kAskedMax); ++i) {
+    const std::string& address = nodes[i].tcp_address;
+    const http::Listener found = http::Identify(invocation.environment().clock, address);
+    if (found.service != http::Service::kDataTcp) continue;
+    if (found.uses_tls == flags.data_tls) break;
+    return tl::unexpected(CommandError{
+        false, "data node " + address + (found.uses_tls ? " uses TLS" : " does not use TLS"),
+        found.uses_tls ? "add -data-tls" : "leave out -data-tls"});
+  }
+  return {};
 }
 
 }  // namespace almanac::ctl

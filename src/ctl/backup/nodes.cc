@@ -73,9 +73,10 @@ Nodes::Nodes(datanode::Client client, const std::vector<model::Node>& nodes)
 }
 
 Listings Nodes::List() {
-  Listings listings;
+  Listings listings = failed_;
   Lanes lanes;
   for (const auto& [id, node] : nodes_) {
+    if (failed_.contains(id)) continue;
     lanes[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
       *listing = ListingOf(client_, address);
     });
@@ -84,7 +85,9 @@ Listings Nodes::List() {
   const std::lock_guard lock(mutex_);
   down_.clear();
   for (const auto& [id, listing] : listings) {
-    if (!listing.failure.empty()) down_[id] = {ErrorCode::kUnavailable, listing.failure};
+    if (listing.failure.empty()) continue;
+    failed_[id] = listing;
+    down_[id] = {ErrorCode::kUnavailable, listing.failure};
   }
   return listings;
 }

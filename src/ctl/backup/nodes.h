@@ -30,7 +30,7 @@ struct QueueVerdict {
   std::map<std::string, std::string> unseen;  ///< By node: why it did not show its queues.
 };
 
-/// Thread-safe.
+/// Call is thread-safe; List and AwaitQueues are thread-compatible.
 class Nodes {
  public:
   Nodes(datanode::Client client, const std::vector<model::Node>& nodes);
@@ -40,7 +40,7 @@ class Nodes {
     return nodes_.at(node).tcp_address;
   }
 
-  /// Lists every node, also those that were down.
+  /// A node whose listing has failed once is not asked again, so that it costs one timeout.
   [[nodiscard]] Listings List();
 
   /// Waits until each handoff queue of `shards` that exists now has once been absent, and so holds
@@ -60,6 +60,7 @@ class Nodes {
 
   const datanode::Client client_;
   std::map<NodeId, model::Node> nodes_;
+  Listings failed_;  ///< Only List and AwaitQueues use it.
   std::mutex mutex_;
   std::map<NodeId, Error> down_;  ///< Guarded by mutex_.
 };

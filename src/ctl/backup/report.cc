@@ -13,7 +13,6 @@
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/verify.h"
-#include "ctl/jobs/job_client.h"
 #include "ctl/output/table.h"
 #include "wire/backup_codec.h"
 
@@ -25,15 +24,15 @@ void AppendElement(const JsonObject& element, std::string* list) {
 }
 
 /// The backup is whole without its event, so a failure is only a warning.
-void RecordEvent(Invocation& invocation, const Summary& summary) {
+void RecordEvent(Invocation& invocation, const std::string& server, const Summary& summary) {
   const Manifest& manifest = summary.manifest;
-  const JsonReply recorded =
-      JobClient(invocation)
-          .Post("/backups", {{"name", manifest.name},
-                             {"shards", std::to_string(summary.shards)},
-                             {"bytes", std::to_string(summary.bytes)},
-                             {"doubts", std::to_string(manifest.doubts.size())},
-                             {"selection", Describe(manifest.selection)}});
+  const Answer recorded = invocation.Post(server, "/backups",
+                                          {{"name", manifest.name},
+                                           {"shards", std::to_string(summary.shards)},
+                                           {"bytes", std::to_string(summary.bytes)},
+                                           {"doubts", std::to_string(manifest.doubts.size())},
+                                           {"selection", Describe(manifest.selection)}},
+                                          204);
   if (!recorded) {
     invocation.Warn("the cluster did not record the backup: " + recorded.error().message);
   }
@@ -67,7 +66,7 @@ JsonObject ReportBackup(Invocation& invocation, const Options& options,
                    << " for " << manifest.name << "\nBacked up to " << options.directory << " in "
                    << FormatGoDuration(elapsed) << ", transferred " << bytes << " bytes"
                    << std::endl;
-  if (metadata.is_almanac) RecordEvent(invocation, summary);
+  if (metadata.is_almanac) RecordEvent(invocation, metadata.server, summary);
   JsonObject answer;
   answer.Text("path", JoinPath(options.directory, manifest.name))
       .Number("bytes", bytes)

@@ -38,8 +38,8 @@ CommandResult CheckAnyListed(Invocation& invocation, const Listings& listings) {
   const Listing& first = listings.begin()->second;
   return tl::unexpected(CommandError{
       false, "no data node responded: " + first.address + ": " + first.failure,
-      "this machine must reach the data nodes' TCP port; use -data-tls if and only if that port "
-      "has TLS; see " +
+      "this machine must reach the data nodes' TCP port, and with -data-tls trust their "
+      "certificates (-ca-file); see " +
           invocation.RunHere("show -v")});
 }
 

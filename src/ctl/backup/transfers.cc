@@ -17,8 +17,11 @@
 namespace almanac::ctl::backup {
 namespace {
 
-/// A stream can be cut by a passing fault, so each copy gets a second attempt.
-constexpr int kAttemptsPerCopy = 2;
+/// A compaction or the network can cut a stream. Damage stays, and the client has already retried
+/// a flush.
+int AttemptsFor(const Error& error) {
+  return error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kPrecondition ? 1 : 3;
+}
 
 /// The owners with a copy. Of equal copies, that of the least loaded node is last. Otherwise the
 /// largest is last, so that its values win in a restore.
@@ -82,7 +85,7 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
     }
     const auto& [error, node] = entry.error();
     if (node == NodeId() && env_.stop.request_stop()) failure_ = tl::unexpected(error);
-    if (node == NodeId() || ++attempts[node] < kAttemptsPerCopy) continue;
+    if (node == NodeId() || ++attempts[node] < AttemptsFor(error)) continue;
     failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
                        error.message);
     std::erase(copies, node);

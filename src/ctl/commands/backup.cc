@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/go/go_duration.h"
 #include "ctl/backup/directory.h"
+#include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
 #include "ctl/backup/plan.h"
 #include "ctl/backup/report.h"
@@ -94,6 +95,8 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
   const Instant began = environment.clock.Now();
   const auto metadata = FetchForPoints(invocation, options);
   if (!metadata) return tl::unexpected(metadata.error());
+  if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
+    return fits;
   if (options.action == backup::Action::kEstimate) {
     return EstimateBackup(invocation, flags, options, *metadata)
         .map([&](const backup::Summary& summary) { ReportEstimate(invocation, summary); });
