@@ -3,6 +3,7 @@
 #include <array>
 #include <filesystem>
 #include <optional>
+#include <vector>
 
 #include <gtest/gtest.h>
 #include <openssl/ssl.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "testing/kits/certificate_test_kit.h"
+#include "tls/authorities.h"
 #include "tls/context.h"
 #include "tls/expiry.h"
 
@@ -70,6 +72,23 @@ std::string ReadAll(Session& session) {
     if (got.kind != IoOutcome::Kind::kMoved) return out;
     out.append(bytes.data(), got.bytes);
   }
+}
+
+TEST_F(TlsTest, ClientsShareTheAuthoritiesOfAFileUntilItChanges) {
+  std::vector<std::shared_ptr<SSL_CTX>> contexts;
+  const auto store_of = [&](const std::string& file) {
+    SSL_CTX* context = contexts.emplace_back(SSL_CTX_new(TLS_client_method()), SSL_CTX_free).get();
+    X509_STORE* store = nullptr;
+    if (ShareAuthorities(context, file, "")) SSL_CTX_get0_verify_cert_store(context, &store);
+    return store;
+  };
+  const X509_STORE* first = store_of(authority_.file());
+  ASSERT_NE(first, nullptr);
+  EXPECT_EQ(store_of(authority_.file()), first);
+  std::filesystem::rename(TestAuthority(directory_, "renewed").file(), authority_.file());
+  const X509_STORE* renewed = store_of(authority_.file());
+  EXPECT_TRUE(renewed != nullptr && renewed != first);
+  EXPECT_EQ(store_of(directory_.Write("empty", "")), nullptr);
 }
 
 TEST_F(TlsTest, M25_BytesGoBothWaysAndBothEndsKnowOneSecret) {

@@ -3,8 +3,11 @@
 """What influxd-ctl tells an operator about a wrong port, differing TLS settings and a dead data node."""
 import json
 import os
+import socket
+import ssl
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import scenario
 from scenario import data_node, pc
@@ -55,6 +58,18 @@ class Mistakes(unittest.TestCase):
                 files = None if use_tls else make_certificate(cluster.root)
                 node = cluster.new_data(data_node.Settings(tcp_tls=files)).start()
                 self.assert_refused(cluster.ctl("add-data", node.tcp), f"set data-use-tls = {json.dumps(not use_tls)}")
+
+    def test_the_tls_versions_limit_connections_to_data_nodes(self) -> None:
+        with scenario.Cluster(size=1, settings={"data-use-tls": True, "data-insecure-tls": True}) as cluster:
+            cluster.nodes[0].environment["INFLUXDB_TLS_MAX_VERSION"] = "tls1.2"
+            cluster.form()
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*make_certificate(cluster.root))
+            with socket.create_server((pc.LOOPBACK, 0)) as listener, ThreadPoolExecutor() as pool:
+                listener.settimeout(20)
+                pool.submit(cluster.ctl, "add-data", f"{pc.LOOPBACK}:{listener.getsockname()[1]}")
+                with listener, context.wrap_socket(listener.accept()[0], server_side=True) as connection:
+                    self.assertEqual(connection.version(), "TLSv1.2")
 
     def test_a_known_host_with_its_http_port_gets_the_registered_address(self):
         with scenario.Cluster(size=1) as cluster:
