@@ -23,7 +23,6 @@ constexpr seconds kJoinPatience{30};   // 10 s of tries, of which the last may t
 constexpr seconds kLeavePatience{20};  // 10 s until it sees itself gone.
 constexpr seconds kHandoffPatience{30};
 constexpr seconds kBarrierPatience{5};
-constexpr hours kCopyPatience{24};
 /// With the inmem index, a removal visits each series of the shard.
 constexpr hours kRemovePatience{1};
 /// During slower work, the node must respond to another request this often.
@@ -169,10 +168,6 @@ Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
 Status Client::LeaveCluster(const std::string& address) {
   return Command(address, dn::EncodeBareRequest(dn::RecordType::kLeaveCluster), kLeavePatience,
                  Failures::kExplained);
-}
-
-Status Client::CopyShard(const std::string& destination, const dn::CopyShardRequest& request) {
-  return Command(destination, dn::EncodeRequest(request), kCopyPatience, Failures::kExplained);
 }
 
 Status Client::RemoveShard(const std::string& address, ShardId shard) {

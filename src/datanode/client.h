@@ -55,8 +55,6 @@ class Client final : public DataNodeRpc {
   [[nodiscard]] Result<wire::data_node::NodeInfo> JoinCluster(
       const std::string& address, const wire::data_node::JoinClusterRequest& request) override;
   [[nodiscard]] Status LeaveCluster(const std::string& address) override;
-  [[nodiscard]] Status CopyShard(const std::string& destination,
-                                 const wire::data_node::CopyShardRequest& request) override;
   [[nodiscard]] Status RemoveShard(const std::string& address, ShardId shard) override;
   [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(
       const std::string& address) override {

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a metadata server asks of data nodes on their TCP port (8088): join, leave, copy and remove
+// What a metadata server asks of data nodes on their TCP port (8088): join, leave, list and remove
 // shards.
 //
 // Layer: datanode. Blocking: for worker threads.
@@ -43,9 +43,6 @@ class DataNodeRpc {
   /// The node waits up to 10 s until it is gone from its copy of the metadata, answers, and then
   /// wipes all it has.
   [[nodiscard]] virtual Status LeaveCluster(const std::string& address) = 0;
-  /// Asked of the destination; returns when the whole shard is copied, which may take hours.
-  [[nodiscard]] virtual Status CopyShard(const std::string& destination,
-                                         const wire::data_node::CopyShardRequest& request) = 0;
   [[nodiscard]] virtual Status RemoveShard(const std::string& address, ShardId shard) = 0;
   [[nodiscard]] virtual Result<std::map<ShardId, HeldShard>> ListShards(
       const std::string& address) = 0;

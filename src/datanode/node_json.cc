@@ -46,24 +46,4 @@ Result<std::set<std::pair<NodeId, ShardId>>> ParseHandoffQueues(std::string_view
   return queues;
 }
 
-Result<std::set<std::string>> ParseTagKeys(std::string_view json) {
-  const auto malformed = [] { return Fail(ErrorCode::kCorrupt, "malformed list of tag keys"); };
-  boost::system::error_code error;
-  const boost::json::value measurements = boost::json::parse(json, error);
-  std::set<std::string> keys;
-  if (!error && measurements.is_null()) return keys;
-  if (!measurements.is_array()) return malformed();
-  for (const boost::json::value& measurement : measurements.as_array()) {
-    const boost::json::value* listed =
-        measurement.is_object() ? measurement.as_object().if_contains("Keys") : nullptr;
-    if (listed != nullptr && listed->is_null()) continue;
-    if (listed == nullptr || !listed->is_array()) return malformed();
-    for (const boost::json::value& key : listed->as_array()) {
-      if (!key.is_string()) return malformed();
-      keys.emplace(std::string_view(key.as_string()));
-    }
-  }
-  return keys;
-}
-
 }  // namespace almanac::datanode

@@ -1,13 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parses the JSON that the data path reads from data nodes.
+// Parses the statistics of a data node.
 //
 // Layer: datanode. Pure functions.
 #pragma once
 
 #include <set>
-#include <string>
 #include <string_view>
 #include <utility>
 
@@ -20,8 +19,5 @@ namespace almanac::datanode {
 /// document or an incomplete one.
 [[nodiscard]] Result<std::set<std::pair<NodeId, ShardId>>> ParseHandoffQueues(
     std::string_view debug_vars);
-
-/// The keys of all measurements in a TagKeys answer. kCorrupt if it is malformed.
-[[nodiscard]] Result<std::set<std::string>> ParseTagKeys(std::string_view json);
 
 }  // namespace almanac::datanode

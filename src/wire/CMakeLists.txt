@@ -4,8 +4,7 @@ almanac_library(wire
   SOURCES protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
           data_reader.cc entry_codec.cc protobuf/field_reader.cc protobuf/layout.cc response_codec.cc
           snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc backup_codec.cc
-          delta_decoder.cc delta_encoder.cc
-          point_codec.cc value_stream.cc
+          delta_decoder.cc delta_encoder.cc point_codec.cc
   DEPS almanac_base almanac_model)
 
 # Code that protoc makes of proto/almanac. The tables of the codecs do without it: it is the second opinion that the
@@ -44,4 +43,3 @@ if(ALMANAC_TESTS)
   endforeach()
 endif()
 almanac_test(model_events_test SOURCES events_test.cc DEPS almanac_model almanac_wire)
-almanac_test(shard_values_test SOURCES point_codec_test.cc value_stream_test.cc DEPS almanac_test_data_node)

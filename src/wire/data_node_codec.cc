@@ -19,67 +19,6 @@ struct Layout<dn::WriteShardRequest> {
       Defaulted(3, "Database", &T::database), Defaulted(4, "RetentionPolicy", &T::policy)};
 };
 
-namespace data_node {
-
-// ReadShardRequest as it is nested on the wire.
-struct ReadSource {
-  std::string database;
-  std::string policy;
-};
-struct AnyReadSource {
-  std::string type_url;
-  ReadSource value;
-};
-struct ReadRange {
-  std::int64_t start = 0;
-  std::int64_t end = 0;
-};
-struct ReadFilter {
-  AnyReadSource source;
-  ReadRange range;
-};
-struct StoreReadFilter {
-  std::vector<ShardId> shards;
-  ReadFilter filter;
-};
-
-}  // namespace data_node
-
-template <>
-struct Layout<dn::ReadSource> {
-  using T = dn::ReadSource;
-  static constexpr auto kRows = std::tuple{Defaulted(1, "Database", &T::database),
-                                           Defaulted(2, "RetentionPolicy", &T::policy)};
-};
-
-template <>
-struct Layout<dn::AnyReadSource> {
-  using T = dn::AnyReadSource;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "TypeUrl", &T::type_url), Required(2, "Value", &T::value)};
-};
-
-template <>
-struct Layout<dn::ReadRange> {
-  using T = dn::ReadRange;
-  static constexpr auto kRows =
-      std::tuple{Defaulted(1, "Start", &T::start), Defaulted(2, "End", &T::end)};
-};
-
-template <>
-struct Layout<dn::ReadFilter> {
-  using T = dn::ReadFilter;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "ReadSource", &T::source), Required(2, "Range", &T::range)};
-};
-
-template <>
-struct Layout<dn::StoreReadFilter> {
-  using T = dn::StoreReadFilter;
-  static constexpr auto kRows =
-      std::tuple{Repeated(1, "ShardIDs", &T::shards), Required(2, "Request", &T::filter)};
-};
-
 template <>
 struct Layout<dn::MeasurementNamesRequest> {
   using T = dn::MeasurementNamesRequest;
@@ -91,19 +30,6 @@ struct Layout<dn::MeasurementNamesAnswer> {
   using T = dn::MeasurementNamesAnswer;
   static constexpr auto kRows =
       std::tuple{Repeated(1, "Names", &T::names), Optional(2, "Err", &T::error)};
-};
-
-template <>
-struct Layout<dn::TagKeysRequest> {
-  using T = dn::TagKeysRequest;
-  static constexpr auto kRows = std::tuple{Repeated(1, "ShardIDs", &T::shards)};
-};
-
-template <>
-struct Layout<dn::TagKeysAnswer> {
-  using T = dn::TagKeysAnswer;
-  static constexpr auto kRows =
-      std::tuple{Defaulted(1, "TagKeys", &T::keys_json), Optional(2, "Err", &T::error)};
 };
 
 template <>
@@ -181,9 +107,6 @@ struct Layout<dn::PlainAnswer> {
 namespace almanac::wire::data_node {
 namespace {
 
-constexpr std::string_view kReadSourceUrl =
-    "type.googleapis.com/com.github.influxdata.influxdb.services.storage.ReadSource";
-
 template <typename T>
 std::string EncodeRecord(std::uint8_t type, const T& message) {
   BackwardWriter out(128);
@@ -216,17 +139,8 @@ Result<T> Decode(std::string_view message, std::string_view what) {
 std::string EncodeRequest(const WriteShardRequest& request) {
   return EncodeRequestRecord(RecordType::kWriteShard, request);
 }
-std::string EncodeRequest(const ReadShardRequest& request) {
-  const AnyReadSource source{std::string(kReadSourceUrl), {request.database, request.policy}};
-  return EncodeRequestRecord(
-      RecordType::kReadShard,
-      StoreReadFilter{request.shards, {source, {request.span.first, request.span.last}}});
-}
 std::string EncodeRequest(const MeasurementNamesRequest& request) {
   return EncodeRequestRecord(RecordType::kMeasurementNames, request);
-}
-std::string EncodeRequest(const TagKeysRequest& request) {
-  return EncodeRequestRecord(RecordType::kTagKeys, request);
 }
 std::string EncodeRequest(const BackupShardRequest& request) {
   return EncodeRequestRecord(RecordType::kBackupShard, request);
@@ -283,24 +197,8 @@ Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message) {
 Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message) {
   return Decode<WriteShardRequest>(message, "write shard request");
 }
-Result<MeasurementNamesAnswer> DecodeMeasurementNamesAnswer(std::string_view message) {
-  return Decode<MeasurementNamesAnswer>(message, "measurement names answer");
-}
 Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(std::string_view message) {
   return Decode<MeasurementNamesRequest>(message, "measurement names request");
-}
-Result<TagKeysAnswer> DecodeTagKeysAnswer(std::string_view message) {
-  return Decode<TagKeysAnswer>(message, "tag keys answer");
-}
-Result<TagKeysRequest> DecodeTagKeysRequest(std::string_view message) {
-  return Decode<TagKeysRequest>(message, "tag keys request");
-}
-Result<ReadShardRequest> DecodeReadShardRequest(std::string_view message) {
-  const auto read = Decode<StoreReadFilter>(message, "read shard request");
-  if (!read) return tl::unexpected(read.error());
-  const auto& [source, range] = read->filter;
-  return ReadShardRequest{
-      read->shards, source.value.database, source.value.policy, {range.start, range.end}};
 }
 Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message) {
   return Decode<BackupShardRequest>(message, "backup shard request");
@@ -323,9 +221,6 @@ std::string EncodeAnswer(const WriteShardAnswer& answer) {
 }
 std::string EncodeAnswer(const MeasurementNamesAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kMeasurementNames), answer);
-}
-std::string EncodeAnswer(const TagKeysAnswer& answer) {
-  return EncodeRecord(AnswerType(RecordType::kTagKeys), answer);
 }
 std::string EncodeAnswer(const JoinClusterAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kJoinCluster), answer);

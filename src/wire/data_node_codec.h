@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,8 +26,6 @@ inline constexpr char kHeaderByte = 2;
 enum class RecordType : std::uint8_t {
   kWriteShard = 1,
   kMeasurementNames = 7,
-  kTagKeys = 9,
-  kReadShard = 17,  ///< StoreReadFilter.
   kBackupShard = 31,
   kCopyShard = 33,
   kRemoveShard = 35,
@@ -59,25 +56,6 @@ struct WriteShardAnswer {
   friend bool operator==(const WriteShardAnswer&, const WriteShardAnswer&) = default;
 };
 
-/// Unix nanoseconds; both ends are included.
-struct TimeSpan {
-  std::int64_t first = std::numeric_limits<std::int64_t>::min();
-  std::int64_t last = std::numeric_limits<std::int64_t>::max();
-  friend bool operator==(const TimeSpan&, const TimeSpan&) = default;
-};
-
-/// Answered by a PlainAnswer and then, if the node has one of the shards, by a value stream
-/// (value_stream.h).
-struct ReadShardRequest {
-  std::vector<ShardId> shards;
-  std::string database;
-  std::string policy;
-  TimeSpan span;
-  friend bool operator==(const ReadShardRequest&, const ReadShardRequest&) = default;
-};
-/// The error of a ReadShardRequest whose database is not in the node's cached metadata.
-inline constexpr std::string_view kNoDatabaseError = "no database";
-
 struct MeasurementNamesRequest {
   std::string database;
   friend bool operator==(const MeasurementNamesRequest&, const MeasurementNamesRequest&) = default;
@@ -89,25 +67,16 @@ struct MeasurementNamesAnswer {
   friend bool operator==(const MeasurementNamesAnswer&, const MeasurementNamesAnswer&) = default;
 };
 
-struct TagKeysRequest {
-  std::vector<ShardId> shards;
-  friend bool operator==(const TagKeysRequest&, const TagKeysRequest&) = default;
-};
-
-struct TagKeysAnswer {
-  std::string keys_json;  ///< [{"Measurement": "m", "Keys": ["k", ..]}, ..] or null
-  std::optional<std::string> error;
-  friend bool operator==(const TagKeysAnswer&, const TagKeysAnswer&) = default;
-};
-
 /// Answered by the shard's bytes and the connection's end, without a record.
 struct BackupShardRequest {
   ShardId shard;
-  /// As in CopyShardRequest.
+  /// Only files modified after this time, in Unix nanoseconds, are sent.
   std::optional<std::int64_t> since;
   friend bool operator==(const BackupShardRequest&, const BackupShardRequest&) = default;
 };
 
+/// Almanac never sends this, because it drops tombstones and can stall the node. The fake data node
+/// serves it.
 struct CopyShardRequest {
   std::string host;  ///< TCP address of the node that has the shard.
   std::string database;
@@ -163,9 +132,7 @@ struct PlainAnswer {
 
 // Requests as they go out, record head included.
 [[nodiscard]] std::string EncodeRequest(const WriteShardRequest& request);
-[[nodiscard]] std::string EncodeRequest(const ReadShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MeasurementNamesRequest& request);
-[[nodiscard]] std::string EncodeRequest(const TagKeysRequest& request);
 [[nodiscard]] std::string EncodeRequest(const BackupShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const CopyShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveShardRequest& request);
@@ -184,16 +151,12 @@ struct PlainAnswer {
 [[nodiscard]] Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message);
 [[nodiscard]] Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
-[[nodiscard]] Result<MeasurementNamesAnswer> DecodeMeasurementNamesAnswer(std::string_view message);
-[[nodiscard]] Result<TagKeysAnswer> DecodeTagKeysAnswer(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
 
 // The other side, for whoever plays a data node.
 [[nodiscard]] Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message);
-[[nodiscard]] Result<ReadShardRequest> DecodeReadShardRequest(std::string_view message);
 [[nodiscard]] Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(
     std::string_view message);
-[[nodiscard]] Result<TagKeysRequest> DecodeTagKeysRequest(std::string_view message);
 [[nodiscard]] Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message);
 [[nodiscard]] Result<CopyShardRequest> DecodeCopyShardRequest(std::string_view message);
 [[nodiscard]] Result<RemoveShardRequest> DecodeRemoveShardRequest(std::string_view message);
@@ -202,7 +165,6 @@ struct PlainAnswer {
 [[nodiscard]] Result<JoinClusterRequest> DecodeJoinClusterRequest(std::string_view message);
 [[nodiscard]] std::string EncodeAnswer(const WriteShardAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const MeasurementNamesAnswer& answer);
-[[nodiscard]] std::string EncodeAnswer(const TagKeysAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const JoinClusterAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const ListShardsAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(RecordType request, const PlainAnswer& answer);

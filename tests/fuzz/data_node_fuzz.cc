@@ -7,6 +7,9 @@
 
 #include "base/check.h"
 #include "datanode/data_node_rpc.h"
+#include "datanode/field_request.h"
+#include "datanode/node_json.h"
+#include "datanode/point_encoder.h"
 #include "fuzz_target.h"
 #include "wire/data_node_codec.h"
 
@@ -29,7 +32,7 @@ void ReadTwice(std::string_view message, const Decode& decode, const Encode& enc
 }  // namespace
 
 void RunOne(std::string_view input) {
-  for (const RecordType type : {RecordType::kCopyShard, RecordType::kListShards}) {
+  for (const RecordType type : {RecordType::kRemoveShard, RecordType::kListShards}) {
     const auto length = DecodeAnswerHead(input.substr(0, kRecordHeadBytes), type, 1000);
     CHECK(!length || *length <= 1000);
   }
@@ -38,12 +41,20 @@ void RunOne(std::string_view input) {
   ReadTwice(input, DecodeJoinClusterAnswer, answer);
   ReadTwice(input, DecodeListShardsAnswer, answer);
   ReadTwice(input, DecodePlainAnswer,
-            [](const PlainAnswer& value) { return EncodeAnswer(RecordType::kCopyShard, value); });
-  ReadTwice(input, DecodeCopyShardRequest, request);
+            [](const PlainAnswer& value) { return EncodeAnswer(RecordType::kRemoveShard, value); });
+  ReadTwice(input, DecodeWriteShardAnswer, answer);
+  ReadTwice(input, DecodeWriteShardRequest, request);
   ReadTwice(input, DecodeRemoveShardRequest, request);
   ReadTwice(input, DecodeRemoveHintedHandoffRequest, request);
   ReadTwice(input, DecodeJoinClusterRequest, request);
   (void)datanode::ParseHeldShards(input);
+  (void)datanode::ParseHandoffQueues(input);
+  (void)datanode::DecodeIsField(input);
+  (void)datanode::KeyParts::Of(input).Measurement();
+  if (auto encoder = datanode::PointEncoder::For(input, tsm::ValueType::kString)) {
+    const auto point = encoder->Encode(0, 0, input).and_then(DecodePoint);
+    CHECK(point.has_value() && input.starts_with(point->series));
+  }
 }
 
 }  // namespace almanac::fuzz

@@ -7,6 +7,8 @@
 
 #include "datanode/client.h"
 #include "datanode/data_node_status.h"
+#include "datanode/shard_stream.h"
+#include "datanode/upload.h"
 #include "testing/cluster/free_port.h"
 #include "testing/cluster/meta_server_process.h"
 #include "testing/kits/certificate_test_kit.h"
@@ -157,15 +159,23 @@ TEST_P(LiveDataNodeTest, JoinsSaysSoAndLeaves) {
   client->Stop();
 }
 
-TEST_P(LiveDataNodeTest, CopiesShardsFromAnotherAndLosesThem) {
+TEST_P(LiveDataNodeTest, TakesAShardFromAnotherAndLosesIt) {
   const auto source = StartNode();
   const auto target = StartNode();
   source->Ask([](DataNode& n) {
     n.store().Write({ShardId(7), "db", "rp"}, {{"m", "v=1i", 5}},
                     [](const Status& written) { EXPECT_TRUE(written); });
   });
-  const Status copied = rpc_->CopyShard(AddressOf(*target),
-                                        {AddressOf(*source), "db", "rp", ShardId(7), std::nullopt});
+  const datanode::ShardPath shard{"db", "rp", ShardId(7)};
+  const auto stream = datanode::ShardStream::Open(*rpc_, AddressOf(*source), shard).value();
+  const Status copied =
+      datanode::UploadShard(*rpc_, AddressOf(*target), shard, [&](datanode::UploadWriter& writer) {
+        const datanode::ShardFile file = stream->Next().value().value();
+        return writer.AddFile(file.name, file.size).and_then([&] {
+          return tsm::Copy(*stream, file.size,
+                           [&](std::string_view bytes) { return writer.Write(bytes); });
+        });
+      });
   ASSERT_TRUE(copied) << copied.error().message;
   EXPECT_EQ(target->Ask([](DataNode& n) { return n.store().shards().at(ShardId(7)).Query(); }),
             (KeyedValues{{"m#!~#v", {{5, {tsm::ValueType::kInteger, 1, ""}}}}}));

@@ -11,7 +11,7 @@
 namespace almanac::testing {
 namespace {
 
-using wire::data_node::ValueType;
+using tsm::ValueType;
 
 constexpr std::uint64_t kFnvOffset = 14695981039346656037U;
 constexpr std::uint64_t kFnvPrime = 1099511628211U;
@@ -65,26 +65,26 @@ std::optional<Number> WholeNumber(std::string_view text) {
   return number;
 }
 
-std::optional<FieldValue> ParseFieldValue(std::string_view text) {
+std::optional<StoredValue> ParseFieldValue(std::string_view text) {
   if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) {
-    return FieldValue{ValueType::kString, 0, Unescaped(text.substr(1, text.size() - 2), "\\\"")};
+    return StoredValue{ValueType::kString, 0, Unescaped(text.substr(1, text.size() - 2), "\\\"")};
   }
   for (const std::string_view word :
        {"t", "T", "true", "True", "TRUE", "f", "F", "false", "False", "FALSE"}) {
     if (text == word) {
-      return FieldValue{ValueType::kBoolean, word[0] == 't' || word[0] == 'T' ? 1U : 0U, ""};
+      return StoredValue{ValueType::kBoolean, word[0] == 't' || word[0] == 'T' ? 1U : 0U, ""};
     }
   }
   const std::string_view digits = text.substr(0, text.size() - 1);
   if (const auto number = WholeNumber<std::int64_t>(digits); number && text.ends_with('i')) {
-    return FieldValue{ValueType::kInteger, static_cast<std::uint64_t>(*number), ""};
+    return StoredValue{ValueType::kInteger, static_cast<std::uint64_t>(*number), ""};
   }
   if (const auto number = WholeNumber<std::uint64_t>(digits); number && text.ends_with('u')) {
-    return FieldValue{ValueType::kUnsigned, *number, ""};
+    return StoredValue{ValueType::kUnsigned, *number, ""};
   }
   const auto number = WholeNumber<double>(text);
   if (!number || !std::isfinite(*number)) return std::nullopt;
-  return FieldValue{ValueType::kFloat, std::bit_cast<std::uint64_t>(*number), ""};
+  return StoredValue{ValueType::kFloat, std::bit_cast<std::uint64_t>(*number), ""};
 }
 
 std::string WithSortedTags(std::string_view series) {
@@ -94,6 +94,33 @@ std::string WithSortedTags(std::string_view series) {
   std::ranges::sort(tags, {}, [](std::string_view tag) { return TakeName(&tag, "="); });
   for (const std::string_view tag : tags) out.append(",").append(tag);
   return out;
+}
+
+Status CheckSeries(std::string_view rest) {
+  if (TakeName(&rest, ",").empty()) return Fail(ErrorCode::kInvalid, "missing measurement");
+  while (TakeByte(&rest, ',')) {
+    const std::string_view key = TakeName(&rest, "=");
+    TakeByte(&rest, '=');
+    if (TakeName(&rest, ",").empty() || key.empty()) {
+      return Fail(ErrorCode::kInvalid, "missing tag key or value");
+    }
+  }
+  return {};
+}
+
+Result<StoredValues> ParseFields(const Point& point) {
+  StoredValues values;
+  std::string_view rest = point.fields;
+  do {
+    const std::string field = Unescaped(TakeName(&rest, "="), ", =\"");
+    TakeByte(&rest, '=');
+    auto value = ParseFieldValue(TakeValue(&rest));
+    if (!value) return Fail(ErrorCode::kInvalid, "invalid field value");
+    values.emplace_back(point.series + std::string(tsm::kFieldSeparator) + field,
+                        std::move(*value));
+  } while (TakeByte(&rest, ','));
+  if (!rest.empty()) return Fail(ErrorCode::kInvalid, "invalid field format");
+  return values;
 }
 
 /// Removes one line from `lines`.
@@ -113,7 +140,8 @@ Result<Point> TakePoint(std::string_view* lines, std::int64_t unit, std::int64_t
     TakeValue(lines);
   } while (TakeByte(lines, ','));
   point.fields = fields.substr(0, fields.size() - lines->size());
-  if (const auto values = ValuesOf(point); !values) return malformed(values.error().message);
+  const auto values = CheckSeries(point.series).and_then([&] { return ParseFields(point); });
+  if (!values) return malformed(values.error().message);
   if (TakeByte(lines, ' ')) {
     const auto time = WholeNumber<std::int64_t>(TakeName(lines, "\n"));
     if (!time || __builtin_mul_overflow(*time, unit, &point.time))
@@ -136,42 +164,8 @@ Result<std::vector<Point>> ParsePoints(std::string_view lines, std::int64_t unit
   return points;
 }
 
-Result<PointValues> ValuesOf(const Point& point) {
-  wire::data_node::Column column;
-  std::string_view rest = point.series;
-  column.measurement = Unescaped(TakeName(&rest, ","), ", ");
-  if (column.measurement.empty()) return Fail(ErrorCode::kInvalid, "missing measurement");
-  while (TakeByte(&rest, ',')) {
-    std::string key = Unescaped(TakeName(&rest, "="), ", =");
-    TakeByte(&rest, '=');
-    std::string value = Unescaped(TakeName(&rest, ","), ", =");
-    if (key.empty() || value.empty()) return Fail(ErrorCode::kInvalid, "missing tag key or value");
-    column.tags.emplace_back(std::move(key), std::move(value));
-  }
-  PointValues values;
-  rest = point.fields;
-  do {
-    column.field = Unescaped(TakeName(&rest, "="), ", =\"");
-    TakeByte(&rest, '=');
-    auto value = ParseFieldValue(TakeValue(&rest));
-    if (!value) return Fail(ErrorCode::kInvalid, "invalid field value");
-    values.emplace_back(column, std::move(*value));
-  } while (TakeByte(&rest, ','));
-  if (!rest.empty()) return Fail(ErrorCode::kInvalid, "invalid field format");
-  return values;
-}
-
 StoredValues StoredValuesOf(const Point& point) {
-  using enum tsm::ValueType;
-  constexpr tsm::ValueType kTypes[] = {kFloat,    kFloat,   kFloat, kInteger,
-                                       kUnsigned, kBoolean, kString};
-  StoredValues values;
-  for (auto& [column, value] : ValuesOf({"m", point.fields, 0}).value_or(PointValues())) {
-    values.emplace_back(
-        point.series + std::string(tsm::kFieldSeparator) + column.field,
-        StoredValue{kTypes[static_cast<int>(value.type)], value.number, value.text});
-  }
-  return values;
+  return ParseFields(point).value_or(StoredValues());
 }
 
 Series ParseSeries(std::string_view key) {

@@ -3,7 +3,7 @@
 //
 // Line protocol for the fake data node: splits lines into points, and points into values.
 //
-// Layer: testing. Pure functions. Written independently of wire's PointEncoder, which they check.
+// Layer: testing. Pure functions. Written independently of datanode::PointEncoder.
 #pragma once
 
 #include <cstddef>
@@ -22,20 +22,9 @@ namespace almanac::testing {
 
 using wire::data_node::Point;
 
-struct FieldValue {
-  wire::data_node::ValueType type = wire::data_node::ValueType::kFloat;
-  std::uint64_t number = 0;  ///< As in ValueChunk.
-  std::string text;
-  friend bool operator==(const FieldValue&, const FieldValue&) = default;
-};
-using PointValues = std::vector<std::pair<wire::data_node::Column, FieldValue>>;
-
 /// Times are multiplied by `unit`; a line without a time gets `now`. kInvalid for a malformed line.
 [[nodiscard]] Result<std::vector<Point>> ParsePoints(std::string_view lines, std::int64_t unit,
                                                      std::int64_t now);
-
-/// One entry for each field. kInvalid if the series key or a field is malformed.
-[[nodiscard]] Result<PointValues> ValuesOf(const Point& point);
 
 struct StoredValue {
   tsm::ValueType type = tsm::ValueType::kFloat;

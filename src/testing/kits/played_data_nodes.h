@@ -50,9 +50,6 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
     disks.erase(address);
     return {};
   }
-  Status CopyShard(const std::string&, const wire::data_node::CopyShardRequest&) override {
-    return Fail(ErrorCode::kRejected, "not played");
-  }
   Status RemoveShard(const std::string& address, ShardId shard) override {
     if (disks[address].erase(shard) > 0) return {};
     return Fail(ErrorCode::kRejected, "shard not found");
