@@ -25,12 +25,11 @@ Attempt<> WriteBlock(const VisitedBlock& visited, ValueWriter& writer) {
   return step;
 }
 
-Attempt<> WriteTail(const Operation& operation, const Pair& pair, ValueWriter& writer) {
+Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
+                    ValueWriter& writer) {
   CopyReader source(operation, pair.source);
-  const std::optional<TailMark> mark = operation.shared.notes.TailOf(source.key());
-  if (!mark) return {};
   Attempt<> written;
-  const auto next = source.VisitFlushes(*mark, [&](const VisitedBlock& visited) -> Status {
+  const auto next = source.VisitFlushes(mark, [&](const VisitedBlock& visited) -> Status {
     written = WriteBlock(visited, writer);
     return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
   });
@@ -39,6 +38,15 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, ValueWriter& w
   written = writer.Flush();
   if (written) operation.shared.notes.SetTail(source.key(), *next);
   return written;
+}
+
+/// A comparison would check no file, because all of them cancel.
+MergeReport CheckCopy(const Operation& operation, const std::string& node) {
+  const auto files =
+      CopyReader(operation, node).Visit({.visitor = [](const VisitedBlock&) { return Status(); }});
+  if (files) return {.outcome = Outcome::kDone, .source_version = VersionOf(*files)};
+  const Failure failure = FirstReadFailure(files.error()).value();
+  return {failure.outcome, failure.reason};
 }
 
 /// Relays one pass over the source, and checks each file before the destination takes it in.
@@ -144,11 +152,12 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
     return {Outcome::kRefused, "the copy on " + pair.source + " cannot be compared with itself"};
   }
   const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
+  if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
   if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
-  if (!shared_.notes.TailOf({pair.source, pair.shard.id}))
-    return CompareAndMerge(operation, pair, {});
+  const std::optional<TailMark> mark = shared_.notes.TailOf({pair.source, pair.shard.id});
+  if (!mark) return CompareAndMerge(operation, pair, {});
   ValueWriter writer(operation, pair);
-  const Attempt<> written = WriteTail(operation, pair, writer);
+  const Attempt<> written = WriteTail(operation, pair, *mark, writer);
   MergeReport report{.outcome = Outcome::kDone, .written = writer.written()};
   if (!written) {
     report.outcome = written.error().outcome;

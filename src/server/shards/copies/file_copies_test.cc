@@ -307,6 +307,17 @@ TEST_F(FileCopiesTest, ACopyOfAnotherShardIsNeitherMergedNorUploaded) {
   }
 }
 
+TEST_F(FileCopiesTest, ASingleCopyIsCheckedButProvesNothing) {
+  const auto check = [&](const MergeOptions& options) {
+    return copies_->Merge({shard_, "s", "s"}, options, progress_, {}).outcome;
+  };
+  Fill(s_, Integers("m#!~#v", 0, 5));
+  EXPECT_EQ(check({.mode = Mode::kCompare}), Outcome::kDone);
+  EXPECT_EQ(check({.mode = Mode::kCompare, .is_proof = true}), Outcome::kRefused);
+  Fill(s_, Integers("m#!~#v", kGroupEnd, 1));
+  EXPECT_EQ(check({.mode = Mode::kCompare}), Outcome::kRefused);
+}
+
 TEST_F(FileCopiesTest, AMergeCreatesOnlyAShardThatTheSourceStillHas) {
   EXPECT_EQ(Merge({}).outcome, Outcome::kSourceUnlisted);
   EXPECT_EQ(Upload().outcome, Outcome::kSourceUnlisted);
