@@ -135,8 +135,8 @@ class Comparison {
     }
     if (!files) return ReadFailure(files.error(), side);
     if (side == Side::kSource) {
-      is_base_intact_ = files->size() >= source_base_.size() &&
-                        std::equal(source_base_.begin(), source_base_.end(), files->begin());
+      is_base_intact_ = std::ranges::all_of(
+          source_base_, [&](const KnownFile& file) { return HasFile(*files, file); });
     }
     return {};
   }
@@ -206,7 +206,7 @@ class Comparison {
     if (!files) return ReadFailure(files.error(), Side::kSource);
     std::uint64_t lost_bytes = 0;
     for (const KnownFile& file : source_base_) {
-      if (std::ranges::find(*files, file) == files->end()) lost_bytes += file.size;
+      if (!HasFile(*files, file)) lost_bytes += file.size;
     }
     return lost_bytes >= tuning_.large_bytes ? Ending::kOutdated : Ending::kTooMany;
   }

@@ -19,6 +19,11 @@ std::uint64_t TotalBytes(const KnownFiles& files) {
   return bytes;
 }
 
+bool HasFile(const KnownFiles& files, const KnownFile& file) {
+  const auto found = std::ranges::lower_bound(files, file.name, {}, &KnownFile::name);
+  return found != files.end() && found->name == file.name && found->content == file.content;
+}
+
 CopyNotes::Note& CopyNotes::Use(const CopyKey& copy) {
   if (notes_.size() >= kNotesMax) {
     for (auto at = notes_.begin(); at != notes_.end();) {

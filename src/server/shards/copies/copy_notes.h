@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -37,6 +38,15 @@ using KnownFiles = std::vector<KnownFile>;
 
 [[nodiscard]] std::uint64_t TotalBytes(const KnownFiles& files);
 
+/// Whether `files` has one of that name and content.
+[[nodiscard]] bool HasFile(const KnownFiles& files, const KnownFile& file);
+
+/// A short pass asks for the files modified after `since`, and assumes that `files` still exist.
+struct Omission {
+  std::int64_t since = std::numeric_limits<std::int64_t>::min();
+  KnownFiles files{};
+};
+
 /// The result of a pass over a copy.
 struct LastPass {
   KnownFiles files;
@@ -44,6 +54,8 @@ struct LastPass {
   bool is_whole = false;  ///< No file was left out and assumed to be as before.
   /// From before the flush. While the node lists the copy like this, `files` hold all its values.
   std::optional<datanode::HeldShard> listing;
+  /// From a time when the copy was at rest, so that its listing gave the time of its last file.
+  Omission at_rest;
 };
 
 /// Where the next tail begins.

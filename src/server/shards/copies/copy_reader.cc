@@ -6,6 +6,8 @@
 #include <chrono>
 #include <limits>
 
+#include "base/go/go_time.h"
+
 namespace almanac::server::copies {
 namespace {
 
@@ -22,9 +24,11 @@ std::int64_t LatestTimeShownAs(std::int64_t rounded_ns) {
          (kHalfSecondNs - 1);
 }
 
-bool HasFile(const KnownFiles& files, const KnownFile& file) {
-  const auto found = std::ranges::lower_bound(files, file.name, {}, &KnownFile::name);
-  return found != files.end() && found->name == file.name && found->content == file.content;
+std::optional<std::int64_t> LastModifiedNs(const std::optional<HeldShard>& listing) {
+  const std::optional<WallTime> time =
+      listing ? ParseGoTime(listing->last_modified).value_or(std::nullopt) : std::nullopt;
+  if (!time) return std::nullopt;
+  return time->unix_nanos;
 }
 
 std::uint64_t SizeGap(const HeldShard& listing, const KnownFiles& files) {
@@ -45,17 +49,21 @@ std::optional<HeldShard> CopyReader::Listing(const LastPass& last) const {
   return listed;
 }
 
-CopyReader::Omission CopyReader::Omittable(const KnownFiles& known, const PassPlan& plan) const {
-  KnownFiles by_age = known;
+Omission CopyReader::Omittable(const LastPass& last, const PassPlan& plan) const {
+  const auto is_needed = [&](const KnownFile& file) {
+    return plan.visitor && !HasFile(plan.unvisited, file);
+  };
+  KnownFiles by_age = last.files;
   std::ranges::sort(by_age, {}, &KnownFile::modified_ns);
   // The cut lies before a newer file, which shows that the node's clock had passed it. It is the
   // earliest cut that omits nearly as much as any, because small files are soon compacted.
   const std::uint64_t large = operation_.shared.tuning.large_bytes;
-  Omission omission;
-  std::uint64_t omitted = 0;
+  Omission omission =
+      std::ranges::any_of(last.at_rest.files, is_needed) ? Omission() : last.at_rest;
+  std::uint64_t omitted = TotalBytes(omission.files);
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i + 1 < by_age.size(); ++i) {
-    if (plan.visitor && !HasFile(plan.unvisited, by_age[i])) break;
+    if (is_needed(by_age[i])) break;
     bytes += by_age[i].size;
     if (by_age[i].modified_ns == by_age[i + 1].modified_ns || bytes < omitted + large) continue;
     omitted = bytes;
@@ -97,8 +105,36 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(const PassPlan& plan, const R
 void CopyReader::Remember(const KnownFiles& files, bool is_whole,
                           std::optional<HeldShard> listing) const {
   if (listing && SizeGap(*listing, files) > kEmptyLogBytesMax) listing.reset();
-  const bool is_large = TotalBytes(files) >= operation_.shared.tuning.large_bytes;
-  operation_.shared.notes.SetPass(key_, {files, is_large, is_whole, std::move(listing)});
+  const std::uint64_t large = operation_.shared.tuning.large_bytes;
+  const Omission earlier = operation_.shared.notes.PassOf(key_).at_rest;
+  Omission at_rest{earlier.since};
+  for (const KnownFile& file : files) {
+    if (std::ranges::binary_search(earlier.files, file.name, {}, &KnownFile::name)) {
+      at_rest.files.push_back(file);
+    }
+  }
+  if (TotalBytes(at_rest.files) < large) at_rest = {};
+  const std::optional<std::int64_t> modified = LastModifiedNs(listing);
+  if (modified && TotalBytes(files) >= TotalBytes(at_rest.files) + large) {
+    at_rest = {*modified, files};
+  }
+  operation_.shared.notes.SetPass(
+      key_, {files, TotalBytes(files) >= large, is_whole, std::move(listing), std::move(at_rest)});
+}
+
+void CopyReader::Assume(KnownFiles uploaded) const {
+  LastPass expected;
+  expected.is_large = TotalBytes(uploaded) >= operation_.shared.tuning.large_bytes;
+  const std::optional<HeldShard> listing = Listing(expected);
+  const std::optional<std::int64_t> modified = LastModifiedNs(listing);
+  if (!listing || !modified || listing->size_bytes < TotalBytes(uploaded) ||
+      SizeGap(*listing, uploaded) > kEmptyLogBytesMax) {
+    return;
+  }
+  const auto rounded =
+      std::chrono::round<std::chrono::seconds>(std::chrono::nanoseconds(*modified));
+  for (KnownFile& file : uploaded) file.modified_ns = std::chrono::nanoseconds(rounded).count();
+  Remember(uploaded, /*is_whole=*/false, listing);
 }
 
 tl::unexpected<Error> CopyReader::KeepsChanging() const {
@@ -110,6 +146,12 @@ tl::unexpected<Error> CopyReader::KeepsChanging() const {
 Result<KnownFiles> CopyReader::Run(const PassPlan& plan, Evidence evidence) {
   for (int attempt = 0; attempt < kPassAttemptsMax; ++attempt) {
     const LastPass last = operation_.shared.notes.PassOf(key_);
+    // Otherwise the pass's own flush would outdate the listing, and IsUnchanged() would stream
+    // again.
+    if (last.is_large && evidence == Evidence::kWhole) {
+      const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
+      if (!flushed) return tl::unexpected(flushed.error());
+    }
     const std::optional<HeldShard> listing = Listing(last);
     const bool is_unchanged = listing && listing == last.listing;
     const bool is_known =
@@ -117,7 +159,7 @@ Result<KnownFiles> CopyReader::Run(const PassPlan& plan, Evidence evidence) {
     if (is_unchanged && is_known && !plan.visitor) return last.files;
 
     const bool may_omit = listing && evidence == Evidence::kAny && attempt == 0;
-    const Omission omission = may_omit ? Omittable(last.files, plan) : Omission{};
+    const Omission omission = may_omit ? Omittable(last, plan) : Omission{};
     const auto walked = Walk(plan, nullptr, omission);
     if (!walked) return tl::unexpected(walked.error());
     const std::optional<KnownFiles>& files = *walked;

@@ -9,7 +9,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -56,19 +55,17 @@ class CopyReader {
   /// The size of the copy's first file, which is normally its largest. 0 if it has none.
   [[nodiscard]] Result<std::uint64_t> Peek();
 
+  /// Saves the first pass over a large copy that is listed with the size of the `uploaded` files.
+  /// A proof still reads them.
+  void Assume(KnownFiles uploaded) const;
+
   [[nodiscard]] const CopyKey& key() const { return key_; }
   [[nodiscard]] const std::string& node() const { return key_.first; }
 
  private:
-  /// A short pass asks for the files modified after `since`, and assumes that `files` still exist.
-  struct Omission {
-    std::int64_t since = std::numeric_limits<std::int64_t>::min();
-    KnownFiles files;
-  };
-
   /// Nothing for a small copy, and if the node does not respond quickly.
   [[nodiscard]] std::optional<HeldShard> Listing(const LastPass& last) const;
-  [[nodiscard]] Omission Omittable(const KnownFiles& known, const PassPlan& plan) const;
+  [[nodiscard]] Omission Omittable(const LastPass& last, const PassPlan& plan) const;
   [[nodiscard]] Result<KnownFiles> Run(const PassPlan& plan, Evidence evidence);
   /// Nothing if the pass must be repeated.
   [[nodiscard]] Result<std::optional<KnownFiles>> Walk(const PassPlan& plan, const Relay& relay,

@@ -62,7 +62,8 @@ class FileRelay {
         operation_.shared.tuning.upload_guard);
     if (!uploaded && failure_) return tl::unexpected(*failure_);
     if (!uploaded) return Rejection(uploaded.error());
-    const auto first_bytes = CopyReader(operation_, pair_.destination).Peek();
+    CopyReader destination(operation_, pair_.destination);
+    const auto first_bytes = destination.Peek();
     if (!first_bytes) return Rejection(first_bytes.error());
     if (*first_bytes == 0 && bytes_ > 0) {
       return tl::unexpected(
@@ -70,6 +71,7 @@ class FileRelay {
                   "data node " + pair_.destination +
                       " did not keep the uploaded files; check its free disk space and its log"});
     }
+    destination.Assume(uploaded_);
     operation_.shared.notes.SetTail({pair_.source, pair_.shard.id}, mark_);
     return {};
   }
@@ -96,6 +98,8 @@ class FileRelay {
                       });
     if (files) {
       mark_ = source.MarkAfter(*files);
+      uploaded_ = *files;
+      std::erase_if(uploaded_, [&](const KnownFile& file) { return omitted_.contains(file.name); });
       return {};
     }
     if (!failure_ && sent_ && !writer.stop().stop_requested()) {
@@ -106,6 +110,7 @@ class FileRelay {
 
   Result<tsm::Sink> SinkFor(const datanode::ShardFile& file, datanode::UploadWriter& writer) {
     if (!file.tombstones.empty()) {
+      omitted_.insert(file.name);
       if (options_.omits_tombstoned) return tsm::Sink();
       failure_ = {Outcome::kTombstones,
                   "data node " + pair_.source + " has not yet compacted deleted points"};
@@ -127,6 +132,8 @@ class FileRelay {
   Status sent_;                     ///< The last write to the destination.
   std::optional<Failure> failure_;  ///< Of the source.
   TailMark mark_;
+  std::set<tsm::FileName> omitted_;
+  KnownFiles uploaded_;
   std::uint64_t bytes_ = 0;
 };
 

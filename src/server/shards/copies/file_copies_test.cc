@@ -231,18 +231,24 @@ TEST_F(FileCopiesTest, ALargeFileIsNotStreamedAgainForNewWrites) {
   const std::uint64_t size =
       Fill(s_, Integers("m#!~#v", 0, 3000)).files.begin()->second.bytes.size();
   ASSERT_EQ(Upload().outcome, Outcome::kDone);
-  ASSERT_TRUE(CheckUpload().IsSettled());
   std::uint64_t before = s_.streamed_bytes + d_.streamed_bytes;
+  EXPECT_TRUE(CheckUpload().IsSettled());
   EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
   EXPECT_EQ(s_.streamed_bytes + d_.streamed_bytes, before);
 
   for (const std::int64_t first : {5000, 6000}) {
-    before = s_.streamed_bytes + d_.streamed_bytes;
     s_.copy->Write(Integers("m#!~#v", first, 3));
     EXPECT_EQ(Merge({.mode = Mode::kSourceWins}).written, 3U);
     EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
   }
   EXPECT_LT(s_.streamed_bytes + d_.streamed_bytes - before, size);
+
+  s_.copy->Write(Integers("m#!~#v", 7000, 3));
+  d_.copy->Write(Integers("m#!~#v", 7000, 3));
+  const MergeReport proof = Merge({.is_proof = true});
+  before = s_.streamed_bytes;
+  EXPECT_TRUE(proof.IsSettled() && IsUnchanged(proof));
+  EXPECT_EQ(s_.streamed_bytes, before);
 }
 
 TEST_F(FileCopiesTest, AProofSeesDamageThatTheListingDoesNotShow) {

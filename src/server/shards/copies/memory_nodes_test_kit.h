@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go/go_time.h"
 #include "datanode/dialer.h"
 #include "tsm/file_writer.h"
 #include "tsm/tar.h"
@@ -213,7 +214,7 @@ class MemoryNodes final : public datanode::Dialer {
       size += file.bytes.size() + (file.tombstones.empty() ? 0 : file.tombstones.Encode().size());
     }
     return dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{"id":1,"last-modified":")" +
-                                                     std::to_string(node.copy->now_ns) +
+                                                     FormatGoTime(WallTime{node.copy->now_ns}) +
                                                      R"(","size":)" + std::to_string(size) + "}}",
                                                  std::nullopt});
   }
