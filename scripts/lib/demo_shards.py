@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The demo's act with shard jobs: under writes, a rebalance fills a new fake data node, and a heal replaces one."""
+"""The demo's act with shard jobs: under writes, a rebalance fills a new fake data node, and a heal replaces one.
+Then a backup brings back the dropped database."""
 import json
 import os
 import time
@@ -69,6 +70,18 @@ class Act:
             self.operate("remove-data", "-force", second.tcp)
         self.check_points(load)
         self.operate("show", "-v")
+        self.drop_and_restore(first, load)
+
+    def drop_and_restore(self, node: data_node.DataNode, load: shard_load.Load) -> None:
+        self.story.step(f"a backup, DROP DATABASE {DATABASE}, and a restore")
+        directory = os.path.join(self.cluster.root, "backup")
+        self.operate("backup", directory)
+        # The statement fails until the node has learned that its peer was removed.
+        pc.wait_for("the node drops the database", lambda: not node.query(f'DROP DATABASE "{DATABASE}"'))
+        pc.wait_for("the database and its shards are gone",
+                    lambda: not any(each.shards() or DATABASE in each.databases() for each in self.nodes if each.alive()))
+        self.operate("restore", "-y", directory)
+        self.check_points(load)
 
 
 def tell(cluster: pc.Cluster, story: Story) -> None:

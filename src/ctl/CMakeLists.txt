@@ -10,6 +10,8 @@ almanac_library(ctl
           commands/completion.cc dry_run/confirm_loss.cc
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
+          restore/command.cc restore/loader.cc restore/points_restore.cc restore/prepared_shard.cc restore/restore_client.cc
+          restore/review.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
           backup/comparison.cc backup/nodes.cc backup/options.cc backup/plan.cc backup/report.cc backup/run.cc backup/transfers.cc
@@ -20,3 +22,4 @@ almanac_test(ctl_test
           shard_reader_test.cc
           jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc backup/plan_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)
+almanac_test(restore_selection_test SOURCES restore/selection_test.cc DEPS almanac_ctl almanac_model almanac_wire)

@@ -9,6 +9,7 @@
 #include "ctl/commands.h"
 #include "ctl/commands/access.h"
 #include "ctl/jobs/job_commands.h"
+#include "ctl/restore/command.h"
 
 namespace almanac::ctl {
 namespace {
@@ -113,14 +114,7 @@ std::vector<Command> MakeCommands() {
         {"y", "", "with -force on a terminal, do not ask for confirmation", &CommandFlags::yes}},
        RemoveShard,
        &kRemoveShardChange},
-      {"restore",
-       "<file>",
-       "replace the metadata of a running cluster with a backup",
-       {{"meta-only-overwrite-force", "", "overwrite the metadata and restore no points; required",
-         &CommandFlags::force},
-        {"dry-run", "", "list what would be dropped, and change nothing", &CommandFlags::dry_run},
-        {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
-       Restore},
+      RestoreCommand(),
       RoleCommand(),
       {"show",
        "",

@@ -112,6 +112,12 @@ struct CommandFlags {
   bool follow = false;
   std::string shards_policy;
   std::string shards_node;
+  std::string new_database;
+  std::string new_policy;
+  std::string new_replicas;
+  std::string new_duration;
+  std::string abort_id;
+  bool list = false;
   std::string output = "text";
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);

@@ -225,8 +225,8 @@ std::string WithFlagsFirst(const Command& command, const Arguments& rest,
 /// An empty filter, often an unset shell variable, would match everything.
 CommandResult CheckFilters(const Command& command, const CommandFlags& flags,
                            const std::vector<std::string>& named) {
-  if (command.name != "show-shards" && command.name != "events" && command.name != "backup")
-    return {};
+  constexpr std::array kWithFilters = {"show-shards", "events", "backup", "restore"};
+  if (std::ranges::find(kWithFilters, command.name) == kWithFilters.end()) return {};
   for (const FlagSpec<CommandFlags>& flag : command.flags) {
     const auto* text = std::get_if<std::string CommandFlags::*>(&flag.target);
     if (text == nullptr || flag.name == "o" || !(flags.**text).empty()) continue;

@@ -22,6 +22,7 @@ class DemoTest(unittest.TestCase):
         self.assertIn("All of it held", done.stdout)
         self.assertIn("same digest on all three", done.stdout)
         self.assertRegex(done.stdout, r"(?s)ok  influxd-ctl rebalance.*Job 1: .*; done.*ok  influxd-ctl heal.*Job 2: .*; done")
+        self.assertRegex(done.stdout, r"(?s)DROP DATABASE metrics.*Restored 1 database.*ok  all \d+ acknowledged points")
 
     def test_fails_with_one_replica_held_back(self):
         done = run_demo("--hold-back")

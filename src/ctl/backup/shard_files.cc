@@ -19,22 +19,6 @@ namespace {
 /// A node starts another file at 2 GB.
 constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 
-/// The file loses its name at once, so that it disappears however the process ends.
-Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
-  static std::atomic<std::uint64_t> counter{0};
-  for (int attempt = 0;; ++attempt) {
-    const std::string path =
-        JoinPath(options.scratch_directory, ".almanac-scratch-" + std::to_string(counter++));
-    Result<std::unique_ptr<File>> file = options.files.Open(path, OpenMode::kCreate);
-    if (!file && file.error().code == ErrorCode::kExists && attempt < 1000) continue;
-    if (!file) return file;
-    if (Status removed = options.files.RemoveFile(path); !removed) {
-      return tl::unexpected(removed.error());
-    }
-    return file;
-  }
-}
-
 /// One TSM file, in memory or on disk.
 class HeldFile {
  public:
@@ -119,6 +103,21 @@ Result<std::optional<tsm::FileName>> NameInShard(const tsm::TarEntry& entry,
 }
 
 }  // namespace
+
+Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
+  static std::atomic<std::uint64_t> counter{0};
+  for (int attempt = 0;; ++attempt) {
+    const std::string path =
+        JoinPath(options.scratch_directory, ".almanac-scratch-" + std::to_string(counter++));
+    Result<std::unique_ptr<File>> file = options.files.Open(path, OpenMode::kCreate);
+    if (!file && file.error().code == ErrorCode::kExists && attempt < 1000) continue;
+    if (!file) return file;
+    if (Status removed = options.files.RemoveFile(path); !removed) {
+      return tl::unexpected(removed.error());
+    }
+    return file;
+  }
+}
 
 std::string ShardPath(std::string_view database, std::string_view policy, ShardId shard) {
   return std::string(database) + "/" + std::string(policy) + "/" + std::to_string(shard.value()) +

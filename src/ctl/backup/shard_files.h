@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -32,6 +33,9 @@ struct ShardFileOptions {
   /// Larger files go to `scratch_directory`.
   std::uint64_t memory_bytes_max = 8 << 20;
 };
+
+/// The file loses its name at once, so that it disappears however the process ends.
+[[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Receives a file of `size` bytes, to be read from `content` during the call.
 using FileVisitor =

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// influxd-ctl restore: replaces the metadata of a running cluster with a backup. It uses only
-// requests that both Almanac and the reference serve.
+// influxd-ctl restore -meta-only-overwrite-force: replaces the metadata of a running cluster with a
+// backup. It uses only requests that both Almanac and the reference serve.
 #include <algorithm>
 #include <functional>
 
@@ -20,6 +20,7 @@
 #include "ctl/current_metadata.h"
 #include "ctl/dry_run/restore_plan.h"
 #include "ctl/output/table.h"
+#include "ctl/restore/command.h"
 #include "http/url.h"
 #include "model/commands.h"
 #include "wire/backup_codec.h"
@@ -254,10 +255,7 @@ class RestoreRun {
 CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
                              const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"the backup file is required"}); !taken) return taken;
-  if (!flags.force) {
-    return tl::unexpected(CommandError{true, "only the metadata can be restored, not the points",
-                                       "add -meta-only-overwrite-force before the file name"});
-  }
+  if (auto checked = CheckMetadataRestoreFlags(flags); !checked) return checked;
   CHECK(invocation.environment().files != nullptr);
   const std::string& path = arguments[0];
   const auto bytes =
@@ -274,7 +272,8 @@ CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
 
 CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
                       const Arguments& arguments) {
-  const CommandResult done = ReadAndRestore(invocation, flags, arguments);
+  const CommandResult done = flags.force ? ReadAndRestore(invocation, flags, arguments)
+                                         : RestorePoints(invocation, flags, arguments);
   return done ? done : CommandResult(NewError(done.error()));
 }
 

@@ -114,6 +114,12 @@ TEST_F(CommandOrigins, AStaleRestoreIsRefusedIfAnIdOrANameIsTaken) {
   EXPECT_THAT(Names(), ElementsAre("db"));
 }
 
+TEST_F(CommandOrigins, AStaleRestoreCannotTakeAReservedName) {
+  const SetData restore = Restoring({{"a", 1}});
+  Must(BeginRestore{.source = "s", .runner = 1, .databases = {{"a"}}});
+  EXPECT_THAT(FromNode(restore), HasSubstr("is being restored"));
+}
+
 TEST_F(CommandOrigins, AStaleRestoreNeverRevivesADroppedDatabase) {
   const SetData nothing = Restoring({});
   Must(CreateDatabase{"empty", {}});

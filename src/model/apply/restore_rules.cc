@@ -8,21 +8,15 @@
 #include <string_view>
 #include <utility>
 
-#include "base/limits.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
 #include "model/barrier_database.h"
+#include "model/directory_name.h"
 
 namespace almanac::model {
 namespace {
-
-/// Data nodes use the names of databases and policies as directories.
-bool IsDirectoryName(std::string_view name) {
-  return !name.empty() && name.size() <= limits::kNameBytesMax && name != "." && name != ".." &&
-         name.find_first_of(std::string_view("/\\\0", 3)) == std::string_view::npos;
-}
 
 /// Empty if the policy is valid.
 std::string RestoredPolicyProblem(const RestoredPolicy& policy, std::set<ShardId>& sources) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "model/apply/apply_to.h"
 #include "model/apply/derived_grants.h"
 #include "model/barrier_database.h"
 
@@ -85,6 +86,7 @@ Outcome AddRestoredDatabases(Draft& draft, const PublicState& stale) {
     if (!is_restored) {
       return RefuseRestore(database, "has no shards, so it cannot be told from a dropped database");
     }
+    if (Outcome free = CheckNotBeingRestored(draft, database.name); !free.ok()) return free;
     state.databases.Append(database);
     if (Outcome granted = GrantOnNewDatabase(draft, database.name); !granted.ok()) return granted;
   }

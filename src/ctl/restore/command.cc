@@ -1,0 +1,171 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/command.h"
+
+#include <map>
+#include <utility>
+
+#include "base/check.h"
+#include "base/numbers.h"
+#include "base/text/quantities.h"
+#include "ctl/backup/directory.h"
+#include "ctl/backup/node_access.h"
+#include "ctl/output/table.h"
+#include "ctl/restore/points_restore.h"
+#include "model/directory_name.h"
+
+namespace almanac::ctl {
+namespace {
+
+constexpr std::uint64_t kRestoredReplicasMax = 1000;
+
+bool SelectsForRestore(const CommandFlags& flags) {
+  return !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
+           flags.new_replicas + flags.new_duration)
+              .empty();
+}
+
+tl::expected<RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
+  RestoreOptions options{flags.database, flags.shards_policy, flags.new_database, flags.new_policy};
+  if (options.database.empty() && !(options.policy + options.new_database).empty()) {
+    return UsageError("-rp and -newdb need -db");
+  }
+  if (options.policy.empty() && !options.new_policy.empty()) return UsageError("-newrp needs -rp");
+  for (const std::string& name : {options.new_database, options.new_policy}) {
+    if (name.empty() || model::IsDirectoryName(name)) continue;
+    return UsageError("\"" + name + "\" cannot be the name of a database or retention policy");
+  }
+  if (!flags.new_replicas.empty()) {
+    const std::uint64_t replicas = ParseUnsigned(flags.new_replicas).value_or(0);
+    if (replicas == 0 || replicas > kRestoredReplicasMax) {
+      return UsageError("-newrf must be a number from 1 to " +
+                        std::to_string(kRestoredReplicasMax));
+    }
+    options.replicas = static_cast<std::uint32_t>(replicas);
+  }
+  if (!flags.new_duration.empty()) {
+    const Result<Duration> duration = ParseRetention(flags.new_duration);
+    if (!duration) return UsageError(duration.error().message);
+    options.duration = *duration;
+  }
+  return options;
+}
+
+/// One row for each database of each manifest.
+CommandResult ListSavedBackups(Invocation& invocation, const BackupChoices& choices) {
+  std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
+  std::string json;
+  for (const std::string& name : choices.manifests) {
+    const auto manifest =
+        backup::ReadManifest(*invocation.environment().files, choices.directory, name);
+    if (!manifest) {
+      invocation.Warn(manifest.error().message);
+      continue;
+    }
+    std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> totals;
+    for (const backup::ArchiveEntry& entry : manifest->files) {
+      ++totals[entry.database].first;
+      totals[entry.database].second += entry.tar_bytes;
+    }
+    if (totals.empty()) totals[""] = {};
+    const std::string selection = backup::Describe(manifest->selection);
+    for (const auto& [database, total] : totals) {
+      table.push_back({name, database, std::to_string(total.first), FormatBytes(total.second),
+                       std::to_string(manifest->doubts.size()),
+                       selection.empty() ? "-" : selection});
+      json += json.empty() ? "" : ",";
+      json += JsonObject()
+                  .Text("backup", name)
+                  .Text("database", database)
+                  .Number("shards", total.first)
+                  .Number("bytes", total.second)
+                  .Number("doubts", manifest->doubts.size())
+                  .Text("selection", selection)
+                  .ToString();
+    }
+  }
+  if (json.empty()) return OperationError(choices.directory + " has no readable manifest");
+  PrintSpaceTable(table, invocation.out());
+  invocation.SetAnswer("[" + json + "]");
+  return {};
+}
+
+CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
+                          const datanode::Client& client, const std::string& path) {
+  const auto options = RestoreOptionsOf(flags);
+  if (!options) return tl::unexpected(options.error());
+  FileSystem& files = *invocation.environment().files;
+  const auto status = files.Stat(path);
+  if (status && status->kind == FileKind::kFile && !path.ends_with(backup::kManifestEnding)) {
+    return tl::unexpected(CommandError{
+        true, path + " is neither a backup directory nor a manifest",
+        "to restore only the metadata of a .meta file, add -meta-only-overwrite-force"});
+  }
+  const auto choices = FindBackups(files, path);
+  if (!choices) return OperationError(choices.error().message);
+  if (flags.list) return ListSavedBackups(invocation, *choices);
+  const auto saved = ReadSavedBackup(files, *choices);
+  if (!saved) return OperationError(saved.error().message + "; nothing was restored");
+  const backup::Selection& limit = saved->manifest.selection;
+  BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
+                                               limit.database.empty() && limit.shard == ShardId()};
+  for (const auto& entry : saved->archives) coverage.archived.insert(entry.first);
+  const auto selection = SelectForRestore(saved->metadata, coverage, *options,
+                                          invocation.environment().clock.WallNow());
+  if (!selection) {
+    return tl::unexpected(CommandError{false, selection.error().message,
+                                       "restore -list shows the databases of each backup"});
+  }
+  return RestoreSelected(invocation, flags, client, *saved, *selection);
+}
+
+}  // namespace
+
+Command RestoreCommand() {
+  return {"restore",
+          "<directory>|<manifest>",
+          "restore databases and their points from the newest backup, or from the named one",
+          {{"db", "name", "only this database, and no users", &CommandFlags::database},
+           {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
+           {"newdb", "name", "give -db this name", &CommandFlags::new_database},
+           {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
+           {"newrf", "number", "replication factor of the restored policies",
+            &CommandFlags::new_replicas},
+           {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
+            &CommandFlags::new_duration},
+           {"list", "", "list the backups in the directory", &CommandFlags::list},
+           {"abort", "id", "abandon an interrupted restore; takes no directory",
+            &CommandFlags::abort_id},
+           DataTlsFlag(),
+           {"meta-only-overwrite-force", "",
+            "replace all metadata with that of a .meta file, and restore no points",
+            &CommandFlags::force},
+           {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
+           {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+          Restore};
+}
+
+CommandResult CheckMetadataRestoreFlags(const CommandFlags& flags) {
+  if (!SelectsForRestore(flags) && !flags.list && flags.abort_id.empty()) return {};
+  return UsageError(
+      "-meta-only-overwrite-force replaces all metadata; it takes only -dry-run and -y");
+}
+
+CommandResult RestorePoints(Invocation& invocation, const CommandFlags& flags,
+                            const Arguments& arguments) {
+  CHECK(invocation.environment().files != nullptr);
+  const Clock& clock = invocation.environment().clock;
+  datanode::TcpDialer dialer(clock, DataStreamOptions(invocation, flags));
+  const datanode::Client client(clock, dialer);
+  if (flags.abort_id.empty()) {
+    const CommandResult taken = TakeArguments(arguments, {"the backup directory is required"});
+    return taken ? RestoreFrom(invocation, flags, client, arguments[0]) : taken;
+  }
+  const auto id = ParseUnsigned(flags.abort_id);
+  if (!id || !arguments.empty() || SelectsForRestore(flags) || flags.list || flags.dry_run) {
+    return UsageError("-abort takes only the number of the restore, which health shows");
+  }
+  return AbandonRestore(invocation, flags, client, *id);
+}
+
+}  // namespace almanac::ctl

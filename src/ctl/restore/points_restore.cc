@@ -1,0 +1,377 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/points_restore.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/os/await.h"
+#include "base/random.h"
+#include "base/text/quantities.h"
+#include "ctl/current_metadata.h"
+#include "ctl/output/table.h"
+#include "ctl/restore/loader.h"
+#include "ctl/restore/restore_client.h"
+#include "ctl/restore/review.h"
+#include "model/restores.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// A copy that is missing after its load is loaded once more.
+constexpr int kLoadRounds = 2;
+constexpr std::chrono::seconds kRestoreProgressPause{2};
+/// For the data nodes to learn of the databases.
+constexpr std::chrono::seconds kRestoreBarrierPatience{30};
+constexpr std::chrono::milliseconds kRestoreBarrierInterval{20};
+
+tl::unexpected<CommandError> NothingRestored(CommandError error) {
+  error.message += "; nothing was restored";
+  return tl::unexpected(std::move(error));
+}
+
+/// /tmp is often in memory, and a shard can be large.
+std::string ScratchDirectory(const Environment& environment) {
+  const auto named = environment.Variable("TMPDIR");
+  return named && !named->empty() ? *named : "/var/tmp";
+}
+
+std::uint64_t NewRestoreRunner() { return SystemRandom().Next() | 1; }
+
+/// Removes the copies of the restore that `meta` holds, and ends it.
+CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
+                            RestoreClient& meta) {
+  const auto shown = meta.Show(meta.id());
+  if (!shown) return tl::unexpected(shown.error());
+  const auto live = meta.ReadMetadata();
+  if (!live) return tl::unexpected(live.error());
+  std::vector<NodeId> unreached;
+  for (const auto& [id, node] : ListTargetNodes(client, live->data_nodes->nodes)) {
+    Status removed = node.shards.map([](const auto&) {});
+    for (const model::RestoredShard& shard : shown->shards) {
+      if (!removed || !node.shards->contains(shard.id)) continue;
+      if (CommandResult held = meta.Renew(); !held) return held;
+      removed = client.EnsureRemoved(node.address, shard.id);
+    }
+    if (removed) continue;
+    unreached.push_back(id);
+    invocation.Warn("copies may remain on " + node.address + ": " + removed.error().message);
+  }
+  return meta.Abort(std::move(unreached));
+}
+
+class PointsRestoreRun {
+ public:
+  PointsRestoreRun(Invocation& invocation, const datanode::Client& client, const SavedBackup& saved,
+                   const RestoreSelection& selection)
+      : invocation_(invocation),
+        clock_(invocation.environment().clock),
+        client_(client),
+        saved_(saved),
+        selection_(selection),
+        options_{*invocation.environment().files, ScratchDirectory(invocation.environment())},
+        meta_(invocation, NewRestoreRunner()) {}
+
+  CommandResult Run(const CommandFlags& flags) {
+    if (CommandResult read = Review(); !read) return read;
+    if (!review_.against.empty() && !flags.dry_run) return NothingRestored(review_.against.front());
+    for (const std::string& warning : review_.warnings) invocation_.Warn(warning);
+    const bool prompts = !flags.yes && !flags.dry_run;
+    // The list must precede the prompt, which -o json writes to standard error.
+    std::ostream& out = prompts && invocation_.output() == Output::kJson
+                            ? invocation_.environment().err
+                            : invocation_.out();
+    for (const std::string& line : review_.would) {
+      out << (flags.yes && !flags.dry_run ? "Will " : "Would ") << PrintableText(line) << "\n";
+    }
+    out.flush();
+    if (prompts && !invocation_.Confirm("Restore " + saved_.manifest.name + "?")) {
+      return NothingRestored({false, "not confirmed", ""});
+    }
+    if (flags.dry_run) return EndDryRun();
+    if (CommandResult checked = CheckArchives(); !checked) return checked;
+    if (CommandResult begun = Begin(); !begun) return begun;
+    if (CommandResult loaded = Load(); !loaded) return Interrupted(loaded.error());
+    if (CommandResult finished = Finish(); !finished) return finished;
+    AwaitDataNodes();
+    Report();
+    return {};
+  }
+
+ private:
+  CommandResult Review() {
+    auto live = ReadCurrentMetadata(invocation_);
+    if (!live) return tl::unexpected(live.error());
+    auto open = meta_.List();
+    if (!open) return tl::unexpected(open.error());
+    target_.open = std::move(*open);
+    target_.nodes = ListTargetNodes(client_, live->state.data_nodes->nodes);
+    live = ReadCurrentMetadata(invocation_);
+    if (!live) return tl::unexpected(live.error());
+    const auto extras = ReadBackupExtras(invocation_, *live);
+    if (!extras) return tl::unexpected(extras.error());
+    for (model::Command& extra : wire::DecodeBackupExtras(*extras).value_or(ExtraCommands())) {
+      if (auto* access = std::get_if<model::RestoreAccess>(&extra)) target_.roles = access->roles;
+    }
+    target_.state = std::move(live->state);
+    review_ = ReviewRestore(saved_, selection_, target_);
+    return {};
+  }
+
+  CommandResult CheckArchives() {
+    printed_at_ = clock_.Now();
+    LoadProgress progress;
+    for (const backup::ArchiveEntry* entry : review_.archives) {
+      PrintProgress("Checked", progress, review_.archives.size());
+      const Status checked = CheckSavedArchive(saved_.directory, *entry, options_);
+      if (!checked) return NothingRestored({false, checked.error().message, ""});
+      progress = {progress.shards + 1, progress.bytes + entry->tar_bytes};
+    }
+    return {};
+  }
+
+  CommandResult EndDryRun() {
+    if (CommandResult checked = CheckArchives(); !checked)
+      review_.against.push_back(checked.error());
+    std::vector<std::string> against;
+    for (const CommandError& problem : review_.against) against.push_back(problem.message);
+    for (const std::string& problem : against) {
+      invocation_.out() << "Problem: " << PrintableText(problem) << "\n";
+    }
+    invocation_.out() << "Dry run: nothing was restored\n";
+    invocation_.SetAnswer(JsonObject()
+                              .Text("command", "restore")
+                              .Flag("dry_run", true)
+                              .Texts("would", review_.would)
+                              .Texts("against", against)
+                              .ToString());
+    return against.empty() ? CommandResult() : tl::unexpected(review_.against.front());
+  }
+
+  CommandResult Begin() {
+    model::BeginRestore command{.source = review_.source,
+                                .backup = saved_.manifest.name,
+                                .databases = selection_.databases};
+    for (const auto& [id, node] : target_.nodes) {
+      if (!node.shards) command.absent.push_back(id);
+    }
+    CommandResult begun = meta_.Begin(std::move(command));
+    if (!begun && begun.error().status / 100 == 4) return NothingRestored(begun.error());
+    return begun;
+  }
+
+  /// Every shard with an archive, with all of its owners.
+  tl::expected<std::vector<ShardToLoad>, CommandError> ReadPlan() {
+    const auto shown = meta_.Show(meta_.id());
+    if (!shown) return tl::unexpected(shown.error());
+    std::map<ShardId, datanode::ShardPath> paths;
+    model::ForEachRestoredShard(selection_.databases,
+                                [&](auto& database, auto& policy, auto& shard) {
+                                  paths[shard.source] = {database.name, policy.name, {}};
+                                });
+    std::vector<ShardToLoad> shards;
+    for (const model::RestoredShard& shard : shown->shards) {
+      const auto archive = saved_.archives.find(shard.source);
+      if (archive == saved_.archives.end()) continue;
+      ShardToLoad& next =
+          shards.emplace_back(ShardToLoad{&archive->second, paths[shard.source], {}});
+      next.path.id = reserved_shard_ = shard.id;
+      for (const NodeId owner : shard.owners) {
+        const auto node = target_.nodes.find(owner);
+        if (node == target_.nodes.end()) return OperationError("a data node has joined meanwhile");
+        next.owners.push_back(node->second.address);
+        if (std::ranges::find(owners_, owner, &model::Node::id) == owners_.end()) {
+          owners_.push_back({owner, "", node->second.address, {}});
+        }
+      }
+    }
+    if (shards.size() != review_.archives.size()) {
+      return OperationError("the open restore has other shards than the backup");
+    }
+    return shards;
+  }
+
+  [[nodiscard]] const TargetNode& NodeAt(const std::string& address) const {
+    const auto has_address = [&](const auto& entry) { return entry.second.address == address; };
+    return std::ranges::find_if(target_.nodes, has_address)->second;
+  }
+
+  CommandResult Load() {
+    auto all = ReadPlan();
+    if (!all) return tl::unexpected(all.error());
+    if (all->empty()) return {};
+    ListAgain();  // Until the hold was taken, another process could change the copies.
+    CreateUpcomingShards(client_, target_.state, target_.nodes);
+    std::vector<ShardToLoad> pending;
+    for (ShardToLoad shard : *all) {
+      if (CommandResult held = meta_.Renew(); !held) return held;
+      kept_copies_ += std::erase_if(shard.owners, [&](const std::string& owner) {
+        return ReopenIfLoaded(client_, NodeAt(owner), shard.path.id, shard.archive->tsm_bytes);
+      });
+      if (!shard.owners.empty()) pending.push_back(std::move(shard));
+    }
+    for (int round = 0; round < kLoadRounds; ++round) {
+      if (CommandResult loaded = Upload(pending); !loaded) return loaded;
+      std::set<ShardId> empty;
+      for (const ShardToLoad& shard : pending) {
+        if (shard.is_empty) empty.insert(shard.path.id);
+      }
+      std::erase_if(*all, [&](const ShardToLoad& shard) { return empty.contains(shard.path.id); });
+      pending = MissingCopies(*all);
+      if (pending.empty()) return {};
+    }
+    return OperationError(pending.front().owners.front() + " does not list its copy of " +
+                          pending.front().archive->file_name + "; check that node's log");
+  }
+
+  CommandResult Upload(std::vector<ShardToLoad>& shards) {
+    CommandResult held;
+    printed_at_ = clock_.Now();
+    const Status loaded = LoadShards(client_, saved_.directory, options_, shards,
+                                     [&](const LoadProgress& progress) -> Result<Deadline> {
+                                       PrintProgress("Loaded", progress, shards.size());
+                                       held = meta_.Renew();
+                                       if (!held) return Fail(ErrorCode::kClosed, "");
+                                       return meta_.held_until();
+                                     });
+    if (!held || loaded) return held;
+    is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
+    return OperationError(loaded.error().message);
+  }
+
+  void ListAgain() {
+    for (auto& [id, node] : ListTargetNodes(client_, owners_)) target_.nodes[id] = std::move(node);
+  }
+
+  std::vector<ShardToLoad> MissingCopies(const std::vector<ShardToLoad>& shards) {
+    ListAgain();
+    std::vector<ShardToLoad> missing;
+    for (ShardToLoad shard : shards) {
+      std::erase_if(shard.owners, [&](const std::string& owner) {
+        return NodeAt(owner).Find(shard.path.id) != nullptr;
+      });
+      if (!shard.owners.empty()) missing.push_back(std::move(shard));
+    }
+    return missing;
+  }
+
+  /// A repetition cannot cure a damaged archive, so that restore is removed.
+  CommandResult Interrupted(CommandError error) {
+    if (is_damaged_ && RemoveRestore(invocation_, client_, meta_)) return NothingRestored(error);
+    if (error.status == 404 || error.status == 423) {
+      error.next = "another process has taken over, finished or abandoned this restore";
+      return tl::unexpected(std::move(error));
+    }
+    meta_.Release();
+    error.next = "repeat the command to continue, or abandon the restore: " +
+                 invocation_.RunHere("restore -abort " + std::to_string(meta_.id()));
+    return tl::unexpected(std::move(error));
+  }
+
+  CommandResult Finish() {
+    const CommandResult finished = meta_.Finish(selection_.finish);
+    if (finished) return {};
+    CommandError error = finished.error();
+    // A repeated request finds the restore gone, because the first one was applied.
+    if (error.status == 404 && IsInMetadata()) return {};
+    if (error.status / 100 == 4 && error.status != 404) return Interrupted(error);
+    error.next = "the restore may have finished; if the databases are missing, repeat the command";
+    return tl::unexpected(error);
+  }
+
+  [[nodiscard]] bool IsInMetadata() {
+    const auto live = meta_.ReadMetadata();
+    if (!live) return false;
+    const auto& databases = live->databases;
+    const auto has_database = [&](const auto& each) {
+      return databases.Find(each.name) != nullptr;
+    };
+    const auto has_user = [&](const auto& each) { return live->users.Find(each.name) != nullptr; };
+    return std::ranges::all_of(selection_.databases, has_database) &&
+           std::ranges::all_of(selection_.finish.users, has_user) &&
+           (reserved_shard_ == ShardId() ||
+            model::ShardIndex::Build(databases).Find(databases, reserved_shard_));
+  }
+
+  void AwaitDataNodes() {
+    if (selection_.databases.empty()) return;
+    const Deadline deadline = clock_.Now() + kRestoreBarrierPatience;
+    for (const auto& entry : target_.nodes) {
+      const TargetNode& node = entry.second;
+      if (!node.shards || PollUntil(clock_, deadline, kRestoreBarrierInterval, [&] {
+            return client_.KnowsDatabase(node.address, selection_.databases.back().name)
+                .value_or(false);
+          })) {
+        continue;
+      }
+      invocation_.Warn("data node " + node.address + " does not know the restored databases yet");
+    }
+  }
+
+  void PrintProgress(std::string_view verb, const LoadProgress& progress, std::size_t shards) {
+    if (clock_.Now() < printed_at_ + kRestoreProgressPause) return;
+    printed_at_ = clock_.Now();
+    invocation_.out() << verb << " " << progress.shards << " of " << FormatCount(shards, "shard")
+                      << " (" << FormatBytes(progress.bytes) << ")\n"
+                      << std::flush;
+  }
+
+  void Report() {
+    std::vector<std::string> names;
+    for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
+    invocation_.Report("Restored " + FormatCount(names.size(), "database") + " with " +
+                           FormatCount(review_.archives.size(), "shard") + " (" +
+                           FormatBytes(review_.bytes) + ") from " + saved_.manifest.name,
+                       JsonObject()
+                           .Text("backup", saved_.manifest.name)
+                           .Texts("databases", names)
+                           .Number("shards", review_.archives.size())
+                           .Number("bytes", review_.bytes)
+                           .Number("kept_copies", kept_copies_)
+                           .Texts("kept_users", review_.kept_users)
+                           .Texts("kept_roles", review_.kept_roles));
+  }
+
+  using ExtraCommands = std::vector<model::Command>;
+
+  Invocation& invocation_;
+  const Clock& clock_;
+  const datanode::Client& client_;
+  const SavedBackup& saved_;
+  const RestoreSelection& selection_;
+  const backup::ShardFileOptions options_;
+  RestoreClient meta_;
+  RestoreTarget target_;
+  RestoreReview review_;
+  std::vector<model::Node> owners_;
+  ShardId reserved_shard_;  ///< Any one of them.
+  std::size_t kept_copies_ = 0;
+  bool is_damaged_ = false;
+  Instant printed_at_;
+};
+
+}  // namespace
+
+CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
+                              const datanode::Client& client, const SavedBackup& saved,
+                              const RestoreSelection& selection) {
+  return PointsRestoreRun(invocation, client, saved, selection).Run(flags);
+}
+
+CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
+                             const datanode::Client& client, std::uint64_t id) {
+  RestoreClient meta(invocation, NewRestoreRunner());
+  const auto shown = meta.Show(id);
+  if (!shown) return tl::unexpected(shown.error());
+  const std::string name = "restore " + std::to_string(id) + " of " + shown->backup;
+  if (!flags.yes && !invocation.Confirm("Abandon " + name + ", and delete what it has loaded?")) {
+    return OperationError("not confirmed; nothing was changed");
+  }
+  if (CommandResult taken = meta.Take(id); !taken) return taken;
+  if (CommandResult removed = RemoveRestore(invocation, client, meta); !removed) return removed;
+  invocation.Report("Abandoned " + name, JsonObject().Texts("databases", shown->databases));
+  return {};
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,29 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs a restore of points against a cluster, or abandons an open one.
+//
+// Layer: ctl.
+#pragma once
+
+#include <cstdint>
+
+#include "ctl/commands.h"
+#include "ctl/restore/saved_backup.h"
+#include "ctl/restore/selection.h"
+#include "datanode/client.h"
+
+namespace almanac::ctl {
+
+/// Shows the plan, asks for confirmation, checks the archives, loads the shards, and adds the
+/// databases in one step.
+[[nodiscard]] CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
+                                            const datanode::Client& client,
+                                            const SavedBackup& saved,
+                                            const RestoreSelection& selection);
+
+/// Removes the copies of an open restore, and then its reservation.
+[[nodiscard]] CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
+                                           const datanode::Client& client, std::uint64_t id);
+
+}  // namespace almanac::ctl

@@ -1,0 +1,152 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/review.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "base/text/quantities.h"
+#include "model/restores.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// Of the shards with doubts, this many are named.
+constexpr std::size_t kDoubtsNamedMax = 20;
+
+void ReviewArchives(const SavedBackup& saved, const RestoreSelection& selection,
+                    RestoreReview& review) {
+  DigestBuilder source;
+  source.Add(saved.manifest.name).Add(StateDigest(model::RestorePlan{selection.databases}));
+  for (const model::RestoredDatabase& database : selection.databases) {
+    const std::size_t shards_before = review.archives.size();
+    const std::uint64_t bytes_before = review.bytes;
+    const std::span one(&database, 1);
+    model::ForEachRestoredShard(one, [&](auto&, auto&, const model::RestoredShard& shard) {
+      const auto found = saved.archives.find(shard.source);
+      if (found == saved.archives.end()) return;
+      const backup::ArchiveEntry& entry = found->second;
+      review.archives.push_back(&entry);
+      review.bytes += entry.tar_bytes;
+      source.Add(entry.file_name).Add(entry.sha256).Add(entry.tar_bytes);
+    });
+    review.would.push_back("create database " + database.name + " with " +
+                           FormatCount(review.archives.size() - shards_before, "shard") + " (" +
+                           FormatBytes(review.bytes - bytes_before) + ")");
+  }
+  review.source = std::to_string(source.Finish().value);
+}
+
+void ReviewDoubts(const SavedBackup& saved, RestoreReview& review) {
+  const backup::Manifest& manifest = saved.manifest;
+  if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
+    review.warnings.push_back("the backup holds only the points of " + limit);
+  }
+  std::size_t named = 0;
+  for (const auto& [shard, reasons] : manifest.doubts) {
+    if (named++ == kDoubtsNamedMax) {
+      review.warnings.push_back(manifest.name + " lists further shards that may lack points");
+      break;
+    }
+    review.warnings.push_back("shard " + std::to_string(shard.value()) +
+                              " of the backup may lack points" +
+                              (reasons.empty() ? "" : ": " + reasons.front()));
+  }
+}
+
+void ReviewUsers(const model::FinishRestore& finish, const RestoreTarget& target,
+                 RestoreReview& review) {
+  for (const model::RestoredUser& user : finish.users) {
+    if (target.state.users.Find(user.name) != nullptr) {
+      review.kept_users.push_back(user.name);
+      review.would.push_back("keep the password and rights of the existing user " + user.name);
+    } else {
+      review.would.push_back((user.admin ? "add admin user " : "add user ") + user.name);
+    }
+  }
+  for (const model::Grantee& role : finish.roles) {
+    if (std::ranges::find(target.roles, role.name, &model::Grantee::name) != target.roles.end()) {
+      review.kept_roles.push_back(role.name);
+      review.would.push_back("keep the permissions of the existing role " + role.name);
+    } else {
+      review.would.push_back("add role " + role.name);
+    }
+  }
+}
+
+void ReviewNames(const RestoreSelection& selection, const RestoreTarget& target,
+                 RestoreReview& review) {
+  for (const ShownRestore& open : target.open) {
+    const std::string id = std::to_string(open.id);
+    if (open.source == review.source) {
+      review.would.insert(review.would.begin(), "continue restore " + id);
+      continue;
+    }
+    for (const model::RestoredDatabase& database : selection.databases) {
+      if (std::ranges::find(open.databases, database.name) == open.databases.end()) continue;
+      review.against.push_back(
+          {false,
+           "restore " + id + " of " + open.backup + " has reserved database " + database.name,
+           "repeat it with that manifest and its options, or run restore -abort " + id});
+    }
+  }
+  for (const model::RestoredDatabase& database : selection.databases) {
+    if (target.state.databases.Find(database.name) == nullptr) continue;
+    review.against.push_back(
+        {false, "database " + database.name + " already exists",
+         "drop it, or restore one database with -db, and rename it with -newdb"});
+  }
+}
+
+void ReviewNodes(const RestoreSelection& selection, const RestoreTarget& target,
+                 RestoreReview& review) {
+  std::size_t replicas = 0;
+  model::ForEachRestoredShard(selection.databases, [&](auto&, const auto& policy, auto&) {
+    replicas = std::max<std::size_t>(replicas, policy.replica_n);
+  });
+  if (replicas == 0) return;
+  if (target.nodes.empty()) {
+    review.against.push_back({false, "the cluster has no data nodes", "add one with add-data"});
+  }
+  const auto responding = static_cast<std::size_t>(std::ranges::count_if(
+      target.nodes, [](const auto& entry) { return entry.second.shards.has_value(); }));
+  for (const auto& [id, node] : target.nodes) {
+    if (!node.shards) {
+      const std::string text =
+          "data node " + node.address + " did not list its shards: " + node.shards.error().message;
+      if (responding >= replicas) {
+        review.warnings.push_back(text + "; it gets no shards");
+      } else {
+        review.against.push_back({false, text,
+                                  "start it, or ask for fewer replicas with -newrf; if its port "
+                                  "has TLS, add -data-tls"});
+      }
+    } else if (!node.shards->empty() && node.shards->rbegin()->first > target.state.max_shard_id) {
+      review.against.push_back(
+          {false,
+           "data node " + node.address + " holds shard " +
+               std::to_string(node.shards->rbegin()->first.value()) +
+               ", an id that this cluster has not assigned and that a restore could overwrite",
+           "stop the node, and move its data and wal directories away"});
+    }
+  }
+}
+
+}  // namespace
+
+RestoreReview ReviewRestore(const SavedBackup& saved, const RestoreSelection& selection,
+                            const RestoreTarget& target) {
+  RestoreReview review;
+  review.warnings = saved.warnings;
+  review.warnings.insert(review.warnings.end(), selection.warnings.begin(),
+                         selection.warnings.end());
+  ReviewArchives(saved, selection, review);
+  ReviewDoubts(saved, review);
+  ReviewUsers(selection.finish, target, review);
+  ReviewNames(selection, target, review);
+  ReviewNodes(selection, target, review);
+  return review;
+}
+
+}  // namespace almanac::ctl

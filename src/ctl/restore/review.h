@@ -1,0 +1,42 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Compares a restore with the running cluster before anything changes.
+//
+// Layer: ctl. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "ctl/commands.h"
+#include "ctl/restore/restore_client.h"
+#include "ctl/restore/saved_backup.h"
+#include "ctl/restore/selection.h"
+#include "ctl/restore/target_nodes.h"
+
+namespace almanac::ctl {
+
+struct RestoreTarget {
+  model::PublicState state;  ///< Read after `nodes`, so it has assigned every id that they list.
+  std::vector<model::Grantee> roles;
+  TargetNodes nodes;
+  std::vector<ShownRestore> open;
+};
+
+struct RestoreReview {
+  std::string source;  ///< Equal for a repetition of the same restore.
+  std::vector<const backup::ArchiveEntry*> archives;
+  std::uint64_t bytes = 0;  ///< Of the archives' tars.
+  std::vector<std::string> would;
+  std::vector<std::string> kept_users;
+  std::vector<std::string> kept_roles;
+  std::vector<std::string> warnings;
+  std::vector<CommandError> against;
+};
+
+[[nodiscard]] RestoreReview ReviewRestore(const SavedBackup& saved,
+                                          const RestoreSelection& selection,
+                                          const RestoreTarget& target);
+
+}  // namespace almanac::ctl

@@ -1,0 +1,20 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Data nodes use the names of databases and retention policies as directories.
+//
+// Layer: model.
+#pragma once
+
+#include <string_view>
+
+#include "base/limits.h"
+
+namespace almanac::model {
+
+[[nodiscard]] inline bool IsDirectoryName(std::string_view name) {
+  return !name.empty() && name.size() <= limits::kNameBytesMax && name != "." && name != ".." &&
+         name.find_first_of(std::string_view("/\\\0", 3)) == std::string_view::npos;
+}
+
+}  // namespace almanac::model

@@ -1,0 +1,131 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""An interrupted restore leaves no partial database, and can be repeated or abandoned."""
+import json
+import subprocess
+import time
+import unittest
+
+import restore_kit as kit
+import scenario
+from scenario import data_node, pc, shard_load
+
+
+def restore_as(name: str, directory: str) -> tuple[str, ...]:
+    return "restore", "-y", "-o", "json", "-db", "db", "-newdb", name, directory
+
+
+class Interrupted(unittest.TestCase):
+    def check_is_absent(self, cluster: scenario.Cluster, name: str) -> None:
+        self.assertNotIn(name, kit.database_names(cluster))
+        self.assertEqual([node.name for node in cluster.data if node.alive() and name in node.databases()], [])
+
+    def kill_between_copies(self, cluster: scenario.Cluster, *words: str) -> None:
+        """Kills the tool when a node shows the first of its new copies."""
+        known = set(cluster.data[0].shards())
+        with kit.intercepted(cluster, lambda *_: None, *words) as tool:
+            pc.wait_for("a copy appears", lambda: set(cluster.data[0].shards()) - known, 60, 0.001)
+            tool.kill()
+            self.assertEqual(tool.wait(), -9)
+
+    def test_a_kill_at_each_step(self) -> None:
+        for index in ("inmem", "tsi1") if scenario.REAL else ("inmem",):
+            with self.subTest(index), scenario.Cluster(size=1).form() as cluster:
+                cluster.join_data(2, kit.index_settings(index))
+                kit.fill(cluster, "db", days=20)
+                self.check_kills(cluster, kit.back_up(cluster))
+
+    def check_kills(self, cluster: scenario.Cluster, directory: str) -> None:
+        expected = kit.values_of(cluster, "db")
+        steps = {"unbegun": ("begin", "before"), "begun": ("begin", "after"), "planned": ("plan", "after"),
+                 "loaded": ("finish", "before"), "abandoned": ("finish", "before")}
+        for name, (step, moment) in steps.items():
+            kit.kill_at(cluster, step, moment, *restore_as(name, directory))
+            self.check_is_absent(cluster, name)
+        self.kill_between_copies(cluster, *restore_as("loading", directory))
+        self.check_is_absent(cluster, "loading")
+        kit.kill_at(cluster, "finish", "after", *restore_as("finished", directory))
+        self.assertEqual(kit.values_of(cluster, "finished"), expected)
+
+        ids = {restore["databases"][0]: str(restore["id"]) for restore in kit.open_restores(cluster)}
+        self.assertEqual(set(ids), {"begun", "planned", "loaded", "abandoned", "loading"})
+        with self.assertRaisesRegex(data_node.RequestError, "is being restored"):
+            cluster.data[0].query("CREATE DATABASE loaded")
+        other = cluster.ctl("restore", "-y", "-newrf", "1", "-db", "db", "-newdb", "loaded", directory)
+        self.assertIn(f"restore -abort {ids['loaded']}", other.stderr)
+        cluster.nodes[0].kill()
+        cluster.nodes[0].start()
+        pc.wait_for("health names the open restores",
+                    lambda: cluster.ctl("health").stdout.count("was left open") == len(ids), 30, 0.3)
+        self.assertIn("it reserves database loading", cluster.ctl("health").stdout)
+
+        kit.kill_at(cluster, "abort", "before", "restore", "-y", "-abort", ids["abandoned"])
+        for name in ("unbegun", "begun", "planned", "loaded", "loading"):
+            result = json.loads(cluster.must(*restore_as(name, directory)))
+            self.assertEqual(kit.values_of(cluster, name), expected, name)
+            if name == "loaded":
+                self.assertEqual(result["kept_copies"], 2 * result["shards"])
+            if scenario.REAL:
+                self.assertEqual(kit.query_results(cluster.data[1], name), kit.query_results(cluster.data[1], "db"))
+        cluster.must("restore", "-y", "-abort", ids["abandoned"])
+        self.assertEqual((kit.open_restores(cluster), kit.unowned_copies(cluster)), ([], set()))
+        self.assertNotIn("left open", cluster.ctl("health").stdout)
+        cluster.create_database("abandoned")
+
+    def test_a_lost_node_a_lost_leader_and_a_second_process(self) -> None:
+        with scenario.Cluster(settings=scenario.harness.QUICK).form() as cluster:
+            nodes = cluster.join_data(3, kit.index_settings("inmem"))
+            kit.fill(cluster, "db")
+            directory, expected = kit.back_up(cluster), kit.values_of(cluster, "db")
+
+            def lose_a_node(step: str, moment: str, _: "subprocess.Popen[str]") -> None:
+                if (step, moment) == ("plan", "after"):
+                    nodes[2].kill()
+            with kit.intercepted(cluster, lose_a_node, *restore_as("copy", directory)) as tool:
+                _, errors = tool.communicate(timeout=120)
+            self.assertEqual(tool.returncode, 1)
+            self.assertRegex(errors, f"{nodes[2].tcp}.*restore -abort 1")
+            self.check_is_absent(cluster, "copy")
+            cluster.must(*restore_as("copy", directory))
+            self.assertEqual(kit.values_of(cluster, "copy"), expected)
+
+            def overtake(step: str, moment: str, _: "subprocess.Popen[str]") -> None:
+                if (step, moment) == ("plan", "after"):
+                    cluster.must(*restore_as("twice", directory))
+                    nodes[0].write("twice", f"m v=1 {scenario.START}", consistency="all")
+            with kit.intercepted(cluster, overtake, *restore_as("twice", directory)) as tool:
+                _, errors = tool.communicate(timeout=120)
+            self.assertIn("is not open", errors)
+            self.assertEqual(len(kit.values_of(cluster, "twice")), len(expected) + 1)
+
+            leader = cluster.leader()
+
+            def lose_the_leader(step: str, moment: str, _: "subprocess.Popen[str]") -> None:
+                if (step, moment) == ("finish", "after"):
+                    leader.kill()
+                    raise ConnectionAbortedError("the response is lost with the leader")
+            with kit.intercepted(cluster, lose_the_leader, *restore_as("failover", directory)) as tool:
+                _, errors = tool.communicate(timeout=120)
+            self.assertEqual(tool.returncode, 0, errors)
+            self.assertEqual(kit.values_of(cluster, "failover"), expected)
+
+    def test_other_databases_keep_taking_writes(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            (node,) = cluster.join_data(1, kit.index_settings("inmem"))
+            kit.fill(cluster, "db", copies=1, days=4, hosts=100, times=100)
+            directory = kit.back_up(cluster)
+            cluster.create_database("live", copies=1, shard_duration="1h")
+            waits: list[float] = []
+            with kit.intercepted(cluster, lambda *_: None, *restore_as("copy", directory)) as tool:
+                while tool.poll() is None:  # Each write makes the node create a shard.
+                    began = time.monotonic()
+                    node.write("live", f"m v=1 {scenario.START + len(waits) * shard_load.DAY}")
+                    waits.append(time.monotonic() - began)
+                self.assertEqual(tool.returncode, 0, tool.communicate()[1])
+            print(f"{len(waits)} writes during the restore; the longest took {max(waits):.2f} s")
+            self.assertEqual(node.count("live"), len(waits))
+            self.assertEqual(kit.values_of(cluster, "copy"), kit.values_of(cluster, "db"))
+
+
+if __name__ == "__main__":
+    scenario.main()
