@@ -21,7 +21,8 @@ bool MentionsDryRun(std::string_view text) {
     const char lower = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     if (lower < 'a' || lower > 'z') continue;
     if (lower != kLetters[matched]) matched = 0;
-    if (lower == kLetters[matched] && ++matched == kLetters.size()) return true;
+    if (lower == kLetters[matched]) ++matched;
+    if (matched == kLetters.size()) return true;
   }
   return false;
 }
