@@ -36,6 +36,7 @@ constexpr std::string_view kNoDatabase = "almanac/probe";
 
 // Nodes report errors only as text.
 constexpr std::string_view kShardNotFoundText = "shard not found";
+constexpr std::string_view kFailedToOpenText = "opening shard previously failed";
 constexpr std::string_view kTypeConflictText = "type conflict";
 constexpr std::string_view kPartialWriteText = "partial write";
 
@@ -210,6 +211,12 @@ Status Client::Write(const std::string& address, const dn::WriteShardRequest& re
   const auto says = [&](std::string_view text) {
     return answer->message.find(text) != std::string::npos;
   };
+  if (says(kFailedToOpenText)) {
+    return Fail(ErrorCode::kInvalid,
+                "data node " + address +
+                    ": the copy failed to open; stop that node, move the shard's data and WAL "
+                    "directories away, start it, and repeat the command");
+  }
   ErrorCode code = says(kPartialWriteText) ? ErrorCode::kExhausted : ErrorCode::kRejected;
   if (says(kTypeConflictText)) code = ErrorCode::kInvalid;
   return Fail(code, "data node " + address + ": " + answer->message);

@@ -91,8 +91,6 @@ class StalledJobs(unittest.TestCase):
             cluster.wait_for_count(DATABASE, POINTS)
 
     def test_heal_refuses_a_copy_that_failed_to_open(self):
-        if scenario.REAL is None:
-            self.skipTest("depends on the error text and the directories of a real node")
         with kit.Cluster(1) as cluster:
             _, damaged = cluster.begin(2)
             cluster.fill(1, POINTS)
@@ -103,7 +101,7 @@ class StalledJobs(unittest.TestCase):
             self.assertIn("job 1 failed", refused.stderr)
             self.assertIn("the copy failed to open; stop that node", words(refused.stdout))
             damaged.kill()
-            for part in ("data", "wal"):
+            for part in ("data", "wal") if scenario.REAL else ("data",):
                 shutil.rmtree(f"{damaged.root}/{part}/{DATABASE}/rp/1")
             damaged.start()
             cluster.must("heal", *TO_THE_END)

@@ -14,7 +14,9 @@ constexpr int kInternalError = 500;
 /// The node that the server answers with.
 tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
                                                   FormFields form, const std::string& address) {
-  const auto body = invocation.Post(invocation.flags().bind, std::move(path), std::move(form), 200);
+  Question question{"POST", invocation.flags().bind, std::move(path), std::move(form), 200};
+  question.always_warns = true;
+  const auto body = invocation.Ask(question);
   if (!body) return FailedToAdd(invocation, body.error(), address, http::Service::kDataTcp);
   auto node = ParseNode(*body);
   if (!node) return OperationError(node.error().message);

@@ -79,7 +79,7 @@ void ShardStore::WhenChangeable(ShardId id, Task task) {
 
 Status ShardStore::MakeShard(const ShardPlace& place) {
   if (shards_.contains(place.id)) return {};
-  if (IsDamaged(place)) return Fail(ErrorCode::kCorrupt, "the index is damaged");
+  if (IsDamaged(place)) return Fail(ErrorCode::kCorrupt, "opening shard previously failed");
   const std::string database = JoinPath(settings_.data_directory, place.database);
   for (const std::string& folder :
        {database, JoinPath(database, place.policy), DirectoryOf(place)}) {

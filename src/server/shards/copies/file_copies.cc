@@ -83,6 +83,7 @@ class FileRelay {
     Outcome outcome = Outcome::kRetry;
     if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
     if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNotAccepted;
+    if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
     return tl::unexpected(Failure{outcome, error.message});
   }
 
