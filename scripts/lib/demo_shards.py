@@ -79,7 +79,7 @@ class Act:
         # The statement fails until the node has learned that its peer was removed.
         pc.wait_for("the node drops the database", lambda: not node.query(f'DROP DATABASE "{DATABASE}"'))
         pc.wait_for("the database and its shards are gone",
-                    lambda: not any(each.shards() or DATABASE in each.databases() for each in self.nodes if each.alive()))
+                    lambda: not any(one.shards() or DATABASE in one.databases() for one in self.nodes if one.alive()))
         self.operate("restore", "-y", directory)
         self.check_points(load)
 
