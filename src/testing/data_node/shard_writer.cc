@@ -66,6 +66,7 @@ void ShardWriter::Write(const model::Shard& shard, const std::vector<Point>& poi
   const ShardPlace here{shard.id, std::string(place.database->name),
                         std::string(place.policy->name)};
   std::vector<std::string> lines;
+  lines.reserve(points.size());
   for (const Point& point : points) lines.push_back(HexEncode(EncodePoint(point)));
   for (const model::ShardOwner& owner : shard.owners) {
     if (owner.node_id == view_.own_id()) {
