@@ -14,7 +14,9 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import move_rig
-from move_rig import DATABASE, Move, Rig, data_node
+from move_rig import DATABASE, Move, Rig
+
+import data_node  # isort: skip
 
 DAY = 86400 * 10**9
 START = 19675 * DAY
@@ -77,9 +79,11 @@ def compare_with_copy(rig: Rig, shard: int, name: str, goal: int) -> None:
     ratio = statistics.median(move.seconds for move in moves) / statistics.median(copies)
     print(f"{name}: CopyShard {summary(copies)}; move {summary(move.seconds for move in moves)}; "
           f"{ratio:.1f} times; goal {goal}: {verdict(ratio <= goal)}")
-    middle = sorted(moves, key=lambda move: move.seconds)[RUNS // 2]
-    print("  steps, with graces:", ", ".join(f"{step} {seconds:.2f} s" for step, seconds in middle.steps.items()))
-    print(f"  CPU: leader {middle.leader_cpu:.2f} s, data nodes {middle.nodes_cpu:.2f} s", flush=True)
+    ordered = sorted(moves, key=lambda move: move.seconds)
+    for label, move in ("median", ordered[RUNS // 2]), ("slowest", ordered[-1]):
+        steps = ", ".join(f"{step} {seconds:.2f} s" for step, seconds in move.steps.items())
+        print(f"  {label}, with graces: {steps}; CPU: leader {move.leader_cpu:.2f} s, nodes {move.nodes_cpu:.2f} s",
+              flush=True)
 
 
 def large(bin_dir: str, program: data_node.Program, options: argparse.Namespace) -> None:
@@ -133,7 +137,8 @@ def memory(bin_dir: str, program: data_node.Program, options: argparse.Namespace
         written = move_rig.process_number(leader, "io", "write_bytes") - written
         later_term = move_rig.term_of(rig.cluster.leader())
         print(f"shard of {size:.0f} MB: move {seconds:.1f} s; the leader wrote {written / 2**20:.1f} MB to disk")
-        print(f"  leader's peak memory growth: {growth:.1f} MB; goal {MEMORY_GOAL_MB}:", verdict(growth < MEMORY_GOAL_MB))
+        print(f"  leader's peak memory growth: {growth:.1f} MB; goal {MEMORY_GOAL_MB}:",
+              verdict(growth < MEMORY_GOAL_MB))
         print(f"  term before and after: {term}, {later_term}; goal no election:", verdict(term == later_term))
         rig.expect_count("log", series_count * TIMES)
 
