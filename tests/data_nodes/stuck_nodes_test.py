@@ -111,6 +111,13 @@ class CopyShard(job_kit.JobCase):
         self.assert_refused(source, neighbor, "zone")
         self.assert_only_on([source, other])
 
+    def test_it_copies_a_shard_of_a_deleted_group_without_a_job(self):
+        (source,) = self.begin()
+        destination = self.add()
+        self.cluster.write_command("DeleteShardGroup", Database=DATABASE, Policy="rp", ShardGroupID=1)
+        self.cluster.must("copy-shard", source.tcp, destination.tcp, "1")
+        self.assertEqual((numbers_on(destination), self.cluster.answer("jobs")["jobs"]), (list(range(1000)), []))
+
 
 if __name__ == "__main__":
     scenario.main()
