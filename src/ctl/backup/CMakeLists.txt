@@ -7,4 +7,4 @@ almanac_library(backup_files
   DEPS almanac_base almanac_tsm
   PRIVATE_DEPS Boost::json OpenSSL::Crypto PkgConfig::deflate ZLIB::ZLIB)
 almanac_test(backup_files_test SOURCES archive_test.cc manifest_test.cc repository_test.cc
-             DEPS almanac_backup_files almanac_testing)
+             DEPS almanac_backup_files almanac_testing PkgConfig::deflate)

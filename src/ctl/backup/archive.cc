@@ -1,12 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gzip around a shard's tar: zlib inflates a stream, and libdeflate compresses whole members.
+// Gzip around a shard's tar: written in members of 1 MiB, and read in members of any size.
 //
 // Layer: ctl.
 #include "ctl/backup/archive.h"
 
-#include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include <libdeflate.h>
@@ -18,43 +18,37 @@ namespace almanac::ctl::backup {
 namespace {
 
 constexpr std::size_t kMemberBytes = 1 << 20;
-constexpr std::size_t kInflateBytes = 128 << 10;
+constexpr std::size_t kPackedMemberBytesMax = kMemberBytes + (16 << 10);
+constexpr std::size_t kInputBytes = 4 << 20;
 /// TSM blocks are compressed already: level 6 takes several times as long, and saves 2 %.
 constexpr int kCompressionLevel = 1;
 /// GNU tar pads an archive to 10 KiB.
 constexpr std::size_t kTrailingBytesMax = 64 << 10;
 
-/// Inflates gzip members, and hashes their compressed bytes.
+/// Inflates gzip members, and hashes their compressed bytes. libdeflate is faster, but takes only
+/// whole members, so zlib gets those that are larger than ArchiveWriter's.
 class GzipSource final : public tsm::Source {
  public:
-  explicit GzipSource(tsm::Source& packed) : packed_(packed), input_(kInflateBytes, '\0') {
-    CHECK(inflateInit2(&stream_, 16 + MAX_WBITS) == Z_OK);
+  explicit GzipSource(tsm::Source& packed) : packed_(packed) {
+    CHECK(whole_ != nullptr && inflateInit2(&stream_, 16 + MAX_WBITS) == Z_OK);
   }
   ~GzipSource() override { inflateEnd(&stream_); }
   GzipSource(const GzipSource&) = delete;
   GzipSource& operator=(const GzipSource&) = delete;
 
   Result<std::size_t> Read(std::span<char> out) override {
-    out = out.first(std::min(out.size(), kMemberBytes));
-    stream_.next_out = reinterpret_cast<Bytef*>(out.data());
-    stream_.avail_out = static_cast<uInt>(out.size());
-    while (stream_.avail_out == out.size()) {
-      if (stream_.avail_in == 0) {
-        Result<std::size_t> size = packed_.Read(input_);
-        if (!size || (*size == 0 && is_between_members_)) return size;
-        if (*size == 0) return Fail(ErrorCode::kCorrupt, "the archive is truncated");
-        hash_.Add({input_.data(), *size});
-        stream_.next_in = reinterpret_cast<Bytef*>(input_.data());
-        stream_.avail_in = static_cast<uInt>(*size);
-      }
-      if (is_between_members_) inflateReset(&stream_);
-      const int state = inflate(&stream_, Z_NO_FLUSH);
-      if (state != Z_OK && state != Z_STREAM_END) {
+    while (plain_.empty()) {
+      if (Status filled = Fill(); !filled) return tl::unexpected(filled.error());
+      if (unread_.empty() && !is_inside_member_) return 0;
+      if (unread_.empty()) return Fail(ErrorCode::kCorrupt, "the archive is truncated");
+      if (!is_inside_member_ && InflateWholeMember()) continue;
+      if (!InflatePiece()) {
         return Fail(ErrorCode::kCorrupt, "the archive is damaged, or is not a gzip file");
       }
-      is_between_members_ = state == Z_STREAM_END;
     }
-    return out.size() - stream_.avail_out;
+    const std::size_t size = plain_.copy(out.data(), out.size());
+    plain_.remove_prefix(size);
+    return size;
   }
 
   /// Reads what follows the tar, which checks the last member. Returns the SHA-256.
@@ -71,11 +65,59 @@ class GzipSource final : public tsm::Source {
   }
 
  private:
+  /// Makes `unread_` as long as a member can be, unless the input ends first.
+  Status Fill() {
+    if (has_input_ended_ || unread_.size() >= kPackedMemberBytesMax) return {};
+    const std::span<char> buffer(input_.get(), kInputBytes);
+    std::size_t size = unread_.size();
+    std::memmove(buffer.data(), unread_.data(), size);
+    while (size < buffer.size() && !has_input_ended_) {
+      const Result<std::size_t> read = packed_.Read(buffer.subspan(size));
+      if (!read) return tl::unexpected(read.error());
+      hash_.Add({buffer.data() + size, *read});
+      size += *read;
+      has_input_ended_ = *read == 0;
+    }
+    unread_ = buffer.first(size);
+    return {};
+  }
+
+  bool InflateWholeMember() {
+    std::size_t taken = 0;
+    std::size_t made = 0;
+    if (libdeflate_gzip_decompress_ex(whole_.get(), unread_.data(), unread_.size(), output_.get(),
+                                      kMemberBytes, &taken, &made) != LIBDEFLATE_SUCCESS) {
+      return false;
+    }
+    unread_ = unread_.subspan(taken);
+    plain_ = {output_.get(), made};
+    return true;
+  }
+
+  bool InflatePiece() {
+    if (!is_inside_member_) inflateReset(&stream_);
+    stream_.next_in = reinterpret_cast<Bytef*>(unread_.data());
+    stream_.avail_in = static_cast<uInt>(unread_.size());
+    stream_.next_out = reinterpret_cast<Bytef*>(output_.get());
+    stream_.avail_out = kMemberBytes;
+    const int state = inflate(&stream_, Z_NO_FLUSH);
+    unread_ = unread_.last(stream_.avail_in);
+    plain_ = {output_.get(), kMemberBytes - stream_.avail_out};
+    is_inside_member_ = state == Z_OK;
+    return state == Z_OK || state == Z_STREAM_END;
+  }
+
   tsm::Source& packed_;
-  std::string input_;
+  const std::unique_ptr<char[]> input_ = std::make_unique_for_overwrite<char[]>(kInputBytes);
+  const std::unique_ptr<char[]> output_ = std::make_unique_for_overwrite<char[]>(kMemberBytes);
+  std::span<char> unread_{input_.get(), std::size_t{0}};
+  std::string_view plain_;
+  const std::unique_ptr<libdeflate_decompressor, decltype(&libdeflate_free_decompressor)> whole_{
+      libdeflate_alloc_decompressor(), libdeflate_free_decompressor};
   z_stream stream_{};
   Sha256 hash_;
-  bool is_between_members_ = true;
+  bool has_input_ended_ = false;
+  bool is_inside_member_ = false;
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <map>
 
 #include <gmock/gmock.h>
+#include <libdeflate.h>
 
 #include "ctl/backup/backup_test_kit.h"
 #include "testing/faulty_file_system.h"
@@ -60,6 +61,19 @@ TEST_F(ArchiveTest, AFileOfSeveralMembersSurvivesARoundTrip) {
   EXPECT_EQ(entry_.file_bytes, bytes.size());
   ASSERT_TRUE(Unpack(bytes));
   EXPECT_TRUE(seen_.at("000000004-000000002.tsm") == file);
+}
+
+TEST_F(ArchiveTest, ReadsOneLargeMemberAsInfluxDbWritesIt) {
+  const std::string file = TsmFileUpTo(400'000);
+  const std::string tar = TarMember("db/rp/3/1-1.tsm", file) + std::string(tsm::TarEndMark());
+  libdeflate_compressor* const stored = libdeflate_alloc_compressor(0);
+  std::string bytes(2 * tar.size(), '\0');
+  bytes.resize(
+      libdeflate_gzip_compress(stored, tar.data(), tar.size(), bytes.data(), bytes.size()));
+  libdeflate_free_compressor(stored);
+  ASSERT_TRUE(Unpack(bytes));
+  EXPECT_TRUE(seen_.at("000000001-000000001.tsm") == file);
+  EXPECT_FALSE(Unpack(bytes.substr(0, bytes.size() - 1)));
 }
 
 TEST_F(ArchiveTest, EveryFlippedOrMissingByteIsNoticed) {
