@@ -6,15 +6,23 @@ import json
 import os
 import time
 
-from move_bench import DATABASE, START, cpu_seconds, must, verdict  # isort: split
-import data_node
-import process_cluster as pc
+from move_bench import START, verdict
+from move_rig import DATABASE, cpu_seconds
+
+import data_node  # isort: skip
+import process_cluster as pc  # isort: skip
 
 HOUR = 3600 * 10**9
 POINTS = 100
 GOAL_SHARDS, GOAL_SECONDS = 1000, 360
 #: How much the CPU time per shard may grow from the smallest to the largest run, if the cost is linear.
 GROWTH_GOAL = 1.5
+
+
+def must(cluster: pc.Cluster, *words: str) -> str:
+    done = cluster.ctl(*words, bind=cluster.leader().http)
+    done.check_returncode()
+    return str(done.stdout)
 
 
 def drain(cluster: pc.Cluster, source: data_node.DataNode, destination: data_node.DataNode, shards: int) -> float:
