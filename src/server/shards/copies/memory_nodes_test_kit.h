@@ -248,8 +248,8 @@ class MemoryNodes final : public datanode::Dialer {
     while (const auto entry = tar.Next().value()) {
       if (!entry->is_file) continue;
       const std::string file = tar.ReadAll(entry->size).value();
-      node.copy->files[tsm::ParseFileName(entry->path).value()] = {file, DecodeModelFile(file),
-                                                                   node.copy->Tick()};
+      node.copy->files[tsm::ParseFileName(entry->path).value_or(tsm::FileName())] = {
+          file, DecodeModelFile(file), node.copy->Tick()};
     }
     return "";
   }
