@@ -127,6 +127,23 @@ Ref<ShardTask> CancelledTask(ShardTask task) {
   return Ref<ShardTask>(std::move(task));
 }
 
+void RecordCopiesOf(Draft& draft, const ShardJob& job, const ShardTask& task,
+                    const AdvanceTask& command, const EntryContext& entry) {
+  if (command.to == TaskStep::kCopy) {
+    return RecordCopy(draft, task.shard, task.destination, CopyOrigin::kUnfinished, entry);
+  }
+  if (command.to != TaskStep::kFinished) return;
+  // The source stayed an owner, so what only an undone destination has may be a delete that it
+  // missed. A copy ends without kDiscard only if it has more than its source.
+  const bool is_undone = command.from == TaskStep::kWithdraw ||
+                         (command.owners && command.owners->remove == task.destination);
+  if (is_undone || command.from == TaskStep::kCopy) {
+    RecordCopy(draft, task.shard, task.destination, CopyOrigin::kSurplus, entry);
+  } else if (job.kind == JobKind::kSweep && command.result == TaskResult::kRefused) {
+    DropCopyRecord(draft, task.shard, task.source);  // The copy becomes a stray.
+  }
+}
+
 tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id) {
   const ShardJob* job = FindJob(JobsOf(draft.internal), id);
   if (job == nullptr) return tl::unexpected(Rejected(JobLabel(id) + " not found"));
@@ -214,12 +231,7 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   if (command.owners) {
     if (Outcome changed = ApplyTo(draft, *command.owners, entry); !changed.ok()) return changed;
   }
-  if (command.to == TaskStep::kCopy) {
-    RecordCopy(draft, task.shard, task.destination, CopyOrigin::kUnfinished, entry);
-  } else if (command.from == TaskStep::kCopy && command.to == TaskStep::kFinished) {
-    // Every other end of a copy passes through kDiscard.
-    RecordCopy(draft, task.shard, task.destination, CopyOrigin::kSurplus, entry);
-  }
+  RecordCopiesOf(draft, *job, task, command, entry);
   task.step = command.to;
   task.result = command.result;
   task.detail = ClippedJobText(command.detail);

@@ -48,13 +48,13 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings
       plan.forget.records.push_back(record);
     } else if (record.origin == CopyOrigin::kUnfinished && is_listed) {
       add(model::TaskKind::kErase, "a job did not finish this copy");
-    } else if (record.origin == CopyOrigin::kFormerOwner && is_live && is_listed) {
-      if (are_all_up) add(model::TaskKind::kRetire, "the node is a former owner");
+    } else if (is_live && is_listed) {
+      if (are_all_up) add(model::TaskKind::kRetire, "a job has left this copy");
     } else if (record.origin == CopyOrigin::kFormerOwner && is_live) {
       if (now.unix_nanos - record.recorded_at > kLateHandoffMax.count()) {
         plan.forget.records.push_back(record);
       }
-    } else if (!is_listed || !is_live) {
+    } else {
       plan.forget.records.push_back(record);
     }
   });

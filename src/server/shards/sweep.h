@@ -20,7 +20,8 @@ namespace almanac::server {
 using ShardListings = std::map<NodeId, std::map<ShardId, datanode::HeldShard>>;
 
 struct SweepPlan {
-  /// Merges and deletes the copies of former owners, and deletes unfinished ones.
+  /// Merges and deletes the copies of former owners, and deletes unfinished ones. Deletes a
+  /// surplus copy only if the owners have all its values.
   model::StartJob job;
   model::ForgetCopies forget;
 };

@@ -81,6 +81,26 @@ TEST(Sweep, DeletesAnUnfinishedCopyWithoutAMergeLongAfterItsJob) {
   });
 }
 
+TEST(Sweep, NeverMergesADestinationThatWasDownWhenItsMoveWasUndone) {
+  for (const bool misses_delete : {false, true}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA}, 10);
+      world.node(kA).copies[shard].points.insert(kDeletedPoint);
+      const JobId id = StartMove(world, shard);
+      AtStep(world, TaskStep::kCatchUp, [&] {
+        world.Crash(kB, seconds(30));
+        world.Commit(model::CancelTask{id, 0});
+      });
+      EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
+      if (misses_delete) world.node(kA).copies[shard].points.erase(kDeletedPoint);
+      world.RunFor(seconds(200));
+      EXPECT_EQ(HasDeletedPoint(world, kA, shard), !misses_delete);
+      EXPECT_EQ(Holds(world, kB, shard), misses_delete);
+      EXPECT_EQ(model::JobsOf(world.cluster()).jobs.size(), 2U) << "it is compared only once";
+    });
+  }
+}
+
 TEST(Sweep, KeepsAnUnfinishedCopyIfNoOwnerHasTheShard) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);

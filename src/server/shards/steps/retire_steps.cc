@@ -36,9 +36,9 @@ void StepReplay::Drop() {
 void StepReplay::Retire() {
   const NodeId node = task_.source;
   if (!Exists(node)) return Finish(TaskResult::kFilesKept, "the source was removed");
-  // Removing a stray copy is no consent to merge it.
+  // Only `strays merge`, a repair job, is consent to merge a copy that was no former owner's.
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, node);
-  const bool is_stray = task_.kind == TaskKind::kRetire && job_.kind == model::JobKind::kRemove &&
+  const bool is_stray = task_.kind == TaskKind::kRetire && job_.kind != model::JobKind::kRepair &&
                         (record == nullptr || record->origin != model::CopyOrigin::kFormerOwner);
   std::string version;
   const Spare spare =
@@ -153,6 +153,8 @@ std::optional<StepReplay::Spare> StepReplay::MergeIntoOwners(const Nodes& owners
     if (pass == nullptr) return Spare::kInProgress;
     if (pass->verdict == Verdict::kUnlisted) return Spare::kUnlisted;
     if (merge.mode == Mode::kCompare && pass->merge.missing > 0) {
+      // The owner may be about to receive them.
+      if (Ask({Kind::kHandoff, owner}, {Verdict::kHidden}) == nullptr) return Spare::kInProgress;
       GiveUp(TaskResult::kRefused, Address(merge.node) + " has a stray copy with " +
                                        FormatCount(pass->merge.missing, "value") +
                                        " that an owner lacks; " + StrayAdvice(merge.node));

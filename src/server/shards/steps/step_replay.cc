@@ -238,8 +238,7 @@ bool StepReplay::IsOptional() const {
 bool StepReplay::IsRecordedForSweep() const {
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, task_.source);
   return record != nullptr &&
-         record->origin == (task_.kind == TaskKind::kErase ? model::CopyOrigin::kUnfinished
-                                                           : model::CopyOrigin::kFormerOwner);
+         (record->origin == model::CopyOrigin::kUnfinished) == (task_.kind == TaskKind::kErase);
 }
 
 bool StepReplay::IsExpendable() const {
