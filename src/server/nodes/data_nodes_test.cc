@@ -178,7 +178,7 @@ TEST_F(DataNodesTest, AShardThatTheMetadataLacksKeepsTheFiles) {
 TEST_F(DataNodesTest, HiddenHandoffQueuesKeepTheFiles) {
   Must(Register());
   MakeShardOnNode();
-  node.queues["d2:8086"] = {HandoffQueues::State::kHidden, {}, "HTTP 401"};
+  node.queues["d2:8086"] = {datanode::HandoffQueues::State::kHidden, {}, "HTTP 401"};
   const auto removed = nodes.Remove("d2:8088", Force::kNo);
   ASSERT_TRUE(removed) << removed.error().message;
   EXPECT_NE(removed->warning.find("HTTP 401"), std::string::npos);
