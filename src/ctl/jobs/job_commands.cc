@@ -358,7 +358,7 @@ std::vector<Command> JobCommands() {
        WithJobClient<RunNodeLabels>},
       {"rebalance", "", "even out the data nodes, and fix replica counts", JobFlags(),
        WithJobClient<RunRebalance>},
-      {"strays", "[merge|delete <tcpAddr> [shardID...]]",
+      {"strays", "[merge|delete <tcpAddr> [ID...]]",
        "list, merge or delete copies that no query reads", JobFlags(), WithJobClient<RunStrays>},
   };
 }

@@ -127,7 +127,7 @@ TEST_F(PendingUpgradeTest, ACopyOntoAReplicaKeepsItsPoints) {
 TEST_F(PendingUpgradeTest, ADestinationThatWasRemovedMeanwhileBecomesNoOwner) {
   const NodeId gone = IdOf(kB);
   nodes.on_list = [&](const std::string& address) {
-    if (address == kA) Run(model::DeleteDataNode{gone});
+    if (address == kA && IdOf(kB) == gone) Run(model::DeleteDataNode{gone});
   };
   ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "was removed from the cluster");
   EXPECT_FALSE(model::FindShard(*store.view()->cluster, kShard).owners->Contains(gone));
