@@ -160,10 +160,9 @@ Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
   if (const Status verdict = Verdict(answer->error, address); !verdict) {
     return tl::unexpected(verdict.error());
   }
-  if (!answer->node) {
-    return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
-  }
-  return *answer->node;
+  const std::optional<dn::NodeInfo>& node = answer->node;
+  if (!node) return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
+  return *node;
 }
 
 Status Client::LeaveCluster(const std::string& address) {

@@ -54,6 +54,40 @@ Result<Manifest> ReadOwnManifest(FileSystem& files, const std::string& directory
               JoinPath(directory, name) + " was written by another program; use another directory");
 }
 
+Status CheckChecksum(FileSystem& files, const std::string& path, const std::string& sha256) {
+  const Result<std::unique_ptr<File>> file = files.Open(path, OpenMode::kRead);
+  if (!file) return tl::unexpected(file.error());
+  Sha256 hash;
+  std::string buffer(std::size_t{1} << 20, '\0');
+  for (std::uint64_t offset = 0;;) {
+    const Result<std::size_t> count = (*file)->ReadAt(offset, buffer);
+    if (!count) return tl::unexpected(count.error());
+    if (*count == 0) break;
+    hash.Add(std::string_view(buffer).substr(0, *count));
+    offset += *count;
+  }
+  if (hash.Finish() == sha256) return {};
+  return Fail(ErrorCode::kCorrupt, path + ": the file's SHA-256 differs from the manifest's");
+}
+
+/// An archive may be deleted only if the one that replaces it in `kept` is intact.
+Status CheckReplacements(FileSystem& files, const std::string& directory, const Manifest& kept,
+                         const std::map<std::string, ShardId>& archives,
+                         const std::set<std::string>& needed) {
+  std::set<ShardId> replaced;
+  for (const auto& [name, shard] : archives) {
+    if (!needed.contains(name)) replaced.insert(shard);
+  }
+  for (const ArchiveEntry& entry : kept.files) {
+    if (!replaced.contains(entry.shard)) continue;
+    const Status intact = CheckChecksum(files, JoinPath(directory, entry.file_name), entry.sha256);
+    if (intact) continue;
+    return Fail(intact.error().code,
+                intact.error().message + "; make a backup with -strategy full, then prune again");
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::string> FreeStamp(FileSystem& files, const std::string& directory, WallTime now) {
@@ -269,7 +303,8 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::vector<std::string> leftovers;
   std::optional<Manifest> newest;
   std::size_t seen = 0;
-  bool has_complete = false;
+  std::optional<Manifest> complete;
+  std::map<std::string, ShardId> archives;
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
     const bool is_leftover = entry->name.ends_with(kPrunedEnding);
     if (!is_leftover && !entry->name.ends_with(kManifestEnding)) continue;
@@ -279,14 +314,25 @@ Result<Pruned> Repository::Prune(std::size_t count) {
     if (is_leftover) {
       leftovers.push_back(entry->name);
     } else {
+      if (StampOf(entry->name) != StampOf(manifest->meta.file_name)) {
+        return Fail(
+            ErrorCode::kPrecondition,
+            PathOf(entry->name) + " was renamed or copied, so its age is unknown; move it away");
+      }
       if (!newest) newest = *manifest;
-      const bool is_first_complete = manifest->doubts.empty() && !std::exchange(has_complete, true);
+      const bool is_first_complete = manifest->doubts.empty() && !complete;
+      if (is_first_complete) complete = *manifest;
+      for (const ArchiveEntry& archive : manifest->files)
+        archives[archive.file_name] = archive.shard;
       is_kept = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
       if (!is_kept) pruned.manifests.push_back(entry->name);
     }
     AddNamesOf(*manifest, is_kept ? &needed : &unneeded);
   }
-  Status status = ReadJournal();
+  Status status =
+      CheckReplacements(files_, directory_, complete.value_or(newest.value_or(Manifest())),
+                        archives, needed)
+          .and_then([this] { return ReadJournal(); });
   if (status && newest) status = CloseJournal(*newest);
   for (const std::string& name : pruned.manifests) {
     leftovers.push_back(name + ".pruned");

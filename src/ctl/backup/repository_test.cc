@@ -112,6 +112,24 @@ TEST(Repository, ADamagedManifestStopsPruning) {
   EXPECT_EQ(directory.Names(), before);
 }
 
+TEST(Repository, ACopiedManifestOrADamagedReplacementStopsPruning) {
+  for (const std::string name : {"old-copy.manifest", "19700101T000102Z.s1.tar.gz"}) {
+    BackupDirectory directory;
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(directory.Run({}));
+    if (name.ends_with(".manifest")) {
+      const auto oldest = ReadFile(directory.files, "/b/19700101T000100Z.manifest", 1 << 20);
+      directory.files.SetContents("/b/" + name, oldest.value());
+    } else {
+      directory.files.FlipBit("/b/" + name, 400);
+    }
+    const std::vector<std::string> before = directory.Names();
+    const Result<Pruned> pruned = Repository::Lock(directory.files, "/b").value()->Prune(1);
+    ASSERT_FALSE(pruned) << name;
+    EXPECT_THAT(pruned.error().message, HasSubstr(name));
+    EXPECT_EQ(directory.Names(), before);
+  }
+}
+
 TEST(Repository, RefusesASecondRunAnotherClusterAndAnotherSelection) {
   BackupDirectory directory;
   ASSERT_TRUE(directory.Run({}));

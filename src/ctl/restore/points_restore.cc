@@ -135,6 +135,7 @@ class PointsRestoreRun {
     if (CommandResult checked = CheckArchives(); !checked)
       review_.against.push_back(checked.error());
     std::vector<std::string> against;
+    against.reserve(review_.against.size());
     for (const CommandError& problem : review_.against) against.push_back(problem.message);
     for (const std::string& problem : against) {
       invocation_.out() << "Problem: " << PrintableText(problem) << "\n";
@@ -319,6 +320,7 @@ class PointsRestoreRun {
 
   void Report() {
     std::vector<std::string> names;
+    names.reserve(selection_.databases.size());
     for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
     invocation_.Report("Restored " + FormatCount(names.size(), "database") + " with " +
                            FormatCount(review_.archives.size(), "shard") + " (" +

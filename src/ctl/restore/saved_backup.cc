@@ -67,6 +67,11 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
   }
   auto names = backup::ListManifests(files, choices.directory);
   if (!names) return tl::unexpected(names.error());
+  // A manifest that is not named by its time, such as a copy, must not pass for the newest.
+  std::ranges::stable_partition(*names, [](const std::string& name) {
+    constexpr std::size_t kDateDigits = 8;
+    return name.find_first_not_of("0123456789") != kDateDigits || name[kDateDigits] != 'T';
+  });
   if (!chosen.empty()) {
     const auto found = std::ranges::find(*names, chosen);
     if (found == names->end()) return Fail(ErrorCode::kNotFound, path + " does not exist");

@@ -23,7 +23,7 @@ namespace almanac::model {
 /// effect too, but against a state that another command may have changed since.
 [[nodiscard]] inline bool SenderLacks(const Draft& draft, const EntryContext& entry,
                                       Permission permission, std::string_view database) {
-  if (!IsSentBy(draft, entry, OriginKind::kUser)) return false;
+  if (!entry.origin || !IsSentBy(draft, entry, OriginKind::kUser)) return false;
   const User* user = draft.state.users.Find(entry.origin->name);
   return user != nullptr &&
          (HeldOn(draft.internal.access, *user, database) & BitOf(permission)) == 0;
