@@ -12,8 +12,9 @@ namespace almanac::server::placement {
 
 std::optional<std::uint64_t> ParseCapacity(std::string_view text) {
   double number = 0;
-  const char* end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  const std::string copy(text);
+  const char* end = copy.c_str() + copy.size();
+  const auto [rest, error] = std::from_chars(copy.c_str(), end, number, std::chars_format::fixed);
   if (error != std::errc()) return std::nullopt;
   std::string unit(rest != end && *rest == ' ' ? rest + 1 : rest, end);
   for (char& c : unit) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));

@@ -44,17 +44,14 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings
                                 .bytes = held->second.size_bytes,
                                 .reason = reason});
     };
-    if (is_live && shard.owners->Contains(record.node)) {
-      plan.forget.records.push_back(record);
-    } else if (record.origin == CopyOrigin::kUnfinished && is_listed) {
+    const bool is_owned = is_live && shard.owners->Contains(record.node);
+    const bool awaits_handoff = record.origin == CopyOrigin::kFormerOwner && is_live && !is_owned &&
+                                now.unix_nanos - record.recorded_at <= kLateHandoffMax.count();
+    if (!is_owned && is_listed && record.origin == CopyOrigin::kUnfinished) {
       add(model::TaskKind::kErase, "a job did not finish this copy");
-    } else if (is_live && is_listed) {
+    } else if (!is_owned && is_listed && is_live) {
       if (are_all_up) add(model::TaskKind::kRetire, "a job has left this copy");
-    } else if (record.origin == CopyOrigin::kFormerOwner && is_live) {
-      if (now.unix_nanos - record.recorded_at > kLateHandoffMax.count()) {
-        plan.forget.records.push_back(record);
-      }
-    } else {
+    } else if (!awaits_handoff) {
       plan.forget.records.push_back(record);
     }
   });

@@ -17,9 +17,10 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
                                               std::string(node->state_name()) + "; retry later");
   }
   const bool merges = order.kind == model::JobKind::kRepair;
-  std::set<ShardId> named(order.strays->begin(), order.strays->end());
+  const std::vector<ShardId> asked = order.strays.value_or(std::vector<ShardId>());
+  std::set<ShardId> named(asked.begin(), asked.end());
   for (const UnownedCopy& copy : node->unowned) {
-    if (order.strays->empty() ? !copy.is_stray() : named.erase(copy.shard) == 0) continue;
+    if (asked.empty() ? !copy.is_stray() : named.erase(copy.shard) == 0) continue;
     if (merges && !model::FindShard(*census.cluster, copy.shard)) {
       planned->plan.refusals.push_back(
           {copy.shard, "not in the metadata, so there is nothing to merge it into"});
