@@ -96,6 +96,10 @@ class Network:
     def address(at):
         return "10.99.0.%d" % (at + 1)
 
+    def namespace(self, at):
+        """The path of this place's network namespace."""
+        return "/proc/%d/ns/net" % self.holders[at].pid
+
     def prefix(self, at):
         """What a command that shall run at this place is begun with."""
         return ["nsenter", "-t", str(self.holders[at].pid), "-n", "--"]

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Replays deploy/: each container runs its own command, environment and probe as its own user, in network and mount
-namespaces with a read-only root. A restarted container gets a new IP address. No orchestrator takes part.
+"""Runs the containers of deploy/ from the image, with Podman: each has its own command, environment, probe and user,
+and a read-only root. A restarted container gets a new IP address. No orchestrator takes part.
 """
 import contextlib
 import os
-import shlex
 import shutil
 import ssl
 import subprocess
@@ -17,13 +16,14 @@ import urllib.error
 import urllib.request
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(TESTS, folder) for folder in ("cluster", "chaos", "mission")]
+sys.path[:0] = [os.path.join(TESTS, folder) for folder in ("cluster", "chaos", "image", "mission")]
 
 import harness  # noqa: E402
 import manifests  # noqa: E402
 import network  # noqa: E402
+import podman  # noqa: E402
 import process_cluster as pc  # noqa: E402
-from network_test import enter_namespaces, private_hosts  # noqa: E402
+from network_test import private_hosts  # noqa: E402
 from tls_test import Authority  # noqa: E402
 
 SECRET = "0123456789abcdef0123456789abcdef"
@@ -39,9 +39,7 @@ class Orchestrator:
         self.publish = stack.enter_context(private_hosts())
         self.root = stack.enter_context(tempfile.TemporaryDirectory(prefix="almanac-deploy-", dir="/tmp"))
         self.cluster = stack.enter_context(harness.Cluster(0))
-        os.chmod(self.root, 0o755)
-        for program in ("influxd-meta", "influxd-ctl"):
-            shutil.copy(os.path.join(harness.BIN, program), self.root)
+        self.podman = stack.enter_context(podman.with_image())
         self.places = {}
         self.nodes = {}
         for container in containers:
@@ -60,21 +58,17 @@ class Orchestrator:
         os.chown(path, user, group)
         os.chmod(path, mode)
 
-    def inside(self, container, command):
-        """`command` as the container would run it."""
-        steps = [["mount", "-t", "tmpfs", "-o", "mode=755", "none", top] for top in ("/var/lib", "/run")]
-        steps += [["mkdir", "-p", container.volume_path],
-                  ["mount", "--bind", self.volume(container), container.volume_path]]
+    def run_command(self, container):
+        options = ["--user=%d:%d" % (container.user, container.user), "--entrypoint=" + container.command[0],
+                   "--volume=%s:%s" % (self.volume(container), container.volume_path)]
         for path, secret in container.secret_mounts.items():
-            steps += [["install", "-D", "-m", "0440", "-g", str(container.user), source, os.path.join(path, key)]
-                      for key, source in self.secret_files[secret].items()]
-        steps.append(["mount", "-o", "remount,bind,ro", "/"])
-        user = str(container.user)
-        steps.append(["exec", "setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--no-new-privs",
-                      "env", "-i", *("%s=%s" % pair for pair in container.environment.items()),
-                      command[0].replace("/usr/bin", self.root), *command[1:]])
-        return [*self.network.prefix(self.places[container.name]), "unshare", "--mount", "sh", "-c",
-                " && ".join(shlex.join(step) for step in steps)]
+            folder = tempfile.mkdtemp(dir=self.root)
+            os.chmod(folder, 0o755)
+            for key, source in self.secret_files[secret].items():
+                network.run("install", "-m", "0440", "-g", str(container.user), source, os.path.join(folder, key))
+            options.append("--volume=%s:%s:ro" % (folder, path))
+        return self.podman.run_command(container.name, container.command[1:], environment=container.environment,
+                                       namespace=self.network.namespace(self.places[container.name]), options=options)
 
     def update_dns(self):
         self.publish([(self.network.address(self.places[c.name]), name)
@@ -85,10 +79,10 @@ class Orchestrator:
         self.update_dns()
         node = self.nodes[container.name]
         with open(node.log, "ab") as log:
-            node.process = subprocess.Popen(self.inside(container, container.command), stdout=log, stderr=log)
+            node.process = subprocess.Popen(self.run_command(container), stdout=log, stderr=log)
 
     def execute(self, container, command):
-        return subprocess.run(self.inside(container, command), capture_output=True, text=True, timeout=60, check=False)
+        return self.podman.execute(container.name, *command)
 
     def passes(self, container, probe):
         if not self.nodes[container.name].alive():
@@ -197,7 +191,6 @@ class Objects(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if why_not := enter_namespaces():
-        print("skipped: no namespaces: " + why_not)
-        sys.exit(77)
-    harness.main()
+    if "Objects" in sys.argv:
+        harness.main()
+    podman.main()

@@ -14,12 +14,12 @@ add_test(NAME installed_test
                  ${bundled})
 set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240 PROCESSORS 2)
 
-# almanac_package_test(NAME LABELS TIMEOUT SCRIPT [ARGUMENT...])
+# almanac_package_test(NAME LABELS TIMEOUT SCRIPT [ARGUMENT...]): for a test that builds the packages.
 function(almanac_package_test name labels timeout script)
   add_test(NAME ${name}
            COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN} --bin $<TARGET_FILE_DIR:influxd-meta>
                    --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
-                   ${bundled})
+                   ${CMAKE_BINARY_DIR}/bundle/libalmanac.a ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
 endfunction()
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds Debian packages and installs them with the real dpkg into a scratch root."""
 import os
+import platform
+import shutil
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,19 +11,37 @@ from pathlib import Path
 CONFIG = "etc/influxdb/influxdb-meta.conf"
 
 
-def run(*command: str | Path, environment: Mapping[str, str] | None = None) -> str:
+def run(*command: str | Path, environment: Mapping[str, str] | None = None, timeout: float = 1100) -> str:
     done = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL, env=environment,
-                          timeout=1100, check=False)
+                          timeout=timeout, check=False)
     if done.returncode != 0:
         raise AssertionError(f"{' '.join(map(str, command))}\n{done.stdout[-4000:]}{done.stderr[-4000:]}")
     return done.stdout
 
 
-def build_almanac(bin_dir: str, folder: Path) -> list[Path]:
-    """The server's and the tool's packages. A scratch root has no libraries, so their dependencies are not computed."""
+def why_no_system(*programs: str) -> str:
+    """Why this machine cannot make an empty Debian and use `programs` on it; empty if it can."""
+    if os.geteuid() != 0:
+        return "it needs root"
+    if platform.freedesktop_os_release().get("ID") != "debian":
+        return "the packages must be built on Debian"
+    missing = [program for program in ("debootstrap", *programs) if not shutil.which(program)]
+    return f"{', '.join(missing)} not found; run scripts/setup test-all" if missing else ""
+
+
+def base_archive() -> str:
+    """An empty Debian of this machine's release, whose libraries the programs were linked with."""
+    script = Path(__file__).resolve().parents[2] / "scripts/base_root"
+    return run(script, platform.freedesktop_os_release()["VERSION_CODENAME"]).strip()
+
+
+def build_almanac(bin_dir: str, folder: Path, with_dependencies: bool = False) -> list[Path]:
+    """The server's and the tool's packages. Computing their dependencies takes seconds, and a `Root` ignores them."""
+    computed = "ON" if with_dependencies else "OFF"
     run("cpack", "--config", Path(bin_dir).parent / "CPackConfig.cmake", "-B", folder,
         "-D", "CPACK_COMPONENTS_ALL=server;tool", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=gzip",
-        "-D", "CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS=OFF", "-D", "CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS=OFF")
+        "-D", f"CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS={computed}",
+        "-D", f"CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS={computed}")
     return sorted(folder.glob("almanac-*.deb"))
 
 
