@@ -74,6 +74,11 @@ struct ShardsConfig {
   std::uint64_t concurrent_shards = 64;
   std::uint64_t merge_read_rate = 0;         ///< Bytes per second; zero is unlimited.
   std::uint64_t merge_write_rate = 100'000;  ///< Values per second; zero is unlimited.
+  std::uint64_t capacity_percent = 85;       ///< Of a node's declared capacity that plans may fill.
+  /// How often the replicas of a shard that takes writes are compared. Zero: no verification.
+  Duration verify_interval = std::chrono::hours(1);
+  std::uint64_t verify_rate = 16 * 1024 * 1024;  ///< Bytes per second; zero is unlimited.
+  bool auto_repair = false;
   std::string debug_user;
   std::string debug_password;
 };

@@ -12,6 +12,7 @@ almanac_library(model
     shard_owners.cc index/shard_page.cc index/shard_table.cc
     events/describe_databases.cc events/describe_jobs.cc events/describe_nodes.cc events/describe_shards.cc events/describe_users.cc
     events/event.cc events/event_history.cc events/record.cc
+    observations.cc apply/apply_observations.cc events/describe_observations.cc
     restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)

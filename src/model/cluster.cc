@@ -7,6 +7,7 @@
 
 #include "model/copy_records.h"
 #include "model/events/event_history.h"
+#include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
 #include "model/shard_jobs.h"
@@ -58,6 +59,7 @@ Digest Cluster::full_digest() const {
   if (state.placement) builder.Add("placement").Add(StateDigest(*state.placement));
   if (state.copy_records) builder.Add("copies").Add(state.copy_records->by_copy.summary().Finish());
   if (state.restores) builder.Add("restores").Add(StateDigest(*state.restores));
+  if (state.observations) builder.Add("observations").Add(StateDigest(*state.observations));
   if (!state.access.empty()) {
     builder.Add("access").Add(state.access.accounts.digest()).Add(state.access.roles.digest());
   }

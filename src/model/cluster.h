@@ -29,6 +29,7 @@ namespace almanac::model {
 
 class EventHistory;
 struct CopyRecords;
+struct Observations;
 struct Placement;
 struct Restores;
 struct ShardJobs;
@@ -71,6 +72,8 @@ struct PrivateState {
   std::shared_ptr<const CopyRecords> copy_records = nullptr;
   /// Null before the first restore or complete backup; see RestoresOf().
   std::shared_ptr<const Restores> restores = nullptr;
+  /// Null before the first one; see ObservationsOf().
+  std::shared_ptr<const Observations> observations = nullptr;
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.

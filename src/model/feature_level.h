@@ -19,7 +19,7 @@ enum class FeatureLevel : std::uint32_t {
   kEvents,         ///< Origins in entries, and the history of events.
   kShardJobs,      ///< The commands of shard_commands.h.
   kAccess,         ///< Roles and permissions: ChangeAccess, RestoreAccess.
-  kShardFiles,     ///< Records of copies, refills, deletions by a job, and restores.
+  kShardFiles,     ///< Records of copies, refills, deletions by a job, restores, observations.
   kEnd,
 };
 

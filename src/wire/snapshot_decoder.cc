@@ -75,6 +75,10 @@ class StateBuilder {
         return Decode(field.bytes, &restores_->open.emplace_back());
       case RecordKind::kRestorePlan:
         return TakeRestorePlan(field.bytes);
+      case RecordKind::kObservations:
+        return Decode(field.bytes, &observations_.emplace());
+      case RecordKind::kShardVerdict:
+        return TakeShardVerdict(field.bytes);
       case RecordKind::kLease:
         return TakeLease(field.bytes);
       case RecordKind::kRemovalJob:
@@ -101,6 +105,9 @@ class StateBuilder {
       private_state_->copy_records = std::make_shared<model::CopyRecords>(copy_records_);
     }
     if (restores_) private_state_->restores = std::make_shared<model::Restores>(*restores_);
+    if (observations_) {
+      private_state_->observations = std::make_shared<model::Observations>(*observations_);
+    }
     private_state_->feature_level = level;
     private_state_->removals = model::Ref(std::move(removals_));
     private_state_->leases = model::Ref(std::move(leases_));
@@ -251,6 +258,14 @@ class StateBuilder {
     return {};
   }
 
+  [[nodiscard]] Status TakeShardVerdict(std::string_view bytes) {
+    if (!observations_) return Damaged("verdict before the observations");
+    model::ShardVerdict verdict;
+    if (Status status = Decode(bytes, &verdict); !status) return status;
+    observations_->verdicts.Set(verdict.shard, verdict);
+    return {};
+  }
+
   void CloseShardJob() {
     if (shard_jobs_ && shard_job_) shard_jobs_->jobs.emplace_back(std::move(*shard_job_));
     shard_job_.reset();
@@ -310,6 +325,7 @@ class StateBuilder {
   model::EventHistory events_;
   model::CopyRecords copy_records_;
   std::optional<model::Restores> restores_;
+  std::optional<model::Observations> observations_;
   std::optional<model::Placement> placement_;
   std::optional<model::ShardJobs> shard_jobs_;
   std::optional<model::ShardJob> shard_job_;  ///< The job that the next tasks belong to.

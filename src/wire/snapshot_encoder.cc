@@ -106,6 +106,13 @@ void WriteRestores(const model::Restores& restores, RecordWriter& writer) {
   }
 }
 
+void WriteObservations(const model::Observations& observations, RecordWriter& writer) {
+  writer.Write(RecordKind::kObservations, [&](auto& out) { EncodeMessage(observations, out); });
+  observations.verdicts.ForEach([&](ShardId, const model::ShardVerdict& verdict) {
+    writer.Write(RecordKind::kShardVerdict, [&](auto& out) { EncodeMessage(verdict, out); });
+  });
+}
+
 PrivateStateMessage MessageOf(const model::PrivateState& state) {
   return {state.group_id, state.cluster_time, state.next_raft_id, state.members->members,
           state.meta_node_order};
@@ -136,6 +143,7 @@ Status EncodeSnapshot(const model::Cluster& cluster, const SnapshotSink& sink) {
   }
   WriteShardJobs(cluster.private_state(), writer);
   if (const auto& restores = cluster.private_state().restores) WriteRestores(*restores, writer);
+  if (const auto& seen = cluster.private_state().observations) WriteObservations(*seen, writer);
   for (const model::RemovalJob& job : cluster.private_state().removals->jobs) {
     writer.Write(RecordKind::kRemovalJob, [&](auto& out) { EncodeMessage(job, out); });
   }

@@ -16,6 +16,7 @@
 #include "model/apply/rejections.h"
 #include "model/apply/restored_databases.h"
 #include "model/apply/retention_rules.h"
+#include "model/observations.h"
 
 namespace almanac::model {
 namespace {
@@ -93,6 +94,13 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry)
     return AddRestoredDatabases(draft, *command.state);
   }
   const Users users_before = draft.state.users;
+  DropConditions(draft, [&](const NotedCondition& noted) {
+    const auto address_in = [&](const PublicState& state) {
+      const auto found = std::ranges::find(state.data_nodes->nodes, noted.node, &Node::id);
+      return found == state.data_nodes->nodes.end() ? "" : found->tcp_address;
+    };
+    return address_in(draft.state) != address_in(*command.state);
+  });
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.

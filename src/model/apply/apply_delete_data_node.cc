@@ -117,6 +117,7 @@ Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext&
   draft.state.data_nodes = Ref<NodeList>(std::move(next));
   DropNodeMarks(draft, command.id);
   DropCopyRecords(draft, command.id);
+  DropConditions(draft, command.id);
 
   std::optional<ShardId> left_orphan;
   draft.TransformShardGroups(

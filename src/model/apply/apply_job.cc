@@ -232,6 +232,9 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
     if (Outcome changed = ApplyTo(draft, *command.owners, entry); !changed.ok()) return changed;
   }
   RecordCopiesOf(draft, *job, task, command, entry);
+  if (task.kind == TaskKind::kRepair && command.result == TaskResult::kDone) {
+    DropVerdict(draft, task.shard);
+  }
   task.step = command.to;
   task.result = command.result;
   task.detail = ClippedJobText(command.detail);

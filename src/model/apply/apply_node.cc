@@ -179,6 +179,7 @@ Outcome ApplyTo(Draft& draft, const UpdateDataNode& command, const EntryContext&
     return Rejected(text::kNodeNotFound);
   }
   DropCopyRecords(draft, command.id);  // Another process, with any files, takes over the id.
+  DropConditions(draft, command.id);
   return {};
 }
 

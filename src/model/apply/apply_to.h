@@ -8,6 +8,7 @@
 // doesn't matter.
 #pragma once
 
+#include <functional>
 #include "model/apply/draft.h"
 #include "model/commands.h"
 #include "model/entry_context.h"
@@ -59,6 +60,15 @@ void RecordCopy(Draft& draft, ShardId shard, NodeId node, CopyOrigin origin,
                 const EntryContext& entry);
 void DropCopyRecord(Draft& draft, ShardId shard, NodeId node);
 void DropCopyRecords(Draft& draft, NodeId node);
+
+// apply_observations.cc
+struct NotedCondition;
+Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext& entry);
+void DropVerdict(Draft& draft, ShardId shard);
+void DropConditions(Draft& draft, NodeId node);
+void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&)>& is_dropped);
 
 // apply_restore.cc
 Outcome ApplyTo(Draft& draft, const BeginRestore& command, const EntryContext& entry);

@@ -65,7 +65,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore>;
+               HoldRestore, RecordVerdicts>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -126,6 +126,10 @@ void Describe(EventScope& scope, const BeginRestore& command);
 void Describe(EventScope& scope, const FinishRestore& command);
 void Describe(EventScope& scope, const AbortRestore& command);
 void Describe(EventScope& scope, const RecordBackup& command);
+
+// describe_observations.cc
+void Describe(EventScope& scope, const NoteNode& command);
+void Describe(EventScope& scope, const NoteLeader& command);
 
 template <typename T>
 concept DescribedCommand =

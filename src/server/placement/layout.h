@@ -36,6 +36,7 @@ struct Replica {
   NodeIndex node = kNoNode;
   /// Nothing: the node does not list the shard, which was never written or failed to open.
   std::optional<std::uint64_t> bytes = {};
+  bool is_incomplete = false;  ///< It lacks values that another replica has.
 };
 
 struct Shard {
@@ -46,6 +47,7 @@ struct Shard {
   bool is_expendable = false;         ///< Losing its last replica is no refusal (`_internal`).
   std::uint64_t job = 0;              ///< An unfinished job that works on it; 0: none.
   NodeIndex job_waits_for = kNoNode;  ///< A node that is down, and without which `job` cannot end.
+  bool is_uncompared = false;         ///< `heal` could not compare its replicas in time.
 };
 
 struct Layout {

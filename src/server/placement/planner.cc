@@ -260,6 +260,18 @@ std::string WhyNotMove(const Board& board, ShardIndex shard, NodeIndex from, Nod
   return "";
 }
 
+/// Empty if the shard needs no repair.
+std::string WhyRepair(const Layout& layout, const Shard& shard) {
+  if (const NodeIndex empty = EmptyOwner(layout, shard); empty != kNoNode) {
+    return layout.nodes[empty].address + " owns it, but has no copy";
+  }
+  const auto incomplete = std::ranges::find_if(shard.owners, &Replica::is_incomplete);
+  if (incomplete != shard.owners.end()) {
+    return "the replica on " + layout.nodes[incomplete->node].address + " is incomplete";
+  }
+  return shard.is_uncompared ? "its replicas have not been compared yet" : "";
+}
+
 }  // namespace
 
 Plan PlanRebalance(const Layout& layout) {
@@ -289,11 +301,11 @@ Plan PlanHeal(const Layout& layout) {
     const Shard& planned = layout.shards[shard];
     if (!EvictAll(planned, shard, lost, &planning)) continue;
     const bool is_short = planning.board().owners(shard).size() < planning.Wanted(shard);
-    const NodeIndex empty = EmptyOwner(layout, planned);
-    if ((!is_short && empty == kNoNode) || !planning.Admit(shard)) continue;
+    std::string flaw = WhyRepair(layout, planned);
+    if ((!is_short && flaw.empty()) || !planning.Admit(shard)) continue;
     planning.Fill(shard);
-    if (empty != kNoNode && planning.DownOwner(shard) == kNoNode) {
-      planning.Repair(shard, layout.nodes[empty].address + " owns it, but has no copy");
+    if (!flaw.empty() && planning.DownOwner(shard) == kNoNode) {
+      planning.Repair(shard, std::move(flaw));
     }
   }
   planning.WarnOfTooFewNodes();

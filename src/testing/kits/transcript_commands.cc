@@ -9,6 +9,7 @@
 #include <string>
 
 #include "model/copy_records.h"
+#include "model/observations.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::model::transcript {
@@ -177,6 +178,22 @@ void Read(Line& l, ForgetCopies& c) {
   c.records.push_back({ShardId(l.Number("shard")), NodeId(l.Number("node")),
                        ParseEnum<CopyOrigin>(l.Text("origin")), l.Time("at")});
 }
+/// One verdict for each shard=ID.
+void Read(Line& l, RecordVerdicts& c) {
+  ShardVerdict verdict{.listings = l.NumberOr("listings", 0),
+                       .problem = l.MaybeText("problem").value_or("")};
+  for (const NodeId node : ReadNodes(l, "incomplete")) verdict.incomplete.push_back({node, 1});
+  for (const std::string& id : l.Texts("shard")) {
+    verdict.shard = ShardId(ParseNumber(id));
+    c.verdicts.push_back(verdict);
+  }
+  for (const std::string& id : l.Texts("forget")) c.forgotten.emplace_back(ParseNumber(id));
+}
+void Read(Line& l, NoteNode& c) {
+  c = {NodeId(l.Number("node")), ParseEnum<NodeCondition>(l.Text("condition")), l.Flag("holds"),
+       l.MaybeText("cause").value_or("")};
+}
+void Read(Line& l, NoteLeader& c) { c = {RaftId(l.Number("leader"))}; }
 void Read(Line& l, RefillReplica& c) {
   c = {JobId(l.Number("job")), l.Number("task"), NodeId(l.Number("from")), NodeId(l.Number("to"))};
 }

@@ -9,6 +9,7 @@
 #include "testing/kits/transcript_text.h"
 
 #include "model/copy_records.h"
+#include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
 #include "model/shard_jobs.h"
@@ -223,6 +224,14 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
     lines.push_back("copy" + Shown("shard", record.shard.value()) +
                     Shown("node", record.node.value()) +
                     Shown("origin", std::string(Name(record.origin))));
+  });
+  for (const NotedCondition& noted : ObservationsOf(cluster).conditions) {
+    lines.push_back(std::string(Name(noted.condition)) + Shown("node", noted.node.value()));
+  }
+  ObservationsOf(cluster).verdicts.ForEach([&](ShardId shard, const ShardVerdict& verdict) {
+    std::string line = "verdict" + Shown("shard", shard.value()) + Shown("of", verdict.listings);
+    for (const auto& copy : verdict.incomplete) line += Shown("incomplete", copy.node.value());
+    lines.push_back(line + (verdict.problem.empty() ? "" : Shown("problem", verdict.problem)));
   });
   const Restores& restores = RestoresOf(cluster);
   if (restores.last_complete_backup != 0) {

@@ -19,6 +19,7 @@
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/event_layouts.h"
+#include "wire/schema/observation_layouts.h"
 #include "wire/schema/restore_layouts.h"
 #include "wire/schema/shard_job_layouts.h"
 
@@ -50,6 +51,8 @@ enum class RecordKind : std::uint32_t {
   kRestores = 50,
   kOpenRestore = 51,
   kRestorePlan = 52,
+  kObservations = 55,
+  kShardVerdict = 56,
 };
 
 template <>

@@ -1,0 +1,87 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands of observation_commands.h. Only they create observations, so entries below the level
+// kShardFiles replay unchanged.
+//
+// Layer: model.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "model/apply/apply_to.h"
+#include "model/events/event.h"
+#include "model/observations.h"
+
+namespace almanac::model {
+namespace {
+
+void StoreObservations(Draft& draft, Observations observations) {
+  draft.internal.observations = std::make_shared<const Observations>(std::move(observations));
+}
+
+}  // namespace
+
+void DropVerdict(Draft& draft, ShardId shard) {
+  if (ObservationsOf(draft.internal).verdicts.Find(shard) == nullptr) return;
+  Observations observations = ObservationsOf(draft.internal);
+  observations.verdicts.Erase(shard);
+  StoreObservations(draft, std::move(observations));
+}
+
+void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&)>& is_dropped) {
+  Observations observations = ObservationsOf(draft.internal);
+  if (std::erase_if(observations.conditions, is_dropped) > 0) {
+    StoreObservations(draft, std::move(observations));
+  }
+}
+
+void DropConditions(Draft& draft, NodeId node) {
+  DropConditions(draft, [node](const NotedCondition& noted) { return noted.node == node; });
+}
+
+Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext&) {
+  Observations observations = ObservationsOf(draft.internal);
+  for (const ShardId shard : command.forgotten) observations.verdicts.Erase(shard);
+  for (ShardVerdict verdict : command.verdicts) {
+    const ShardId shard = verdict.shard;
+    if (observations.verdicts.size() >= kVerdictsMax &&
+        observations.verdicts.Find(shard) == nullptr) {
+      continue;
+    }
+    verdict.problem = EventText(verdict.problem);
+    observations.verdicts.Set(shard, std::move(verdict));
+  }
+  StoreObservations(draft, std::move(observations));
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry) {
+  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
+  if (std::ranges::find(nodes, command.node, &Node::id) == nodes.end()) {
+    return Rejected("node not found");
+  }
+  if (command.condition != NodeCondition::kDown && command.condition != NodeCondition::kFull) {
+    return Rejected("unknown condition");
+  }
+  if (!command.holds) {
+    DropConditions(draft, [&](const NotedCondition& noted) {
+      return noted.node == command.node && noted.condition == command.condition;
+    });
+  } else if (!ObservationsOf(draft.internal).Has(command.node, command.condition)) {
+    Observations observations = ObservationsOf(draft.internal);
+    observations.conditions.push_back({command.node, command.condition, entry.wall_now.unix_nanos});
+    std::ranges::sort(observations.conditions);
+    StoreObservations(draft, std::move(observations));
+  }
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext&) {
+  Observations observations = ObservationsOf(draft.internal);
+  observations.leader = command.leader;
+  StoreObservations(draft, std::move(observations));
+  return {};
+}
+
+}  // namespace almanac::model

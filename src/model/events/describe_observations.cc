@@ -1,0 +1,39 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Events of what the leader observes.
+//
+// Layer: model.
+#include <algorithm>
+#include <string>
+
+#include "model/events/describe.h"
+#include "model/observations.h"
+
+namespace almanac::model {
+
+void Describe(EventScope& scope, const NoteNode& command) {
+  if (ObservationsOf(scope.before).Has(command.node, command.condition) == command.holds) return;
+  const std::vector<Node>& nodes = scope.after.state.data_nodes->nodes;
+  const std::string& address = std::ranges::find(nodes, command.node, &Node::id)->tcp_address;
+  if (command.condition == NodeCondition::kDown) {
+    scope.Add(command.holds ? "data-node.down" : "data-node.up", "", address, command.cause);
+  } else {
+    scope.Add(command.holds ? "data-node.full" : "data-node.has-space", "", address, command.cause);
+  }
+}
+
+void Describe(EventScope& scope, const NoteLeader& command) {
+  const RaftId before = ObservationsOf(scope.before).leader;
+  if (before == command.leader) return;
+  const std::vector<Member>& members = scope.after.internal.members->members;
+  const auto named = [&](RaftId id) {
+    const auto found = std::ranges::find(members, id, &Member::raft_id);
+    return found == members.end() ? "member " + std::to_string(id.value()) : found->http_address;
+  };
+  // The founder is only assumed to have led.
+  const bool knows_before = scope.before.private_state().observations != nullptr;
+  scope.Add("leader.elect", "", named(command.leader), knows_before ? "was " + named(before) : "");
+}
+
+}  // namespace almanac::model

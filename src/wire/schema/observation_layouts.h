@@ -1,0 +1,74 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Field tables for observations, in commands and in snapshots.
+//
+// Layer: wire, private to the codecs.
+#pragma once
+
+#include <tuple>
+
+#include "model/observations.h"
+#include "wire/protobuf/layout.h"
+
+namespace almanac::wire {
+
+template <>
+struct Value<model::NodeCondition> : Varint<model::NodeCondition> {};
+
+template <>
+struct Layout<model::IncompleteCopy> {
+  using T = model::IncompleteCopy;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "missing", &T::missing)};
+};
+
+template <>
+struct Layout<model::ShardVerdict> {
+  using T = model::ShardVerdict;
+  static constexpr auto kRows = std::tuple{Required(1, "shard", &T::shard),
+                                           Required(2, "listings", &T::listings),
+                                           Required(3, "compared_at", &T::compared_at),
+                                           Repeated(4, "incomplete", &T::incomplete),
+                                           Required(5, "conflicts", &T::conflicts),
+                                           Required(6, "problem", &T::problem)};
+};
+
+template <>
+struct Layout<model::RecordVerdicts> {
+  using T = model::RecordVerdicts;
+  static constexpr auto kRows =
+      std::tuple{Repeated(1, "verdicts", &T::verdicts), Repeated(2, "forgotten", &T::forgotten)};
+};
+
+template <>
+struct Layout<model::NoteNode> {
+  using T = model::NoteNode;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "condition", &T::condition),
+                 Required(3, "holds", &T::holds), Required(4, "cause", &T::cause)};
+};
+
+template <>
+struct Layout<model::NoteLeader> {
+  using T = model::NoteLeader;
+  static constexpr auto kRows = std::tuple{Required(1, "leader", &T::leader)};
+};
+
+template <>
+struct Layout<model::NotedCondition> {
+  using T = model::NotedCondition;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "condition", &T::condition),
+                 Required(3, "since", &T::since)};
+};
+
+/// In a snapshot, the verdicts are records of their own.
+template <>
+struct Layout<model::Observations> {
+  using T = model::Observations;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "leader", &T::leader), Repeated(2, "conditions", &T::conditions)};
+};
+
+}  // namespace almanac::wire
