@@ -39,6 +39,24 @@ std::string CensusCell(const boost::json::object& object, std::string_view key) 
   return text.empty() ? "-" : text;
 }
 
+/// What verification has found in one shard of /shard-health.
+std::string FindingLines(const boost::json::object& shard) {
+  std::string lines;
+  const auto add = [&](const std::string& text) {
+    lines += PrintableText("Shard " + CensusCell(shard, "id") + ": " + text) + "\n";
+  };
+  if (const std::string nodes = CensusCell(shard, "incomplete"); nodes != "-") {
+    add("incomplete on " + nodes);
+  }
+  if (const std::uint64_t conflicts = http::JsonNumber(shard, "conflicts"); conflicts > 0) {
+    add("the replicas differ in " + std::to_string(conflicts) + " of its values");
+  }
+  if (const std::string problem = http::JsonText(shard, "problem"); !problem.empty()) {
+    add("cannot be compared: " + problem);
+  }
+  return lines;
+}
+
 /// The response to GET `path`, whose member `list` is an array of objects.
 tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation,
                                                           const std::string& path,
@@ -99,17 +117,20 @@ CommandResult ShowShardFaults(Invocation& invocation) {
   invocation.SetAnswer(boost::json::serialize(*health));
   std::vector<TableRow> rows = {{"ID", "Database", "Retention Policy", "Health", "Desired Replicas",
                                  "Replicas", "Down", "Missing"}};
+  std::string findings;
   for (const boost::json::value& shard : health->at("shards").get_array()) {
     TableRow& row = rows.emplace_back();
     for (const char* key : {"id", "database", "retention-policy", "health", "wanted", "replicas",
                             "down", "missing"}) {
       row.push_back(CensusCell(shard.get_object(), key));
     }
+    findings += FindingLines(shard.get_object());
   }
   std::ostream& out = invocation.out();
   out << "Shards\n==========\n";
   PrintSpaceTable(rows, out);
-  out << "\nOf " << http::JsonNumber(*health, "total") << " shards:";
+  out << (findings.empty() ? "" : "\n") << findings << "\nOf " << http::JsonNumber(*health, "total")
+      << " shards:";
   std::uint64_t faults = 0;
   const char* separator = " ";
   for (const char* kind : {"under-replicated", "unavailable", "ownerless"}) {

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "model/lookups.h"
+#include "model/observations.h"
 #include "model/placement.h"
+#include "server/announcements/secret_marks.h"
 
 namespace almanac::server {
 namespace {
@@ -38,24 +40,14 @@ Duration ListingLife(const CensusReport& report) {
              : kListingLifeWithFaults;
 }
 
-void FillListing(const std::map<ShardId, datanode::HeldShard>& listed, const ShardListing* previous,
-                 Instant now, ShardListing* out) {
-  out->copies.reserve(listed.size());
-  for (const auto& [shard, held] : listed) {
-    const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
-    out->copies.push_back({shard, held.size_bytes, !held.error.empty(),
-                           before == nullptr ? now : before->seen_since});
-    out->bytes += held.size_bytes;
-  }
-}
-
 /// Whether TallyShards() would count the same for both.
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
-    return x.node.id == y.node.id && x.listing == y.listing &&
-           (x.state == DataNodeState::kDown) == (y.state == DataNodeState::kDown);
+    return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
+           x.problem.empty() == y.problem.empty();
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
+         a.cluster->private_state().observations == b.cluster->private_state().observations &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
 }
 
@@ -126,7 +118,8 @@ void Census::AskNodes(Scope scope) {
   const Instant began = env_.clock.Now();
   std::vector<ContactPtr> asked;
   std::unique_lock lock(mutex_);
-  const Instant stale_before = scope == Scope::kEverything ? began : began - ListingLife(*report_);
+  const bool lists_all = is_hurried_.exchange(false) || scope == Scope::kEverything;
+  const Instant stale_before = lists_all ? began : began - ListingLife(*report_);
   std::map<NodeId, ContactPtr> current;
   for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
     ContactPtr contact = contacts_[node.id];
@@ -135,7 +128,8 @@ void Census::AskNodes(Scope scope) {
       contact->address = node.tcp_address;
     }
     current[node.id] = contact;
-    const bool is_known = contact->last_contact || env_.announcements.Find(node.tcp_address);
+    const bool is_known = contact->last_contact || env_.announcements.Find(node.tcp_address) ||
+                          env_.announcements.Find(RefusalMark(node.tcp_address).tcp_address);
     if (scope == Scope::kDue && !is_known) continue;
     if (!contact->is_pinging) {
       contact->is_pinging =
@@ -166,6 +160,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->has_responded = pinged.has_value();
   if (pinged) {
     contact->last_contact = env_.clock.WallNow();
+    if (was_down) contact->returned_at = listing->asked_at;
   } else {
     contact->problem = pinged.error().message;
   }
@@ -175,7 +170,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
     contact->problem.clear();
     lock.unlock();
     const auto listed = env_.rpc.ListShards(contact->address);
-    if (listed) FillListing(*listed, previous.get(), env_.clock.Now(), listing.get());
+    if (listed) listing->Fill(*listed, previous.get(), env_.clock.Now());
     lock.lock();
     contact->listing_since.reset();
     if (listed) {
@@ -207,6 +202,7 @@ DataNodeReport Census::Describe(const model::Node& node) {
   }
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
+  out.returned_at = contact.returned_at;
   out.listing = contact.listing;
   return out;
 }
@@ -231,11 +227,15 @@ void Census::Publish() {
         FindUnownedCopies(*next.cluster, node.node.id, *node.listing, env_.clock.WallNow());
   }
   tally_took_ = env_.clock.Now() - began;
+  const std::vector<Announcement> announced = env_.announcements.All();
   for (DataNodeReport& node : next.nodes) {
     const auto owned = next.shards->owned.find(node.node.id);
     if (owned != next.shards->owned.end()) node.shard_count = owned->second;
     const model::NodeMarks& marks = model::PlacementOf(*next.cluster).MarksOf(node.node.id);
     node.is_draining = marks.is_draining;
+    node.is_refused = SecretUseOf(node.node.tcp_address, announced) == SecretUse::kRefused;
+    node.is_full =
+        model::ObservationsOf(*next.cluster).Has(node.node.id, model::NodeCondition::kFull);
     for (const model::NodeLabel& label : marks.labels) node.labels[label.key] = label.value;
   }
   auto published = std::make_shared<const CensusReport>(std::move(next));

@@ -39,8 +39,8 @@ struct CensusEnvironment {
   std::function<bool(const CensusReport&)> on_round = nullptr;
 };
 
-/// Thread-safe. Background rounds contact only nodes that have announced themselves or have
-/// responded before, because any user can register any address.
+/// Thread-safe. Background rounds contact only nodes that have announced themselves, even
+/// in vain, or have responded before, because any user can register any address.
 class Census {
  public:
   explicit Census(CensusEnvironment environment);
@@ -53,6 +53,9 @@ class Census {
   /// Asks every data node now. Blocks for a few seconds if one is slow, so call it on a worker.
   /// Simultaneous callers share a round. kClosed after Stop().
   [[nodiscard]] Result<std::shared_ptr<const CensusReport>> Refresh();
+
+  /// Makes the next background round list the shards of every node that it contacts.
+  void Hurry() { is_hurried_ = true; }
 
   /// Starts a background round if one is due. Cheap; call it a few times a second.
   void Tick();
@@ -70,6 +73,7 @@ class Census {
     std::string problem;
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
+    std::optional<Instant> returned_at;
     std::shared_ptr<const ShardListing> listing;
   };
   using ContactPtr = std::shared_ptr<Contact>;
@@ -85,6 +89,7 @@ class Census {
 
   const CensusEnvironment env_;
   std::atomic<bool> is_stopped_{false};
+  std::atomic<bool> is_hurried_{false};
   /// Instant::max() while a background round is queued or running.
   std::atomic<Instant> next_round_{Instant::min()};
 

@@ -9,6 +9,7 @@
 
 #include "base/numbers.h"
 #include "model/lookups.h"
+#include "model/observations.h"
 
 namespace almanac::server {
 namespace {
@@ -46,7 +47,58 @@ std::optional<NodeId> LargestHolder(const CensusReport& report, ShardId shard) {
   return holder;
 }
 
+/// A finding stands until the next comparison or repair; a clean verdict only until a change.
+void ApplyVerdict(const CensusReport& report, const model::Shard& shard, bool is_listed,
+                  ShardStanding* out) {
+  out->is_replicated = out->replicas.size() + out->down.size() + out->missing.size() > 1;
+  if (!out->is_replicated || !report.cluster) return;
+  const model::ShardVerdict* verdict =
+      model::ObservationsOf(*report.cluster).verdicts.Find(shard.id);
+  const std::optional<std::uint64_t> listings = report.ListingsOf(shard);
+  if (verdict == nullptr) {
+    out->is_verified = listings && !is_listed && out->missing.empty();
+    return;
+  }
+  out->is_verified = verdict->is_clean() && listings == verdict->listings;
+  out->conflicts = verdict->conflicts;
+  out->problem = verdict->problem;
+  for (const model::IncompleteCopy& copy : verdict->incomplete) {
+    if (std::erase(out->replicas, copy.node) > 0) out->incomplete.push_back(copy.node);
+  }
+}
+
+void CountStanding(const ShardStanding& standing, ShardTally* tally) {
+  ++tally->total;
+  if (standing.is_doubtful) ++tally->doubtful;
+  if (standing.is_replicated) ++tally->replicated;
+  if (standing.is_verified) ++tally->verified;
+  if (!standing.incomplete.empty()) ++tally->incomplete;
+  if (standing.conflicts > 0) ++tally->conflicting;
+  if (!standing.problem.empty()) ++tally->incomparable;
+  if (standing.health == ShardHealth::kUnderReplicated) ++tally->under_replicated;
+  if (standing.health == ShardHealth::kUnavailable) ++tally->unavailable;
+  const std::size_t replicas = standing.replicas.size();
+  tally->fewest_replicas = std::min(tally->fewest_replicas.value_or(replicas), replicas);
+  for (const auto* owners :
+       {&standing.replicas, &standing.down, &standing.missing, &standing.incomplete}) {
+    for (const NodeId owner : *owners) ++tally->owned[owner];
+  }
+}
+
 }  // namespace
+
+void ShardListing::Fill(const std::map<ShardId, datanode::HeldShard>& listed,
+                        const ShardListing* previous, Instant now) {
+  copies.reserve(listed.size());
+  for (const auto& [shard, held] : listed) {
+    const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
+    const Digest version =
+        DigestBuilder().Add(held.size_bytes).Add(held.last_modified).Add(held.error).Finish();
+    copies.push_back({shard, held.size_bytes, !held.error.empty(),
+                      before == nullptr ? now : before->seen_since, version.value});
+    bytes += held.size_bytes;
+  }
+}
 
 const ListedCopy* ShardListing::Find(ShardId shard) const {
   const auto found = std::ranges::lower_bound(copies, shard, {}, &ListedCopy::shard);
@@ -55,6 +107,8 @@ const ListedCopy* ShardListing::Find(ShardId shard) const {
 
 std::string_view DataNodeReport::state_name() const {
   if (state == DataNodeState::kDown) return "down";
+  if (is_refused) return "refused";
+  if (is_full) return "full";
   if (state == DataNodeState::kBusy) return "busy";
   return is_draining ? "draining" : "up";
 }
@@ -87,6 +141,20 @@ std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) c
   return copy->bytes;
 }
 
+std::optional<std::uint64_t> CensusReport::ListingsOf(const model::Shard& shard) const {
+  DigestBuilder listings;
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = Find(owner.node_id);
+    if (node == nullptr) continue;
+    if (node->state != DataNodeState::kUp || !node->listing || !node->problem.empty()) {
+      return std::nullopt;
+    }
+    const ListedCopy* copy = node->listing->Find(shard.id);
+    listings.Add(owner.node_id.value()).Add(copy == nullptr ? 0 : copy->version);
+  }
+  return listings.Finish().value;
+}
+
 ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t replica_n) const {
   ShardStanding out;
   out.wanted = std::min<std::size_t>(std::max(replica_n, 1U), nodes.size());
@@ -109,10 +177,12 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
     // SetData can name an owner twice.
     if (std::ranges::find(*list, owner.node_id) == list->end()) list->push_back(owner.node_id);
   }
-  if (out.replicas.empty()) {
+  ApplyVerdict(*this, shard, written_by.has_value(), &out);
+  // Incomplete copies together hold all values, unless an owner that is down has the rest.
+  if (out.replicas.empty() && (out.incomplete.empty() || !out.down.empty())) {
     const bool has_owner = !out.down.empty() || !out.missing.empty();
     out.health = has_owner ? ShardHealth::kUnavailable : ShardHealth::kOwnerless;
-  } else if (out.replicas.size() < out.wanted) {
+  } else if (out.replicas.size() < out.wanted || !out.incomplete.empty()) {
     out.health = ShardHealth::kUnderReplicated;
   }
   return out;
@@ -148,14 +218,11 @@ ShardTally TallyShards(const CensusReport& report, WallTime now) {
   const auto count = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
     ShardStanding standing = report.Classify(shard, policy.replica_n);
-    ++tally.total;
-    if (standing.is_doubtful) ++tally.doubtful;
-    for (const auto* owners : {&standing.replicas, &standing.down, &standing.missing}) {
-      for (const NodeId owner : *owners) ++tally.owned[owner];
+    CountStanding(standing, &tally);
+    if (standing.health == ShardHealth::kHealthy && standing.conflicts == 0 &&
+        standing.problem.empty()) {
+      return;
     }
-    if (standing.health == ShardHealth::kHealthy) return;
-    if (standing.health == ShardHealth::kUnderReplicated) ++tally.under_replicated;
-    if (standing.health == ShardHealth::kUnavailable) ++tally.unavailable;
     if (standing.health == ShardHealth::kOwnerless) {
       ++tally.ownerless;
       if (const auto holder = LargestHolder(report, shard.id)) {

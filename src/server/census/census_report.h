@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "base/strong_id.h"
+#include "datanode/data_node_rpc.h"
 #include "model/cluster.h"
 #include "server/census/unowned_copies.h"
 
@@ -33,8 +34,9 @@ inline constexpr std::chrono::seconds kFirstWriteSpread{1};
 struct ListedCopy {
   ShardId shard;
   std::uint64_t bytes = 0;
-  bool has_error = false;  ///< The node lists the shard, but cannot read it.
-  Instant seen_since;      ///< Every listing of this node has had the shard since then.
+  bool has_error = false;     ///< The node lists the shard, but cannot read it.
+  Instant seen_since;         ///< Every listing of this node has had the shard since then.
+  std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
 };
 
 /// One response to ListShards. It omits shards that were never written or failed to open.
@@ -45,6 +47,9 @@ struct ShardListing {
   std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
+  /// Sets `copies` and `bytes`. `previous` may be null.
+  void Fill(const std::map<ShardId, datanode::HeldShard>& listed, const ShardListing* previous,
+            Instant now);
 };
 
 enum class DataNodeState {
@@ -57,16 +62,19 @@ struct DataNodeReport {
   model::Node node;
   DataNodeState state = DataNodeState::kUp;
   bool is_draining = false;
+  bool is_refused = false;  ///< Its last announcement had no valid cluster token.
+  bool is_full = false;     ///< It had no space for a copy.
   std::map<std::string, std::string> labels;
   std::optional<WallTime> last_contact;  ///< Nothing: none since this server started.
   std::optional<Instant> down_since;     ///< When this server first found it down; only if kDown.
+  std::optional<Instant> returned_at;    ///< When it last responded after being down.
   std::string problem;                   ///< Why it is down, or why its last listing failed.
   std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
   std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
   std::vector<UnownedCopy> unowned;             ///< Of `listing`.
 
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
-  /// "down", "busy", "draining" or "up": the first that applies.
+  /// "down", "refused", "full", "busy", "draining" or "up": the first that applies.
   [[nodiscard]] std::string_view state_name() const;
 };
 
@@ -87,6 +95,13 @@ struct ShardStanding {
   std::vector<NodeId> down;      ///< Owners that are down.
   /// Owners that are up, but cannot read their copy, or lack a shard that another owner has.
   std::vector<NodeId> missing;
+  /// Owners whose copies lack values that another owner has.
+  std::vector<NodeId> incomplete;
+  std::uint64_t conflicts = 0;  ///< Points for which replicas hold different values.
+  std::string problem;          ///< Why the replicas cannot be compared.
+  bool is_replicated = false;   ///< It has several owners.
+  /// Its replicas were found equal, and their listings have not changed since.
+  bool is_verified = false;
   /// A replica does not list the shard, but may have received it since. A newer listing decides.
   bool is_doubtful = false;
 };
@@ -108,9 +123,15 @@ struct ShardTally {
   std::size_t unavailable = 0;
   std::size_t ownerless = 0;
   std::size_t doubtful = 0;
-  std::vector<ShardFault> faults;             ///< The worst kinds first, then by shard id.
-  std::map<NodeId, std::size_t> owned;        ///< Shards by owner.
-  std::map<ShardId, NodeId> ownerless_files;  ///< The live node with the largest copy of each.
+  std::size_t replicated = 0;
+  std::size_t verified = 0;
+  std::size_t incomplete = 0;
+  std::size_t conflicting = 0;
+  std::size_t incomparable = 0;
+  std::optional<std::size_t> fewest_replicas;  ///< Nothing without shards.
+  std::vector<ShardFault> faults;              ///< The worst kinds first, then by shard id.
+  std::map<NodeId, std::size_t> owned;         ///< Shards by owner.
+  std::map<ShardId, NodeId> ownerless_files;   ///< The live node with the largest copy of each.
 };
 
 /// Immutable once published.
@@ -122,7 +143,10 @@ struct CensusReport {
   [[nodiscard]] const DataNodeReport* Find(NodeId node) const;
   /// The size of that copy. Nothing: not listed, which means unknown, not empty.
   [[nodiscard]] std::optional<std::uint64_t> BytesOf(NodeId node, ShardId shard) const;
-  /// Uses only `nodes`, so `shard` may come from newer metadata.
+  /// A hash of the owners and their listings of the shard. Nothing if an owner is down, or its last
+  /// listing has failed or not returned.
+  [[nodiscard]] std::optional<std::uint64_t> ListingsOf(const model::Shard& shard) const;
+  /// `shard` may come from newer metadata.
   [[nodiscard]] ShardStanding Classify(const model::Shard& shard, std::uint32_t replica_n) const;
 };
 

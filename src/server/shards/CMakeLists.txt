@@ -7,3 +7,4 @@ almanac_test(shard_jobs_test SOURCES job_driver_test.cc job_simulation_test.cc s
 
 add_subdirectory(copies)
 add_subdirectory(orders)
+add_subdirectory(verify)

@@ -9,7 +9,7 @@ set_source_files_properties(fiber.cc PROPERTIES COMPILE_OPTIONS -U_FORTIFY_SOURC
 almanac_library(sim SOURCES ${sim_sources} DEPS almanac_raft)
 # What only simulated processes need.
 almanac_library(sim_http SOURCES http.cc DEPS almanac_sim almanac_http_client)
-almanac_library(sim_shards SOURCES shard_world.cc DEPS almanac_sim almanac_server_shards)
+almanac_library(sim_shards SOURCES shard_world.cc DEPS almanac_sim almanac_server_shards almanac_server_verify)
 if(ALMANAC_TESTS)
   # The same simulator over the adapter whose guards can be switched off.
   almanac_library(sim_guard_switches SOURCES ${sim_sources} DEPS almanac_raft_guard_switches)

@@ -43,7 +43,16 @@ server::ShardsConfig SimShardsConfig() {
   server::ShardsConfig config;
   config.move_grace = ShardWorld::kGrace;
   config.sweep_interval = std::chrono::minutes(1);
+  config.verify_interval = Duration::zero();
   return config;
+}
+
+std::map<ShardId, datanode::HeldShard> HeldBy(NodeId id, const SimDataNode& data_node) {
+  std::map<ShardId, datanode::HeldShard> listing;
+  for (const auto& [shard, copy] : data_node.copies) {
+    listing[shard] = {id, "hot", std::to_string(copy.version), copy.points.size(), ""};
+  }
+  return listing;
 }
 
 }  // namespace
@@ -51,9 +60,13 @@ server::ShardsConfig SimShardsConfig() {
 class ShardWorld::Leader final : public server::JobStore {
  public:
   explicit Leader(ShardWorld& world)
-      : world_(world), driver_(SimShardsConfig(), {*this, world, world.clock_, world.random_}) {}
+      : world_(world),
+        driver_(world.config_, {*this, world, world.clock_, world.random_}),
+        verifier_(world.config_, {*this, world, world, world.clock_,
+                                  [&world] { return world.TakeCensus(); }, [] {}}) {}
 
   server::JobDriver& driver() { return driver_; }
+  server::Verifier& verifier() { return verifier_; }
   void Depose() {
     last_seen_ = world_.cluster_;
     unaware_until_ = world_.now() + std::chrono::milliseconds(world_.random_.Below(1500));
@@ -81,13 +94,15 @@ class ShardWorld::Leader final : public server::JobStore {
   std::shared_ptr<const model::Cluster> last_seen_;  ///< Set once deposed.
   Instant unaware_until_ = Instant::max();
   server::JobDriver driver_;
+  server::Verifier verifier_;
 };
 
 ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes)
     : queue_(queue),
       clock_(queue),
       random_(seed),
-      cluster_(model::BootstrapCluster({}, "meta", "meta", model::kSupportedLevel)) {
+      cluster_(model::BootstrapCluster({}, "meta", "meta", model::kSupportedLevel)),
+      config_(SimShardsConfig()) {
   for (std::uint64_t id = 1; id <= nodes; ++id) {
     Commit(model::CreateDataNode{std::to_string(id), std::to_string(id)});
     nodes_[NodeId(id)].metadata = cluster_;
@@ -98,7 +113,10 @@ ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t node
 ShardWorld::~ShardWorld() = default;
 
 void ShardWorld::Stop() {
-  for (const auto& leader : leaders_) leader->driver().Stop();
+  for (const auto& leader : leaders_) {
+    leader->verifier().Stop();
+    leader->driver().Stop();
+  }
 }
 
 server::JobDriver& ShardWorld::driver() { return leaders_.back()->driver(); }
@@ -180,7 +198,10 @@ void ShardWorld::RunFor(Duration time) {
   for (const Instant end = now() + time; now() < end;) {
     SleepFor(clock_, kShardWorldTick);
     for (auto& [id, data_node] : nodes_) Advance(data_node);
-    for (const auto& leader : leaders_) leader->driver().Tick();
+    for (const auto& leader : leaders_) {
+      leader->driver().Tick();
+      if (leader->verifier().is_enabled()) leader->verifier().Tick();
+    }
   }
 }
 
@@ -188,6 +209,7 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
   if (!std::exchange(node(id).is_up, false)) return;
   queue_.After(downtime, [this, id] {
     node(id).is_up = true;
+    node(id).returned_at = now();
     node(id).metadata = cluster_;
   });
 }
@@ -195,6 +217,35 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
 void ShardWorld::ChangeLeader() {
   if (!leaders_.empty()) leaders_.back()->Depose();
   leaders_.push_back(std::make_unique<Leader>(*this));
+}
+
+server::Verifier& ShardWorld::verifier() { return leaders_.back()->verifier(); }
+
+void ShardWorld::Verify(bool repairs) {
+  config_.verify_interval = server::ShardsConfig().verify_interval;
+  config_.auto_repair = repairs;
+  ChangeLeader();
+}
+
+std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
+  server::CensusReport report{cluster_, {}, nullptr};
+  for (const model::Node& registered : cluster_->public_state().data_nodes->nodes) {
+    const SimDataNode& data_node = node(registered.id);
+    const server::DataNodeReport* before = census_ ? census_->Find(registered.id) : nullptr;
+    server::DataNodeReport& seen = report.nodes.emplace_back();
+    if (before != nullptr) seen.listing = before->listing;
+    seen.node = registered;
+    seen.state = data_node.is_up ? server::DataNodeState::kUp : server::DataNodeState::kDown;
+    seen.last_contact = clock_.WallNow();
+    seen.returned_at = data_node.returned_at;
+    if (!data_node.is_up) continue;
+    server::ShardListing listing{{}, 0, now(), cluster_};
+    listing.Fill(HeldBy(registered.id, data_node), seen.listing.get(), now());
+    seen.listing = std::make_shared<const server::ShardListing>(std::move(listing));
+  }
+  report.shards = std::make_shared<server::ShardTally>(TallyShards(report, clock_.WallNow()));
+  census_ = std::make_shared<const server::CensusReport>(std::move(report));
+  return census_;
 }
 
 std::size_t ShardWorld::MissingPoints() const {
@@ -248,11 +299,7 @@ Result<std::map<ShardId, datanode::HeldShard>> ShardWorld::List(const std::strin
   if (target == nullptr) return NodeIsDown();
   while (target->incoming_copies > 0) Pause(20);
   ++listings;
-  std::map<ShardId, datanode::HeldShard> listing;
-  for (const auto& [shard, copy] : target->copies) {
-    listing[shard] = {NodeAt(node), "hot", std::to_string(copy.version), copy.points.size(), ""};
-  }
-  return listing;
+  return HeldBy(NodeAt(node), *target);
 }
 
 server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
@@ -260,6 +307,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
                                               server::copies::Progress&, std::stop_token stop) {
   using enum server::copies::Outcome;
   const ShardId shard = pair.shard.id;
+  if (options.mode == server::copies::Mode::kCompare) ++comparisons;
   if (unmergeable.contains(shard)) return {kRefused, "a damaged file"};
   const SimDataNode* source = Reach(pair.source, stop);
   if (source == nullptr) return {kRetry, "connection refused"};

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -18,6 +19,7 @@
 
 #include "base/random.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/verify/verifier.h"
 #include "testing/sim/event_queue.h"
 
 namespace almanac::testing::sim {
@@ -38,6 +40,7 @@ struct SimDataNode {
   bool is_full = false;
   bool hides_queues = false;
   unsigned incoming_copies = 0;
+  std::optional<Instant> returned_at;              ///< From a crash.
   std::shared_ptr<const model::Cluster> metadata;  ///< What it has installed.
   std::map<ShardId, SimCopy> copies;
   std::map<std::pair<NodeId, ShardId>, PointSet> queues;
@@ -57,6 +60,8 @@ class ShardWorld final : public server::copies::ShardCopies {
   [[nodiscard]] const model::Cluster& cluster() const { return *cluster_; }
   [[nodiscard]] SimDataNode& node(NodeId id) { return nodes_.at(id); }
   [[nodiscard]] server::JobDriver& driver();
+  /// Of the current leader. It runs only after Verify().
+  [[nodiscard]] server::Verifier& verifier();
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Instant now() const { return clock_.Now(); }
   [[nodiscard]] std::vector<NodeId> Owners(ShardId shard) const;
@@ -71,6 +76,10 @@ class ShardWorld final : public server::copies::ShardCopies {
   void Crash(NodeId id, Duration downtime);
   /// The old leader continues for a moment, and the new one starts with an empty memory.
   void ChangeLeader();
+  /// Turns verification on, with a new leader.
+  void Verify(bool repairs);
+  /// What a round of the census would report now.
+  [[nodiscard]] std::shared_ptr<const server::CensusReport> TakeCensus();
   /// Ends the workers of all leaders.
   void Stop();
   /// Acknowledged points that an owner lacks, summed over the owners of all shards.
@@ -83,6 +92,7 @@ class ShardWorld final : public server::copies::ShardCopies {
   std::uint64_t commits = 0;
 
   std::uint64_t listings = 0;
+  std::uint64_t comparisons = 0;
   std::uint64_t uploads = 0;
   Duration upload_time_max = std::chrono::milliseconds(400);
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
@@ -126,6 +136,8 @@ class ShardWorld final : public server::copies::ShardCopies {
   std::map<NodeId, SimDataNode> nodes_;
   std::map<ShardId, PointSet> acknowledged_;
   std::uint64_t last_number_ = 0;  ///< Of points and versions.
+  server::ShardsConfig config_;
+  std::shared_ptr<const server::CensusReport> census_;  ///< The last one; may be null.
   std::vector<std::unique_ptr<Leader>> leaders_;
 };
 

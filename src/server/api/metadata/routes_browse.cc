@@ -196,12 +196,14 @@ boost::json::object MappedShardJson(const MappedShard& mapped, const CensusRepor
     const bool is_missing = std::ranges::count(standing.missing, owner.node_id) > 0;
     boost::json::value bytes;
     if (const auto listed = census.BytesOf(owner.node_id, mapped.shard->id)) bytes = *listed;
-    owners.push_back(boost::json::object{{"id", owner.node_id.value()},
-                                         {"tcpAddr", node->node.tcp_address},
-                                         {"copy", is_down      ? "down"
-                                                  : is_missing ? "missing"
-                                                               : "ok"},
-                                         {"bytes", std::move(bytes)}});
+    owners.push_back(boost::json::object{
+        {"id", owner.node_id.value()},
+        {"tcpAddr", node->node.tcp_address},
+        {"copy", is_down                                                      ? "down"
+                 : is_missing                                                 ? "missing"
+                 : std::ranges::count(standing.incomplete, owner.node_id) > 0 ? "incomplete"
+                                                                              : "ok"},
+        {"bytes", std::move(bytes)}});
   }
   return {{"id", mapped.shard->id.value()},
           {"start", MapTime(mapped.group->start_time)},

@@ -64,7 +64,10 @@ boost::json::object ShardHealthJson(const CensusReport& report) {
                                          {"wanted", standing.wanted},
                                          {"replicas", AddressesJson(report, standing.replicas)},
                                          {"down", AddressesJson(report, standing.down)},
-                                         {"missing", AddressesJson(report, standing.missing)}});
+                                         {"missing", AddressesJson(report, standing.missing)},
+                                         {"incomplete", AddressesJson(report, standing.incomplete)},
+                                         {"conflicts", standing.conflicts},
+                                         {"problem", standing.problem}});
   }
   return {{"total", tally.total},
           {"under-replicated", tally.under_replicated},

@@ -29,7 +29,7 @@ struct Rates {
   std::uint64_t written_values_per_second = 0;
 };
 
-/// Only tests change these. An operation needs at most about 10 MB beside the shared memory.
+/// An operation needs at most about 10 MB beside the shared memory.
 struct Tuning {
   std::size_t shared_bytes = 96 << 20;
   /// For the values that are compared one by one. Each batch costs up to four passes.

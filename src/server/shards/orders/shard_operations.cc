@@ -16,6 +16,7 @@
 #include "server/placement/planner.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/orders/stray_tasks.h"
+#include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {
@@ -271,6 +272,9 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   placement::Layout layout = placement::LayoutOf(
       *cluster, **census, env_.clock.WallNow(),
       {order.shard, earlier == nullptr ? model::JobId() : earlier->id, ignores_stalled_jobs});
+  if (order.kind == JobKind::kHeal && order.nodes.empty() && earlier == nullptr) {
+    env_.verifier.MarkFlaws(*cluster, **census, &layout);
+  }
   auto plan = order.strays ? placement::Plan() : PlanOrder(order, &layout);
   if (!plan) return tl::unexpected(plan.error());
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};

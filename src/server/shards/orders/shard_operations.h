@@ -26,6 +26,7 @@ namespace almanac::server {
 
 class Census;
 class JobDriver;
+class Verifier;
 
 struct ShardOrder {
   /// kMove, kRebalance, kDrain, kHeal, kRepair or kCompare.
@@ -61,6 +62,7 @@ struct ShardOperationsEnvironment {
   store::Store& store;
   Census& census;
   JobDriver& driver;
+  Verifier& verifier;
   const Clock& clock;
 };
 

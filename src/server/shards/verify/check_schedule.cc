@@ -1,0 +1,160 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/verify/check_schedule.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "model/observations.h"
+#include "model/shard_jobs.h"
+
+namespace almanac::server {
+namespace {
+
+/// 10 s by default, and never more: findings must not wait for a longer interval.
+constexpr int kTicksPerInterval = 360;
+constexpr Duration kShortestTick = std::chrono::milliseconds(50);
+constexpr Duration kLongestTick = std::chrono::seconds(10);
+/// A data node flushes a shard after 10 idle minutes anyway, so older comparisons are forgotten.
+constexpr int kTicksRemembered = 60;
+constexpr unsigned kDoublingsMax = 16;
+/// Several times what a shard's log holds before a flush.
+constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
+
+double Fullness(const ReplicaCheck& check) {
+  return static_cast<double>(check.smallest() + 1) / static_cast<double>(check.largest() + 1);
+}
+
+}  // namespace
+
+std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const CensusReport& report,
+                                        WallTime now) {
+  const auto& verdicts = model::ObservationsOf(cluster).verdicts;
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  std::vector<ReplicaCheck> changed;
+  const auto visit = [&](const model::Database& database, const model::RetentionPolicy& policy,
+                         const model::ShardGroup& group) {
+    for (const model::Shard& shard : group.shards) {
+      const std::optional<std::uint64_t> listings = report.ListingsOf(shard);
+      const model::ShardVerdict* verdict = verdicts.Find(shard.id);
+      if (!listings || busy.contains(shard.id)) continue;
+      // What kept a comparison from ending can pass without a change of the listings.
+      if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty())
+        continue;
+      ReplicaCheck check{
+          {shard.id, database.name, policy.name, group.start_time, group.end_time}, {}, *listings};
+      for (const model::ShardOwner& owner : shard.owners) {
+        const DataNodeReport* node = report.Find(owner.node_id);
+        if (node == nullptr || std::ranges::count(check.owners, owner.node_id, &CheckedOwner::id)) {
+          continue;
+        }
+        check.owners.push_back({owner.node_id, node->node.tcp_address,
+                                report.BytesOf(owner.node_id, shard.id).value_or(0)});
+      }
+      if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
+        changed.push_back(std::move(check));
+      }
+    }
+  };
+  ForEachKeptGroup(cluster, now, visit);
+  std::ranges::stable_sort(changed, {}, Fullness);
+  return changed;
+}
+
+bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner) {
+  return owner.bytes < check.largest() / 4 && check.largest() - owner.bytes > kHollowGapBytes;
+}
+
+CheckSchedule::CheckSchedule(Duration interval)
+    : interval_(interval),
+      tick_(std::clamp<Duration>(interval / kTicksPerInterval, kShortestTick, kLongestTick)) {}
+
+// Replicas that get the same writes keep their difference in size, however fast their logs grow.
+void CheckSchedule::Observe(const ReplicaCheck& check, const CensusReport& report, Watch* watch) {
+  Instant listed_at = Instant::max();
+  for (const CheckedOwner& owner : check.owners) {
+    const DataNodeReport& node = *report.Find(owner.id);
+    listed_at = std::min(listed_at, node.listing->asked_at);
+    watch->is_suspect = watch->is_suspect || node.returned_at > watch->began;
+  }
+  if (std::exchange(watch->listings, check.listings) != check.listings) {
+    watch->unchanged_since = listed_at;
+  }
+  if (std::exchange(watch->listed_at, listed_at) == listed_at) return;
+  const std::uint64_t gap = check.largest() - check.smallest();
+  watch->least_gap = std::min(watch->least_gap, gap);
+  watch->least_size = std::min(watch->least_size, check.largest());
+  const bool is_skewed = gap > watch->least_gap + watch->least_size / 2;
+  watch->skewed_listings = is_skewed ? watch->skewed_listings + 1 : 0;
+}
+
+std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const ReplicaCheck& check, const Watch& watch,
+                                                     const model::ShardVerdict* verdict,
+                                                     Instant now) const {
+  const bool has_finding = verdict != nullptr && !verdict->is_clean();
+  if (!watch.began) {
+    const bool is_uneven = check.smallest() < check.largest() / 2;
+    if (watch.is_suspect || is_uneven || has_finding) return CheckUrgency::kSuspect;
+    return verdict != nullptr ? CheckUrgency::kChanged : CheckUrgency::kRoutine;
+  }
+  // A comparison's own flush causes the next one, so the wait doubles with every second one.
+  const Duration wait = std::min<Duration>(
+      tick_ * (1 << std::min(watch.repeats / 2, kDoublingsMax)), std::max(interval_, tick_));
+  const Duration since = now - watch.ended;
+  if (since < (watch.has_failed ? wait : tick_)) return std::nullopt;
+  // Without a verdict, it has just been repaired.
+  if (watch.is_suspect || watch.is_unconfirmed || watch.skewed_listings > 1 || verdict == nullptr) {
+    return CheckUrgency::kSuspect;
+  }
+  if (since < wait) return std::nullopt;
+  if (has_finding) return CheckUrgency::kSuspect;
+  if (watch.listed_at - watch.unchanged_since >= wait) return CheckUrgency::kChanged;
+  return since >= interval_ ? std::optional(CheckUrgency::kRoutine) : std::nullopt;
+}
+
+std::vector<ReplicaCheck> CheckSchedule::Due(std::vector<ReplicaCheck> changed,
+                                             const model::Cluster& cluster,
+                                             const CensusReport& report, Instant now) {
+  std::map<ShardId, Watch> kept;
+  std::vector<ReplicaCheck> due;
+  for (ReplicaCheck& check : changed) {
+    const ShardId shard = check.shard.id;
+    auto known = watches_.extract(shard);
+    Watch& watch = kept[shard];
+    if (known) watch = known.mapped();
+    Observe(check, report, &watch);
+    const auto urgency =
+        UrgencyOf(check, watch, model::ObservationsOf(cluster).verdicts.Find(shard), now);
+    if (!urgency) continue;
+    check.urgency = *urgency;
+    due.push_back(std::move(check));
+  }
+  std::erase_if(watches_, [&](const auto& entry) {
+    return !entry.second.began || now - entry.second.ended > tick_ * kTicksRemembered;
+  });
+  watches_.merge(kept);
+  std::ranges::stable_sort(due, {}, &ReplicaCheck::urgency);
+  return due;
+}
+
+void CheckSchedule::Postpone(ShardId shard) { watches_[shard].is_suspect = true; }
+
+bool CheckSchedule::Conclude(const ReplicaCheck& check, const model::ShardVerdict* verdict,
+                             Instant began, Instant now) {
+  Watch& watch = watches_[check.shard.id];
+  watch.began = began;
+  watch.ended = now;
+  if (check.urgency != CheckUrgency::kRoutine || verdict == nullptr) ++watch.repeats;
+  watch.has_failed = verdict == nullptr;
+  watch.is_suspect = watch.has_failed;
+  if (verdict == nullptr) return false;
+  watch.least_gap = check.largest() - check.smallest();
+  watch.least_size = check.largest();
+  watch.skewed_listings = 0;
+  const bool is_confirmation = watch.is_unconfirmed;
+  watch.is_unconfirmed = !verdict->is_clean() && !is_confirmation;
+  return !watch.is_unconfirmed;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,61 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/verify/replica_check.h"
+
+#include <algorithm>
+#include <map>
+
+namespace almanac::server {
+namespace {
+
+/// Counting further would read a large shard many times, and not change the verdict.
+constexpr std::uint64_t kCountedValuesMax = 100'000;
+
+}  // namespace
+
+std::uint64_t ReplicaCheck::largest() const {
+  return std::ranges::max_element(owners, {}, &CheckedOwner::bytes)->bytes;
+}
+
+std::uint64_t ReplicaCheck::smallest() const {
+  return std::ranges::min_element(owners, {}, &CheckedOwner::bytes)->bytes;
+}
+
+std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
+                                                   copies::ShardCopies& copies,
+                                                   copies::Progress& progress,
+                                                   const std::stop_token& stop) {
+  using copies::Outcome;
+  // Whole passes also notice an old file that has gone.
+  const copies::MergeOptions options{.mode = copies::Mode::kCompare,
+                                     .is_proof = check.urgency != CheckUrgency::kRoutine,
+                                     .missing_max = kCountedValuesMax};
+  model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
+  std::map<NodeId, std::uint64_t> missing;
+  const std::size_t count = check.owners.size();
+  // If each replica is contained in the next, all are equal. Otherwise every pair is needed to tell
+  // which ones are incomplete.
+  for (std::size_t distance = 1; distance < count && (distance == 1 || !missing.empty());
+       ++distance) {
+    for (std::size_t from = 0; from < count; ++from) {
+      const CheckedOwner& to = check.owners[(from + distance) % count];
+      const copies::MergeReport report = copies.Merge(
+          {check.shard, check.owners[from].address, to.address}, options, progress, stop);
+      if (report.outcome == Outcome::kRetry || report.outcome == Outcome::kStopped) {
+        return std::nullopt;
+      }
+      if (report.outcome == Outcome::kSourceUnlisted) continue;
+      if (report.outcome != Outcome::kDone && report.outcome != Outcome::kNeedsUpload) {
+        verdict.problem = report.reason;
+        continue;
+      }
+      if (report.missing > 0) missing[to.id] = std::max(missing[to.id], report.missing);
+      verdict.conflicts = std::max(verdict.conflicts, report.differing);
+    }
+  }
+  verdict.incomplete.reserve(missing.size());
+  for (const auto& [node, values] : missing) verdict.incomplete.push_back({node, values});
+  return verdict;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,326 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/verify/verifier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "model/lookups.h"
+#include "model/observations.h"
+#include "model/shard_jobs.h"
+
+namespace almanac::server {
+namespace {
+
+/// A node walks its handoff queues without a lock.
+constexpr std::chrono::seconds kBetweenQueueListings{1};
+/// `heal` leaves the shards that remain after this time to its job.
+constexpr std::chrono::seconds kHealComparisonTime{8};
+constexpr std::size_t kVerdictsPerEntry = 2000;
+/// 10 minutes by default between two automatic repairs of one shard.
+constexpr int kTicksBetweenRepairs = 60;
+
+bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& now) {
+  return old != nullptr && old->problem.empty() == now.problem.empty() &&
+         (old->conflicts == 0) == (now.conflicts == 0) &&
+         std::ranges::equal(old->incomplete, now.incomplete, {}, &model::IncompleteCopy::node,
+                            &model::IncompleteCopy::node);
+}
+
+void LogFinding(const model::ShardVerdict& verdict) {
+  const std::uint64_t shard = verdict.shard.value();
+  for (const model::IncompleteCopy& copy : verdict.incomplete) {
+    log::Warn("A replica is incomplete",
+              {{"shard", shard}, {"node", copy.node.value()}, {"missing_at_least", copy.missing}});
+  }
+  if (verdict.conflicts > 0) {
+    log::Warn("Replicas hold different values", {{"shard", shard}, {"points", verdict.conflicts}});
+  }
+  if (!verdict.problem.empty()) {
+    log::Warn("Replicas cannot be compared", {{"shard", shard}, {"error", verdict.problem}});
+  }
+}
+
+}  // namespace
+
+Verifier::Verifier(ShardsConfig config, VerifierEnvironment environment)
+    : config_(std::move(config)),
+      env_(std::move(environment)),
+      schedule_(config_.verify_interval),
+      tick_(is_enabled() ? schedule_.tick() : std::chrono::seconds(10)),
+      pool_("verify", 3, 3) {}
+
+void Verifier::Tick() {
+  const auto cluster = env_.store.cluster();
+  const bool has_work = cluster->feature_level() >= model::RecordVerdicts::kLevel &&
+                        cluster->public_state().max_shard_id != ShardId();
+  const std::optional<Term> term = has_work ? env_.store.leading_term() : std::nullopt;
+  const Instant now = env_.clock.Now();
+  const std::lock_guard lock(mutex_);
+  if (now >= heal_deadline_) heal_stop_.request_stop();
+  if (stop_.stop_requested()) return;
+  if (std::exchange(term_, term) != term) {
+    std::exchange(term_stop_, {}).request_stop();
+    for (Lane& lane : lanes_) lane.backlog.clear();
+    next_round_ = now + tick_;
+  }
+  if (!term || is_in_round_ || now < next_round_) return;
+  next_round_ = now + tick_;
+  is_in_round_ = pool_.Submit([this, current = *term] {
+    Round(current);
+    const std::lock_guard ending(mutex_);
+    is_in_round_ = false;
+  });
+}
+
+void Verifier::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stop_.request_stop();
+    term_stop_.request_stop();
+    heal_stop_.request_stop();
+  }
+  pool_.Stop();
+}
+
+void Verifier::Round(Term term) {
+  if (std::exchange(scheduled_term_, term) != term) {
+    schedule_ = CheckSchedule(config_.verify_interval);
+  }
+  std::vector<Finished> finished;
+  {
+    const std::lock_guard lock(mutex_);
+    finished.swap(finished_);
+  }
+  ForgetVerdicts();
+  if (!is_enabled()) return;
+  const auto report = env_.report();
+  std::optional<std::set<ShardId>> queued;
+  const auto queues = [&]() -> const std::set<ShardId>& {
+    return queued ? *queued : queued.emplace(QueuedShards(*report));
+  };
+  const bool has_finding = std::ranges::any_of(
+      finished, [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
+  Record(finished, has_finding ? queues() : std::set<ShardId>());
+  {
+    const std::lock_guard lock(mutex_);
+    for (const Finished& one : finished) in_work_.erase(one.check.shard.id);
+  }
+  if (std::vector<model::ShardTask> repairs = DueRepairs(*report); !repairs.empty()) {
+    Repair(std::move(repairs));
+  }
+  const auto cluster = env_.store.cluster();
+  std::vector<ReplicaCheck> changed = ChangedShards(*cluster, *report, env_.clock.WallNow());
+  // The comparisons have flushed their shards.
+  if (!changed.empty() || !finished.empty()) env_.hurry();
+  std::vector<ReplicaCheck> due =
+      schedule_.Due(std::move(changed), *cluster, *report, env_.clock.Now());
+  std::erase_if(due, [&](const ReplicaCheck& check) {
+    if (!queues().contains(check.shard.id)) return false;
+    schedule_.Postpone(check.shard.id);
+    return true;
+  });
+  RecordHollow(due);
+  Dispatch(std::move(due));
+}
+
+void Verifier::Record(const std::vector<Finished>& finished, const std::set<ShardId>& queued) {
+  const auto cluster = env_.store.cluster();
+  const auto busy = model::BusyShards(model::JobsOf(*cluster));
+  model::RecordVerdicts command;
+  for (const Finished& one : finished) {
+    const ShardId shard = one.check.shard.id;
+    const model::ShardVerdict* verdict = one.verdict ? &*one.verdict : nullptr;
+    const bool is_finding = verdict != nullptr && !verdict->is_clean();
+    if (is_finding && (queued.contains(shard) || busy.contains(shard))) verdict = nullptr;
+    if (!schedule_.Conclude(one.check, verdict, one.began, one.ended) || verdict == nullptr)
+      continue;
+    if (!IsSameFinding(model::ObservationsOf(*cluster).verdicts.Find(shard), *verdict)) {
+      LogFinding(*verdict);
+    }
+    command.verdicts.push_back(*verdict);
+    if (command.verdicts.size() == kVerdictsPerEntry) Commit(std::exchange(command, {}));
+  }
+  if (!command.verdicts.empty()) Commit(command);
+}
+
+// Reading such a shard takes minutes. Its comparison then confirms or replaces this verdict.
+void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
+  const auto cluster = env_.store.cluster();
+  model::RecordVerdicts command;
+  for (const ReplicaCheck& check : due) {
+    if (check.urgency != CheckUrgency::kSuspect) break;
+    model::ShardVerdict verdict{.shard = check.shard.id,
+                                .compared_at = env_.clock.WallNow().unix_nanos};
+    for (const CheckedOwner& owner : check.owners) {
+      if (IsHollow(check, owner)) verdict.incomplete.push_back({owner.id, 0});
+    }
+    const model::ShardVerdict* old = model::ObservationsOf(*cluster).verdicts.Find(verdict.shard);
+    if (verdict.is_clean() || (old != nullptr && !old->incomplete.empty())) continue;
+    LogFinding(verdict);
+    command.verdicts.push_back(std::move(verdict));
+    if (command.verdicts.size() == kVerdictsPerEntry) break;
+  }
+  if (!command.verdicts.empty()) Commit(command);
+}
+
+void Verifier::ForgetVerdicts() {
+  const auto cluster = env_.store.cluster();
+  model::RecordVerdicts command;
+  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict&) {
+    const model::ShardView shard = model::FindShard(*cluster, id);
+    const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
+    if (!is_needed && command.forgotten.size() < kVerdictsPerEntry) command.forgotten.push_back(id);
+  });
+  if (!command.forgotten.empty()) Commit(command);
+}
+
+std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) const {
+  std::vector<model::ShardTask> tasks;
+  if (!config_.auto_repair) return tasks;
+  const auto cluster = env_.store.cluster();
+  const auto busy = model::BusyShards(model::JobsOf(*cluster));
+  const Instant recently = env_.clock.Now() - tick_ * kTicksBetweenRepairs;
+  const auto is_unfit = [&](const model::ShardOwner& owner) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    return node != nullptr && (node->state == DataNodeState::kDown || node->is_full);
+  };
+  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
+    if (of.incomplete.empty() || busy.contains(id) || tasks.size() == model::kTasksPerJobMax)
+      return;
+    const auto repaired = repaired_at_.find(id);
+    const model::ShardView shard = model::FindShard(*cluster, id);
+    if ((repaired != repaired_at_.end() && repaired->second > recently) || !shard ||
+        !shard.is_live || std::ranges::any_of(shard.owners->list(), is_unfit)) {
+      return;
+    }
+    model::ShardTask task{
+        .shard = id, .kind = model::TaskKind::kRepair, .reason = "a replica is incomplete"};
+    for (const model::ShardOwner& owner : *shard.owners) {
+      task.bytes = std::max(task.bytes, report.BytesOf(owner.node_id, id).value_or(0));
+    }
+    tasks.push_back(std::move(task));
+  });
+  return tasks;
+}
+
+void Verifier::Repair(std::vector<model::ShardTask> tasks) {
+  const Instant now = env_.clock.Now();
+  std::erase_if(repaired_at_, [&](const auto& entry) {
+    return now - entry.second > tick_ * kTicksBetweenRepairs;
+  });
+  for (const model::ShardTask& task : tasks) repaired_at_[task.shard] = now;
+  Commit(model::StartJob{.kind = model::JobKind::kRepair,
+                         .description = "automatic repair",
+                         .tasks = std::move(tasks)});
+}
+
+void Verifier::Commit(const model::Command& command) {
+  const auto done = env_.store.Execute(command);
+  if (done || done.error().code == ErrorCode::kNotLeader || stop_.stop_requested()) return;
+  log::Warn("Verification could not record its result; will retry",
+            {{"error", done.error().message}});
+}
+
+void Verifier::Dispatch(std::vector<ReplicaCheck> due) {
+  const std::lock_guard lock(mutex_);
+  for (Lane& lane : lanes_) lane.backlog.clear();
+  if (term_ != scheduled_term_) return;
+  for (ReplicaCheck& check : due) {
+    if (in_work_.contains(check.shard.id)) continue;
+    lanes_.at(check.urgency == CheckUrgency::kSuspect ? 0 : 1).backlog.push_back(std::move(check));
+  }
+  for (Lane& lane : lanes_) {
+    if (lane.is_running || lane.backlog.empty()) continue;
+    lane.is_running = pool_.Submit([this, &lane] { Work(lane); });
+  }
+}
+
+void Verifier::Work(Lane& lane) {
+  std::unique_lock lock(mutex_);
+  while (!lane.backlog.empty() && !stop_.stop_requested()) {
+    ReplicaCheck check = std::move(lane.backlog.front());
+    lane.backlog.pop_front();
+    in_work_.insert(check.shard.id);
+    const std::stop_token stop = term_stop_.get_token();
+    lock.unlock();
+    Finished finished = Compare(std::move(check), env_.paced, stop);
+    lock.lock();
+    finished_.push_back(std::move(finished));
+  }
+  lane.is_running = false;
+  next_round_ = std::min(next_round_, env_.clock.Now() + kBetweenQueueListings);
+}
+
+Verifier::Finished Verifier::Compare(ReplicaCheck check, copies::ShardCopies& copies,
+                                     const std::stop_token& stop) {
+  const Instant began = env_.clock.Now();
+  std::optional<model::ShardVerdict> verdict = CompareReplicas(check, copies, progress_, stop);
+  if (verdict) verdict->compared_at = env_.clock.WallNow().unix_nanos;
+  return {std::move(check), std::move(verdict), began, env_.clock.Now()};
+}
+
+// A node that is down or hides its queues counts as having none: otherwise it would stop all
+// verification, and a value that only it holds is missing from the replica all the same.
+std::set<ShardId> Verifier::QueuedShards(const CensusReport& report) {
+  const Instant called = env_.clock.Now();
+  const std::lock_guard turn(queues_turn_);
+  if (queues_asked_at_ > called) return queued_;
+  if (const Instant earliest = queues_asked_at_ + kBetweenQueueListings;
+      earliest > env_.clock.Now()) {
+    SleepFor(env_.clock, earliest - env_.clock.Now());
+  }
+  queues_asked_at_ = env_.clock.Now();
+  queued_.clear();
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.state == DataNodeState::kDown || !node.last_contact) continue;
+    const copies::HandoffQueues listed =
+        env_.paced.ListQueues(node.node.http_address, stop_.get_token());
+    for (const auto& [target, shard] : listed.queues) {
+      const model::ShardView found = model::FindShard(*report.cluster, shard);
+      if (found && found.owners->Contains(target)) queued_.insert(shard);
+    }
+  }
+  return queued_;
+}
+
+void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& report,
+                         placement::Layout* layout) {
+  std::stop_token stop;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!stop_.stop_requested()) heal_stop_ = {};
+    heal_deadline_ = env_.clock.Now() + kHealComparisonTime;
+    stop = heal_stop_.get_token();
+  }
+  std::map<ShardId, std::optional<model::ShardVerdict>> compared;
+  model::RecordVerdicts clean;
+  for (ReplicaCheck& check : ChangedShards(cluster, report, env_.clock.WallNow())) {
+    std::optional<model::ShardVerdict>& verdict = compared[check.shard.id];
+    if (stop.stop_requested()) continue;
+    check.urgency = CheckUrgency::kSuspect;
+    verdict = Compare(std::move(check), env_.unpaced, stop).verdict;
+    if (verdict && verdict->is_clean() && clean.verdicts.size() < kVerdictsPerEntry) {
+      clean.verdicts.push_back(*verdict);
+    }
+  }
+  const bool records = is_enabled() && cluster.feature_level() >= model::RecordVerdicts::kLevel;
+  if (records && !clean.verdicts.empty()) Commit(clean);
+  for (placement::Shard& shard : layout->shards) {
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
+    if (const auto fresh = compared.find(shard.id); fresh != compared.end()) {
+      const std::optional<model::ShardVerdict>& result = fresh->second;
+      shard.is_uncompared = !result || !result->problem.empty();
+      if (result) verdict = &*result;
+    }
+    if (verdict == nullptr) continue;
+    for (placement::Replica& replica : shard.owners) {
+      replica.is_incomplete =
+          std::ranges::count(verdict->incomplete, layout->nodes[replica.node].id,
+                             &model::IncompleteCopy::node) > 0;
+    }
+  }
+}
+
+}  // namespace almanac::server
