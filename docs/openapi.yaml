@@ -1149,6 +1149,27 @@ paths:
             <<: *answered
             Almanac-Error: {schema: {enum: [starting, not-done]}}
           content: {application/json: {schema: {anyOf: [{$ref: "#/components/schemas/Health"}, {$ref: "#/components/schemas/Error"}]}}}
+  /cluster-status:
+    get:
+      operationId: clusterStatus
+      summary: The verdict on the whole cluster, as the leader sees it.
+      x-right: authenticated
+      parameters:
+        - name: refresh
+          in: query
+          description: With false, the leader uses what it saw last instead of asking the data nodes.
+          schema: {type: boolean, default: true}
+          example: false
+      responses:
+        "200":
+          description: From the leader, or from a server that finds no quorum.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClusterStatus"}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /metrics:
     get:
       operationId: metrics
@@ -1336,7 +1357,7 @@ components:
               job: {type: integer, description: 0 if no job works on the shard.}
               owners:
                 type: array
-                items: {required: [id, tcpAddr, copy, bytes], properties: {copy: {enum: [ok, down, missing]}}}
+                items: {required: [id, tcpAddr, copy, bytes], properties: {copy: {enum: [ok, down, missing, incomplete]}}}
     Error:
       type: object
       required: [error]
@@ -1510,7 +1531,7 @@ components:
               id: {type: integer}
               tcpAddr: {type: string}
               httpAddr: {type: string}
-              state: {enum: [up, busy, down, draining]}
+              state: {enum: [up, busy, draining, full, refused, down]}
               draining: {type: boolean}
               last-contact: {type: [string, "null"], description: RFC 3339; null if there was none since this server started.}
               labels: {type: object}
@@ -1552,11 +1573,14 @@ components:
               id: {type: integer}
               database: {type: string}
               retention-policy: {type: string}
-              health: {enum: [under-replicated, unavailable, ownerless]}
+              health: {enum: [under-replicated, unavailable, ownerless, healthy], description: A healthy shard is listed for its conflicts or its problem.}
               wanted: {type: integer, description: The replication factor or the number of data nodes if that is lower.}
               replicas: {type: array, items: {type: string}, description: TCP addresses of the owners that count.}
               down: {type: array, items: {type: string}}
               missing: {type: array, items: {type: string}, description: Owners that are up but lack a readable copy.}
+              incomplete: {type: array, items: {type: string}, description: Owners whose copies lack values that another has.}
+              conflicts: {type: integer, description: Values in which the replicas differ.}
+              problem: {type: string, description: Why the replicas cannot be compared.}
             additionalProperties: false
       additionalProperties: false
     Lease:
@@ -1782,7 +1806,52 @@ components:
               code: {type: string}
               text: {type: string}
               do: {type: string}
+              commands: {type: array, items: {type: string}}
             additionalProperties: false
+      additionalProperties: false
+    ClusterStatus:
+      type: object
+      required: [verdict, reasons, reported_by, servers, data_nodes, shards, verification, jobs, survives, open_restores]
+      properties:
+        verdict: {enum: [ok, warning, critical]}
+        reasons:
+          type: array
+          description: The worst first.
+          items:
+            required: [verdict, code, text, do, commands]
+            properties: {verdict: {enum: [warning, critical]}, commands: {type: array, items: {type: string}}}
+        reported_by: {type: string}
+        servers:
+          type: array
+          items:
+            required: [http_address, tcp_address, role, state]
+            properties:
+              role: {enum: [leader, follower, learner]}
+              state: {enum: [up, down]}
+              version: {type: string}
+              certificate_expires: {type: string, description: RFC 3339; absent without TLS.}
+        data_nodes:
+          type: array
+          items:
+            required: [id, tcp_address, http_address, state, shards, bytes]
+            properties:
+              state: {enum: [up, busy, draining, full, refused, down]}
+              problem: {type: string}
+              version: {type: string}
+              capacity: {type: integer, description: "Bytes, from the label."}
+        shards:
+          required: [total, healthy, under_replicated, unavailable, ownerless, replicated, verified, incomplete, conflicting, verified_percent]
+          additionalProperties: {type: integer}
+        verification: {enum: ["on", "off"]}
+        jobs:
+          type: array
+          description: Those that have not ended.
+          items: {required: [id, name, state, shards_done, shards_total]}
+        survives:
+          description: How many more may fail without loss of the quorum, or of a shard's last complete replica.
+          required: [servers, data_nodes]
+        last_backup: {required: [finished_at, age_seconds], description: Absent before the first complete backup.}
+        open_restores: {type: array, items: {required: [id, backup, databases, is_idle]}}
       additionalProperties: false
     Users:
       type: object

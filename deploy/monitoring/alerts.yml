@@ -24,6 +24,31 @@ groups:
         expr: >-
           min by (job) (almanac_job_stalled_seconds and on (job, instance) almanac_raft_role{role="leader"} == 1)
           or on (job) min by (job) (almanac_job_stalled_seconds)
+      - record: job:almanac_shards_compared
+        expr: >-
+          min by (job, result) (almanac_shards_compared and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) min by (job, result) (almanac_shards_compared)
+      # The verdict of influxd-ctl status. An isolated server reports "critical", so the leader's is the lowest.
+      - record: job:almanac_cluster_verdict
+        expr: min by (job) (almanac_cluster_verdict)
+
+      - alert: AlmanacClusterCritical
+        expr: job:almanac_cluster_verdict == 2
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The status of {{ $labels.job }} is critical"
+          description: The cluster has no quorum, or points cannot be read. The command gives the reasons and the next steps.
+          command: influxd-ctl status
+
+      - alert: AlmanacClusterWarning
+        expr: job:almanac_cluster_verdict == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The status of {{ $labels.job }} has warnings"
+          description: The command gives the reasons and the next steps.
+          command: influxd-ctl status
 
       # The second operand keeps the alert firing when no server responds.
       - alert: AlmanacNoLeader
@@ -116,6 +141,15 @@ groups:
           summary: "Under-replicated shards in {{ $labels.job }}: {{ $value | printf \"%.0f\" }}"
           description: Start their owners. If an owner is lost, review the plan and repeat the command without -dry-run.
           command: influxd-ctl heal -dry-run
+
+      - alert: AlmanacReplicasDiffer
+        expr: job:almanac_shards_compared{result!="verified"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shards of {{ $labels.job }} with the finding {{ $labels.result }}: {{ $value | printf \"%.0f\" }}"
+          description: Queries can give different results on different nodes. influxd-ctl heal repairs incomplete replicas.
+          command: influxd-ctl show-shards -m
 
       - alert: AlmanacShardsUnavailable
         expr: sum by (job) (job:almanac_shards{health=~"unavailable|ownerless"}) > 0

@@ -16,6 +16,8 @@ constexpr unsigned kRequestThreads = 16;
 constexpr unsigned kCopyThreads = 16;
 constexpr unsigned kCallThreads = 16;
 constexpr std::size_t kQueueMax = 256;
+/// For two comparisons at a time.
+constexpr std::size_t kVerificationMemory = std::size_t{64} << 20;
 /// As long as the reference waits for a data node's port.
 constexpr std::chrono::seconds kConnectTimeout{1};
 
@@ -77,6 +79,10 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                [&store = env.store, &clock = env.clock](const server::CensusReport& report) {
                  return server::AdoptOwnerless(report, store, clock);
                }}),
+      verified_files_(rpc_, handoff_, {env.shards.verify_rate, 0},
+                      {.shared_bytes = kVerificationMemory}),
+      verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
+                             [this] { return census_.report(); }, [this] { census_.Hurry(); }}),
       shards_({env.store, rpc_, census_, files_, env.clock, stop_.get_token(),
                std::min<Duration>(server::kCommandGrace, env.shards.move_grace)}),
       nodes_({env.store, env.member, rpc_, probe_, shards_, calls_, env.clock}),
@@ -101,6 +107,7 @@ void DataNodeParts::Stop() {
   stop_.request_stop();
   client_.Stop();
   census_.Stop();
+  verifier_.Stop();
   jobs_.Stop();
   pool_.Stop();
   copies_.Stop();

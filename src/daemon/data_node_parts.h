@@ -23,6 +23,7 @@
 #include "server/shards/copies/file_copies.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/orders/shard_moves.h"
+#include "server/shards/verify/verifier.h"
 #include "server/watch/departed_hosts.h"
 
 namespace almanac::apps {
@@ -55,6 +56,7 @@ class DataNodeParts {
 
   [[nodiscard]] server::Census& census() { return census_; }
   [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
+  [[nodiscard]] server::Verifier& verifier() { return verifier_; }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
   [[nodiscard]] server::ShardMoves& shards() { return shards_; }
   [[nodiscard]] server::HeldCopiesQuestion& held() { return held_; }
@@ -83,6 +85,8 @@ class DataNodeParts {
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;
   server::Census census_;
+  server::copies::FileCopies verified_files_;
+  server::Verifier verifier_;
   server::ShardMoves shards_;
   server::DataNodes nodes_;
   server::HeldCopiesQuestion held_;

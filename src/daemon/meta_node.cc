@@ -18,6 +18,7 @@
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
+#include "server/health/observer.h"
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
@@ -51,13 +52,19 @@ server::MemberOptions MemberOf(const MetaNodeOptions& options, const server::Met
   return out;
 }
 
-server::Announcement OwnAnnouncement(const MetaNodeOptions& options) {
+server::Announcement OwnAnnouncement(const MetaNodeOptions& options,
+                                     const MetaNodeEnvironment& env) {
   server::Announcement own;
   own.tcp_address = options.raft_address;
   own.http_address = options.http_address;
   own.http_scheme = options.scheme;
   own.node_type = "meta";
   own.version = options.version;
+  if (const auto expiry = env.certificate_expiry()) {
+    // Certificates can outlast the year 2262, and WallTime cannot.
+    const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
+    own.certificate_expiry = WallTime{Duration(std::min(expiry->time_since_epoch(), last)).count()};
+  }
   return own;
 }
 
@@ -108,6 +115,7 @@ struct MetaNode::Parts {
   DataNodeParts data_nodes;
   server::ShardOperations shard_operations;
   server::SelfHealer healer;
+  server::Observer observer;
   server::Gossip gossip;
   server::RequestCounters requests;
   server::Api api;
@@ -145,10 +153,13 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       leases(store, config.meta.lease_duration, env.clock),
       data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
                                env.look_up, config.shards, env.random}),
-      shard_operations({store, data_nodes.census(), data_nodes.jobs(), env.clock}),
+      shard_operations(
+          {store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock}),
       healer(config.shards.heal_after,
              {store, membership.member(), data_nodes.census(), shard_operations, env.clock}),
-      gossip({OwnAnnouncement(options), options.scheme, config.meta.gossip_frequency},
+      observer(store, data_nodes.census(), env.pools.own, env.clock),
+      gossip({[this] { return OwnAnnouncement(options, environment); }, options.scheme,
+              config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
       requests(env.clock),
       api(server::ApiContext{
@@ -161,7 +172,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .access = {auth, passwords, config.meta.new_user_rights == "admin",
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
-                   data_nodes.census()},
+                   data_nodes.census(), data_nodes.verifier()},
           .jobs = {shard_operations, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
@@ -181,7 +192,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.clock,
           environment.is_directory_gone,
           [this] { return upgrade.blockers(); },
-          data_nodes.census()};
+          data_nodes.census(),
+          [this] { return OwnAnnouncement(options, environment); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {
@@ -191,6 +203,8 @@ server::MetricsSources MetaNode::Parts::MetricsFrom() {
           announcements,
           data_nodes.census(),
           data_nodes.jobs(),
+          data_nodes.verifier(),
+          HealthFrom(),
           environment.measurements,
           requests,
           environment.certificate_expiry,
@@ -263,7 +277,9 @@ Result<Duration> MetaNode::Tick() {
   parts_->reads.Tick();
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();
+  parts_->data_nodes.verifier().Tick();
   parts_->healer.Tick();
+  parts_->observer.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
   const Duration pause = parts_->PauseAfterTick();
   const std::lock_guard lock(parts_->mutex);

@@ -106,6 +106,7 @@ class Scrapes(unittest.TestCase):
         self.assertLessEqual(len(labels.pop("outcome")), 8)
         self.assertEqual(labels.pop("reason"), {"unknown_base", "too_large", "rejected"})
         self.assertEqual(labels.pop("health"), {"healthy", "under-replicated", "unavailable", "ownerless"})
+        self.assertEqual(labels.pop("result"), {"verified", "incomplete", "conflict", "incomparable"})
         self.assertEqual(labels.pop("state"), {"running", "paused", "cancelling", "done", "failed", "cancelled"})
         self.assertEqual(labels.pop("step"),
                          {"clear", "copy", "join", "catch-up", "merge", "retire", "delete", "discard", "unjoin"})

@@ -160,7 +160,7 @@ class Live(unittest.TestCase):
         self.expect_panels({"Leader": [1], "Meta servers": [2, 2, 3], "Data nodes": [1, 1, 1], "Data nodes down": [0],
                             "Shards unavailable": [0], "Under-replicated": [0], "Jobs running": [1],
                             "Certificate days left": [2]})
-        self.expect_alerts("CertificateExpiring")
+        self.expect_alerts("CertificateExpiring", "ClusterWarning")
 
         os.replace(self.root / "renewed.pem", self.root / "served.pem")
         for node in self.cluster.nodes:
@@ -171,7 +171,7 @@ class Live(unittest.TestCase):
     def check_a_growing_outage(self):
         for node in self.cluster.data[:2]:
             node.kill()
-        shard_faults = ("DataNodeDown", "DataNodeDown", "ShardsUnavailable", "ShardsUnderReplicated")
+        shard_faults = ("ClusterCritical", "DataNodeDown", "DataNodeDown", "ShardsUnavailable", "ShardsUnderReplicated")
         self.expect_alerts(*shard_faults)
         self.expect_panels({"Data nodes down": [2], "Shards unavailable": [2], "Under-replicated": [1]})
 

@@ -20,6 +20,8 @@ STEP, BEFORE, AFTER = "30s", 10, 50
 A, B, C = SERVERS = ("a:8091", "b:8091", "c:8091")
 NODE = 'id="4",address="d:8088"'
 LEADER = 'role="leader"'
+INCOMPLETE = 'result="incomplete"'
+VERDICT = "almanac_cluster_verdict"
 DAY = 86400
 LAST_BACKUP = "almanac_last_complete_backup_timestamp_seconds"
 
@@ -57,12 +59,14 @@ def healthy():
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
+                ("almanac_shards_compared", 'result="verified"', 9), ("almanac_shards_compared", INCOMPLETE, 0),
                 (LAST_BACKUP, "", 1), ("almanac_start_time_seconds", "", 1),
                 ("almanac_job_stalled_seconds", "", 0), ("almanac_certificate_expiry_time_seconds", "", 90 * DAY)):
             values[metric, server, labels] = value
     for server in (B, C):
         values["almanac_raft_peer_active", A, peer(server)] = 1
         values["almanac_raft_peer_lag_entries", A, peer(server)] = 0
+    values[VERDICT, A, ""] = 0
     return values
 
 
@@ -120,6 +124,13 @@ B_TAKES_OVER = {("almanac_raft_role", server, LEADER): f"{int(server == A)}+0x{B
                 for server in (A, B)}
 
 FIRING = {
+    "critical": Case(fault(VERDICT, 2, [A]), 1, [Alert(
+        "AlmanacClusterCritical", {}, "The status of almanac is critical", "influxd-ctl status")]),
+    "warning": Case(fault(VERDICT, 1, [A]), 14, [Alert(
+        "AlmanacClusterWarning", {}, "The status of almanac has warnings", "influxd-ctl status")]),
+    "incomplete replicas": Case(fault("almanac_shards_compared", 3, labels=INCOMPLETE), 4, [Alert(
+        "AlmanacReplicasDiffer", {"result": "incomplete"}, "Shards of almanac with the finding incomplete: 3",
+        "influxd-ctl show-shards -m")]),
     "no leader": Case(LEADERLESS, 0, [NO_LEADER]),
     "no quorum": Case(LEADERLESS | down(A, B), None, [NO_LEADER, server_down(A), server_down(B)]),
     "all servers down": Case(down(*SERVERS), None, [NO_LEADER, *map(server_down, SERVERS)]),
@@ -129,6 +140,7 @@ FIRING = {
     "only the scrape of the leader fails": Case(down(A), 1, [server_down(A)]),
     "isolated follower with outdated reports": Case(
         C_IS_SILENT | fault("almanac_raft_has_leader", 0, [C]) | fault("almanac_data_node_up", 0, [C], NODE)
+        | {(VERDICT, C, ""): always(2)}
         | shards("unavailable", 9, [C]) | fault("almanac_job_stalled_seconds", 9000, [C]), 1, [UNREACHABLE]),
     "follower gone from service discovery": Case(down(C) | fault("up", None, [C]) | C_IS_SILENT, 1, [UNREACHABLE]),
     "lagging member": Case(C_LAGS, 4, [Alert(

@@ -26,10 +26,10 @@ Status ReadText(const json::object& object, std::string_view key, std::string* o
                                        " bytes");
 }
 
-Status ReadTime(const json::object& object, std::optional<WallTime>* out) {
+Status ReadTime(const json::object& object, std::string_view key, std::optional<WallTime>* out) {
   std::string text;
-  if (const Status read = ReadText(object, "time", &text); !read) return read;
-  if (text.empty() && http::FindJsonKey(object, "time") == nullptr) return {};
+  if (const Status read = ReadText(object, key, &text); !read) return read;
+  if (text.empty() && http::FindJsonKey(object, key) == nullptr) return {};
   const auto time = ParseGoTime(text);
   if (!time) return tl::unexpected(time.error());
   *out = *time;
@@ -47,7 +47,10 @@ Result<Announcement> ReadAnnouncement(const json::value& value) {
         std::pair{"status", &out.status}, std::pair{"version", &out.version}}) {
     if (const Status read = ReadText(object, key, text); !read) return tl::unexpected(read.error());
   }
-  if (const Status read = ReadTime(object, &out.time); !read) return tl::unexpected(read.error());
+  for (const auto& [key, time] :
+       {std::pair{"time", &out.time}, std::pair{"certificateExpiry", &out.certificate_expiry}}) {
+    if (const Status read = ReadTime(object, key, time); !read) return tl::unexpected(read.error());
+  }
   const json::value* context = http::FindJsonKey(object, "context");
   if (context != nullptr && !context->is_object() && !context->is_null()) {
     return Fail(ErrorCode::kInvalid, "\"context\" must be an object");
@@ -85,6 +88,10 @@ void AppendFields(std::string& out, const Announcement& announcement) {
 void AppendVersion(std::string& out, const Announcement& announcement) {
   out += ",\"version\":";
   http::AppendJsonQuoted(out, announcement.version);
+  if (announcement.certificate_expiry) {
+    out += ",\"certificateExpiry\":";
+    http::AppendJsonQuoted(out, FormatGoTime(*announcement.certificate_expiry));
+  }
   out += '}';
 }
 

@@ -26,6 +26,7 @@ struct Announcement {
   std::string node_type;  ///< "data" or "meta".
   std::string status;
   std::string version;
+  std::optional<WallTime> certificate_expiry{};  ///< Of a meta server with TLS.
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };

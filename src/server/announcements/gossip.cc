@@ -54,7 +54,7 @@ void Gossip::Round() {
   const std::vector<std::string> targets = Targets();
   if (targets.empty()) return;
   // The time tells the receiver what this node's clock says now: its own may say something else.
-  Announcement self = options_.self;
+  Announcement self = options_.self();
   self.time = clock_.WallNow();
   const std::string body = FormatAnnounceRequest(AnnounceRequest{std::move(self), table_.All()});
   const Deadline deadline = clock_.Now() + kRoundTimeout;
@@ -65,9 +65,10 @@ void Gossip::Round() {
 
 std::vector<std::string> Gossip::Targets() {
   const auto view = store_.view();
+  const std::string self = options_.self().tcp_address;
   std::vector<std::string> targets;
   for (const model::Member& member : MembersOf(*view->cluster)) {
-    if (member.raft_address != options_.self.tcp_address) targets.push_back(member.http_address);
+    if (member.raft_address != self) targets.push_back(member.http_address);
   }
   for (std::size_t i = targets.size(); i > 1; --i) {
     std::swap(targets[i - 1], targets[random_.Below(i)]);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,8 +24,8 @@
 namespace almanac::server {
 
 struct GossipOptions {
-  Announcement self;   ///< What this node says of itself; its time is nobody's business.
-  std::string scheme;  ///< http or https: how other meta nodes are reached.
+  std::function<Announcement()> self;  ///< What this node says of itself, without a time.
+  std::string scheme;                  ///< http or https: how other meta nodes are reached.
   Duration frequency;
 };
 

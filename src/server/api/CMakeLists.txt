@@ -8,7 +8,7 @@ almanac_library(server_api
     metadata/routes_backup.cc metadata/routes_browse.cc metadata/routes_events.cc metadata/routes_execute.cc
     metadata/routes_lease.cc metadata/routes_read.cc metadata/routes_restores.cc metadata/routes_snapshot.cc
     servers/routes_announce.cc servers/routes_leadership.cc servers/routes_membership.cc servers/routes_meta_nodes.cc
-    servers/routes_operate.cc servers/routes_removal.cc
+    servers/routes_operate.cc servers/routes_removal.cc servers/routes_status.cc
     shards/job_parameters.cc shards/jobs_json.cc shards/orphaned_shards.cc shards/routes_census.cc shards/routes_data_nodes.cc
     shards/routes_jobs.cc shards/routes_plans.cc shards/routes_shards.cc shards/routes_show_shards.cc shards/shards_json.cc
     shards/routes_strays.cc

@@ -143,6 +143,8 @@ const std::vector<Route>& Routes() {
       {"GET", "/live", Right::kNone, WhenClosing::kServe, kDebug, routes::Live},
       {"GET", "/ready", Right::kNone, WhenClosing::k503, kDebug, routes::Ready},
       {"GET", "/health", Right::kNone, WhenClosing::kServe, kDebug, routes::GetHealth},
+      {"GET", "/cluster-status", Right::kAuthenticated, WhenClosing::k503, kDebug,
+       routes::ShowClusterStatus},
       {"GET", "/metrics", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Metrics},
       {"GET", "/user", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::GetUsers},
       {"POST", "/user", Right::kAuthenticated, WhenClosing::k503, kInfo, routes::ChangeUser},

@@ -76,6 +76,7 @@ struct DataServices {
   HeldCopiesQuestion& held;
   Leases& leases;
   Census& census;
+  Verifier& verifier;
 };
 
 class ShardOperations;

@@ -99,6 +99,8 @@ void Snapshot(const CallPtr& call);
 void Live(const CallPtr& call);
 void Ready(const CallPtr& call);
 void GetHealth(const CallPtr& call);
+// routes_status.cc
+void ShowClusterStatus(const CallPtr& call);
 void Metrics(const CallPtr& call);
 
 // routes_membership.cc

@@ -47,7 +47,10 @@ void GatherSecretUse(const HealthSources& sources, const model::Cluster& cluster
     for (const model::Node& node : *nodes) {
       const SecretUse use = SecretUseOf(node.tcp_address, live);
       if (use == SecretUse::kPrevious) facts->nodes_on_previous_secret.push_back(node.http_address);
-      if (use == SecretUse::kRefused) facts->refused_nodes.push_back(node.http_address);
+      if (use == SecretUse::kRefused) {
+        facts->refused_nodes.push_back(node.http_address);
+        std::erase(facts->silent_nodes, node.http_address);
+      }
     }
   }
 }
@@ -70,8 +73,13 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   const consensus::Configuration configuration = sources.member.configuration();
   for (const model::Member& member : MembersOf(*view->cluster)) {
     if (facts.raft && member.raft_id == facts.raft->self) continue;
-    facts.members.push_back(
-        {member.raft_id, member.http_address, configuration.HasVoter(member.raft_id), {}, false});
+    facts.members.push_back({member.raft_id,
+                             member.http_address,
+                             configuration.HasVoter(member.raft_id),
+                             {},
+                             false,
+                             false,
+                             member.raft_address});
   }
   facts.is_snapshot_failing = sources.consensus.is_snapshot_failing.value() != 0;
   facts.is_loop_stalled = sources.consensus.IsLoopStalled(sources.clock.Now());
@@ -81,6 +89,16 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   GatherSecretUse(sources, *view->cluster, &facts);
   facts.census = sources.census.report();
   facts.idle_restores = IdleRestores(*view->cluster, sources.clock.WallNow());
+  return facts;
+}
+
+ClusterFacts GatherCluster(const HealthSources& sources) {
+  ClusterFacts facts{GatherHealth(sources), sources.store.view()->cluster, sources.clock.WallNow()};
+  for (Announcement& heard : sources.announcements.All()) {
+    const std::string address = heard.tcp_address;
+    facts.announced.emplace(address, std::move(heard));
+  }
+  facts.announced[facts.health.self_raft] = sources.own_announcement();
   return facts;
 }
 
@@ -94,6 +112,7 @@ void AskMembers(const HealthSources& sources, HealthFacts* facts) {
         sources.peers.GetStatus(member.http_address, sources.clock.Now() + kAskTimeout);
     if (!status) continue;
     member.is_elsewhere = status->group != GroupId{} && status->group != sources.member.group();
+    if (status->group == sources.member.group()) member.leader = status->leader;
     member.is_empty = status->group == GroupId{};
     if (member.is_empty) member.is_up = false;
   }

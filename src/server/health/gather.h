@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "consensus/measurements.h"
 #include "server/announcements/announcement_table.h"
+#include "server/health/cluster_status.h"
 #include "server/health/health.h"
 #include "server/membership/member.h"
 #include "server/membership/peer/peer_api.h"
@@ -33,10 +34,14 @@ struct HealthSources {
   /// Names the members that keep the feature level from rising; never blocks.
   std::function<std::string()> upgrade_blockers;
   const Census& census;
+  std::function<Announcement()> own_announcement;
 };
 
 /// Never blocks.
 [[nodiscard]] HealthFacts GatherHealth(const HealthSources& sources);
+
+/// Never blocks.
+[[nodiscard]] ClusterFacts GatherCluster(const HealthSources& sources);
 
 /// Asks every member in turn whether it is up: for callers who are told so, where no leader is. On
 /// a worker; takes a second for each that is down.

@@ -27,6 +27,13 @@ std::string NameOf(const HealthFacts& facts, RaftId id) {
   return "member " + Count(id.value());
 }
 
+std::vector<std::string> RemovalCommands(const HealthFacts& facts, RaftId id) {
+  const auto member = std::ranges::find(facts.members, id, &MemberFact::id);
+  if (member == facts.members.end() || member->raft_address.empty()) return {};
+  return {"influxd-ctl remove-meta -force -tcpAddr " + ShellWord(member->raft_address) + " " +
+          ShellWord(member->http_address)};
+}
+
 std::string Join(const std::vector<std::string>& items) {
   std::string out;
   for (const std::string& item : items) out += (out.empty() ? "" : ", ") + item;
@@ -119,13 +126,14 @@ void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
                       "it finishes or is stopped"});
     } else if (!peer.is_active) {
       out->push_back({Verdict::kDegraded, "peer-down", name + " is not responding",
-                      "start it, or check its Raft port; if it is lost permanently, run "
-                      "influxd-ctl remove-meta -force -tcpAddr <its raft address> " +
-                          name});
+                      "start it, or check its Raft port; only if it is lost permanently, remove it",
+                      RemovalCommands(facts, peer.id)});
     } else if (peer.is_learner) {
-      out->push_back({Verdict::kDegraded, "learner",
+      out->push_back({Verdict::kDegraded,
+                      "learner",
                       name + " is catching up, " + Count(lag) + " entries behind",
-                      "wait; if this persists, run influxd-ctl add-meta " + name + " again"});
+                      "wait; if this persists, add it again",
+                      {"influxd-ctl add-meta " + ShellWord(name)}});
     } else if (peer.needs_snapshot || lag > kLagMax) {
       out->push_back({Verdict::kDegraded, "peer-behind",
                       name + " is " + Count(lag) + " entries behind" +
@@ -174,9 +182,13 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
 }
 
 std::string ReasonJson(const HealthReason& reason) {
+  std::string commands;
+  for (const std::string& command : reason.commands) {
+    commands += (commands.empty() ? "" : ",") + http::JsonQuote(command);
+  }
   return "{\"verdict\":" + http::JsonQuote(Name(reason.verdict)) +
          ",\"code\":" + http::JsonQuote(reason.code) + ",\"text\":" + http::JsonQuote(reason.text) +
-         ",\"do\":" + http::JsonQuote(reason.advice) + "}";
+         ",\"do\":" + http::JsonQuote(reason.advice) + ",\"commands\":[" + commands + "]}";
 }
 
 }  // namespace
@@ -191,6 +203,17 @@ std::string_view Name(Verdict verdict) {
       return "fail";
   }
   return "";
+}
+
+std::string ShellWord(std::string_view text) {
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-/";
+  if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos) {
+    return std::string(text);
+  }
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return word + "'";
 }
 
 std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {

@@ -38,6 +38,8 @@ struct MemberFact {
   bool is_elsewhere = false;
   /// It answers, and belongs to no cluster: it has lost its files.
   bool is_empty = false;
+  std::string raft_address{};
+  std::string leader{};  ///< The Raft address of its leader, if it was asked and knows one.
 };
 
 /// A restore on which no process is working.
@@ -74,9 +76,11 @@ struct HealthFacts {
 
 struct HealthReason {
   Verdict verdict = Verdict::kDegraded;
-  std::string code;    ///< For programs: "no-leader".
-  std::string text;    ///< What is the matter.
-  std::string advice;  ///< What to do.
+  std::string code;                     ///< For programs: "no-leader".
+  std::string text;                     ///< What is the matter.
+  std::string advice;                   ///< What to do.
+  std::vector<std::string> commands{};  ///< Those that the advice refers to, ready for a shell.
+  bool hides_points = false;            ///< Some points cannot be read.
 };
 
 struct Health {
@@ -90,8 +94,11 @@ struct Health {
 
 [[nodiscard]] Health Assess(const HealthFacts& facts);
 
-/// {"verdict":"ok","ready":true,"reasons":[{"verdict":..,"code":..,"text":..,"do":..}]}; without
-/// the reasons for callers who have not said who they are.
+/// The text as one word of a shell command.
+[[nodiscard]] std::string ShellWord(std::string_view text);
+
+/// {"verdict":"ok","ready":true,"reasons":[{"verdict":..,"code":..,"text":..,"do":..,
+/// "commands":[..]}]}; without the reasons for callers who have not said who they are.
 [[nodiscard]] std::string HealthJson(const HealthFacts& facts, bool with_reasons);
 
 }  // namespace almanac::server

@@ -28,22 +28,36 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const ShardTally& tally = *report.shards;
   std::vector<HealthReason> reasons;
   const auto add = [&](std::size_t count, const char* code, const std::string& what,
-                       const std::string& advice) {
+                       const char* advice, const char* command = nullptr) {
     if (count == 0) return;
-    reasons.push_back({Verdict::kDegraded, code,
+    reasons.push_back({Verdict::kDegraded,
+                       code,
                        std::to_string(count) + " of " + std::to_string(tally.total) + " shards " +
                            (count == 1 ? "has " : "have ") + what,
-                       advice + "; influxd-ctl show-shards -m lists the shards"});
+                       advice,
+                       {"influxd-ctl show-shards -m"}});
+    if (command != nullptr) reasons.back().commands.emplace_back(command);
   };
-  add(tally.unavailable, "shards-unavailable", "no readable replica" + DownNodesText(report),
+  const std::string down = DownNodesText(report);
+  add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
       "start the owners, or check their logs for shards that failed to open; if the files are "
       "lost, restore the points from a backup");
   add(tally.ownerless, "shards-ownerless", "no owner",
       "start the data node that holds the files, and the leader makes it the owner; if no node "
       "has them, run DROP SHARD");
+  for (HealthReason& reason : reasons) reason.hides_points = true;
   add(tally.under_replicated, "shards-under-replicated",
-      "fewer replicas than the replication factor" + DownNodesText(report),
-      "start the data nodes that are down, or run influxd-ctl heal");
+      "fewer replicas than the replication factor" + down,
+      down.empty() ? "restore the replicas"
+                   : "start the data nodes that are down; if they are lost, restore the replicas",
+      "influxd-ctl heal");
+  add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
+      "merge the replicas; this also brings back points whose deletion one replica missed",
+      "influxd-ctl heal");
+  add(tally.conflicting, "replicas-conflict", "replicas with different values for the same point",
+      "write those points again; or remove one replica with remove-shard, and then run heal");
+  add(tally.incomparable, "replicas-incomparable", "replicas that cannot be compared",
+      "remove the cause that the list of shards names");
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
@@ -60,8 +74,11 @@ HealthReason IdleRestoreReason(const IdleRestore& restore) {
   if (restore.databases.size() > 1) {
     text += " and " + std::to_string(restore.databases.size() - 1) + " more";
   }
-  return {Verdict::kDegraded, "restore-open", text,
-          "repeat the restore command, or run influxd-ctl restore -abort " + id};
+  return {Verdict::kDegraded,
+          "restore-open",
+          text,
+          "repeat the restore command, or abandon the restore",
+          {"influxd-ctl restore -abort " + id}};
 }
 
 }  // namespace almanac::server

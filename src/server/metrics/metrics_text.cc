@@ -20,6 +20,7 @@
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/verify/verifier.h"
 #include "server/watch/deltas.h"
 
 namespace almanac::server {
@@ -226,6 +227,13 @@ void AddCensus(const CensusReport& report, Families& to) {
   to.Value(Number(tally.under_replicated), {{"health", "under-replicated"}});
   to.Value(Number(tally.unavailable), {{"health", "unavailable"}});
   to.Value(Number(tally.ownerless), {{"health", "ownerless"}});
+  to.Gauge("shards_replicated", "Shards with several owners.", Number(tally.replicated));
+  to.Begin("shards_compared", "Replicated shards by the result of verification.",
+           MetricType::Gauge);
+  to.Value(Number(tally.verified), {{"result", "verified"}});
+  to.Value(Number(tally.incomplete), {{"result", "incomplete"}});
+  to.Value(Number(tally.conflicting), {{"result", "conflict"}});
+  to.Value(Number(tally.incomparable), {{"result", "incomparable"}});
   const auto by_node = [&](std::string_view name, std::string_view help, const auto& value_of) {
     to.Begin(name, help, MetricType::Gauge);
     for (const DataNodeReport& node : report.nodes) {
@@ -244,6 +252,25 @@ void AddCensus(const CensusReport& report, Families& to) {
             return static_cast<std::size_t>(
                 std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
           });
+}
+
+/// A follower leaves the verdict to its leader.
+void AddVerdict(const ClusterFacts& facts, Families& to) {
+  const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
+  if (!raft || (raft->leadership.leader != RaftId() && raft->leadership.leader != raft->self))
+    return;
+  const ClusterStatus status = AssessCluster(facts);
+  to.Gauge("cluster_verdict", "The verdict of influxd-ctl status: 0 ok, 1 warning, 2 critical.",
+           static_cast<double>(status.verdict));
+  if (status.reasons.empty()) return;
+  std::map<std::string, Severity> by_code;
+  for (const HealthReason& reason : status.reasons)
+    by_code.emplace(reason.code, SeverityOf(reason));
+  to.Begin("cluster_reason", "The reasons for the verdict: 1 warning, 2 critical.",
+           MetricType::Gauge);
+  for (const auto& [code, severity] : by_code) {
+    to.Value(static_cast<double>(severity), {{"code", code}});
+  }
 }
 
 void AddDeltas(const DeltaCounters& deltas, Families& to) {
@@ -327,6 +354,9 @@ std::string MetricsText(const MetricsSources& sources) {
   AddProposals(sources.store.measurements(), families);
   AddState(sources, *view, families);
   AddCensus(*sources.census.report(), families);
+  AddVerdict(GatherCluster(sources.health), families);
+  families.Counter("verify_read_bytes_total", "Shard files that verification has read.",
+                   sources.verifier.bytes_read());
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);
   AddJobWork(sources.jobs.measurements(), families);
   AddRequests(sources, families);

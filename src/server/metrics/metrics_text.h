@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "consensus/measurements.h"
 #include "server/announcements/announcement_table.h"
+#include "server/health/gather.h"
 #include "server/membership/member.h"
 #include "server/metrics/request_counters.h"
 #include "server/watch/watch_hub.h"
@@ -24,6 +25,7 @@ namespace almanac::server {
 
 class Census;
 class JobDriver;
+class Verifier;
 
 /// Where the numbers come from; borrowed.
 struct MetricsSources {
@@ -33,6 +35,8 @@ struct MetricsSources {
   const AnnouncementTable& announcements;
   const Census& census;
   const JobDriver& jobs;
+  const Verifier& verifier;
+  HealthSources health;
   const consensus::Measurements& consensus;
   const RequestCounters& requests;
   /// Empty without TLS.

@@ -1,0 +1,205 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// GET /cluster-status.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <boost/json.hpp>
+
+#include "base/go/go_time.h"
+#include "base/os/await.h"
+#include "model/restores.h"
+#include "model/shard_jobs.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/census/census.h"
+#include "server/placement/capacity.h"
+#include "server/shards/verify/verifier.h"
+
+namespace almanac::server::routes {
+namespace {
+
+/// An ordinary election is no loss of the quorum.
+constexpr std::chrono::seconds kStatusElectionPatience{3};
+constexpr std::chrono::milliseconds kStatusElectionPoll{50};
+
+void AddAnnounced(const ClusterFacts& facts, const std::string& address, boost::json::object* out) {
+  const auto heard = facts.announced.find(address);
+  if (heard == facts.announced.end()) return;
+  (*out)["version"] = heard->second.version;
+  if (const auto expiry = heard->second.certificate_expiry) {
+    (*out)["certificate_expires"] = FormatGoTime(*expiry);
+  }
+}
+
+boost::json::array StatusReasonsJson(const ClusterStatus& status) {
+  boost::json::array out;
+  for (const HealthReason& reason : status.reasons) {
+    out.push_back(boost::json::object{{"verdict", std::string(Name(SeverityOf(reason)))},
+                                      {"code", reason.code},
+                                      {"text", reason.text},
+                                      {"do", reason.advice},
+                                      {"commands", boost::json::value_from(reason.commands)}});
+  }
+  return out;
+}
+
+boost::json::array StatusServersJson(const ClusterFacts& facts, const ClusterStatus& status) {
+  boost::json::array out;
+  for (const ServerStatus& server : status.servers) {
+    const char* role = server.is_voter ? "follower" : "learner";
+    boost::json::object one{{"http_address", server.http_address},
+                            {"tcp_address", server.tcp_address},
+                            {"role", server.is_leader ? "leader" : role},
+                            {"state", server.is_up ? "up" : "down"}};
+    AddAnnounced(facts, server.tcp_address, &one);
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
+boost::json::array StatusNodesJson(const ClusterFacts& facts) {
+  boost::json::array out;
+  for (const DataNodeReport& node : facts.health.census->nodes) {
+    boost::json::object one{{"id", node.node.id.value()},
+                            {"tcp_address", node.node.tcp_address},
+                            {"http_address", node.node.http_address},
+                            {"state", std::string(node.state_name())},
+                            {"shards", node.shard_count},
+                            {"bytes", node.bytes()}};
+    if (node.is_refused) one["problem"] = "its cluster token is missing or refused";
+    if (!node.problem.empty()) one["problem"] = node.problem;
+    if (const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id)) {
+      one["capacity"] = *capacity;
+    }
+    AddAnnounced(facts, node.node.tcp_address, &one);
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
+boost::json::object StatusShardsJson(const ShardTally& tally, const ClusterStatus& status) {
+  return {{"total", tally.total},
+          {"healthy", tally.total - tally.under_replicated - tally.unavailable - tally.ownerless},
+          {"under_replicated", tally.under_replicated},
+          {"unavailable", tally.unavailable},
+          {"ownerless", tally.ownerless},
+          {"replicated", tally.replicated},
+          {"verified", status.verified},
+          {"incomplete", tally.incomplete},
+          {"conflicting", tally.conflicting},
+          {"verified_percent", status.verified_percent}};
+}
+
+boost::json::array StatusJobsJson(const model::Cluster& cluster) {
+  boost::json::array out;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (model::HasEnded(job->state)) continue;
+    out.push_back(boost::json::object{{"id", job->id.value()},
+                                      {"name", job->description},
+                                      {"state", std::string(model::Name(job->state))},
+                                      {"shards_done", job->progress().finished},
+                                      {"shards_total", job->tasks.size()}});
+  }
+  return out;
+}
+
+boost::json::array StatusRestoresJson(const ClusterFacts& facts) {
+  boost::json::array out;
+  for (const model::OpenRestore& restore : model::RestoresOf(*facts.cluster).open) {
+    boost::json::array databases;
+    for (const auto& database : restore.plan->databases) databases.emplace_back(database.name);
+    out.push_back(
+        boost::json::object{{"id", restore.id},
+                            {"backup", restore.backup},
+                            {"databases", std::move(databases)},
+                            {"is_idle", facts.now.unix_nanos >= restore.held_until_wall}});
+  }
+  return out;
+}
+
+void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
+  const ClusterStatus status = AssessCluster(facts);
+  boost::json::object out{
+      {"verdict", std::string(Name(status.verdict))},
+      {"reasons", StatusReasonsJson(status)},
+      {"reported_by", facts.health.self_http},
+      {"servers", StatusServersJson(facts, status)},
+      {"data_nodes", StatusNodesJson(facts)},
+      {"shards", StatusShardsJson(*facts.health.census->shards, status)},
+      {"verification", call->context().data.verifier.is_enabled() ? "on" : "off"},
+      {"jobs", StatusJobsJson(*facts.cluster)},
+      {"survives", boost::json::object{{"servers", status.spare_servers},
+                                       {"data_nodes", status.spare_data_nodes}}},
+      {"open_restores", StatusRestoresJson(facts)}};
+  if (const std::int64_t backup = model::RestoresOf(*facts.cluster).last_complete_backup) {
+    const std::int64_t age = std::max<std::int64_t>(facts.now.unix_nanos - backup, 0);
+    out["last_backup"] = boost::json::object{{"finished_at", FormatGoTime(WallTime{backup})},
+                                             {"age_seconds", age / 1'000'000'000}};
+  }
+  call->Json(boost::json::serialize(out));
+}
+
+/// Handoff matters only to the claim that everything is verified, and is expensive to list. A queue
+/// that is delivered between the two steps shows in the second listing.
+Result<std::set<ShardId>> RefreshForStatus(const DataServices& data) {
+  auto report = data.census.Refresh();
+  if (!report) return tl::unexpected(report.error());
+  const ShardTally& tally = *(*report)->shards;
+  if (tally.replicated == 0 || tally.verified < tally.replicated) return std::set<ShardId>();
+  std::set<ShardId> queued = data.verifier.QueuedShards(**report);
+  return data.census.Refresh().map([&](const auto&) { return std::move(queued); });
+}
+
+/// Where a server that is cut off from its leader sends the caller. Empty: nowhere.
+std::string LeaderElsewhere(const HealthFacts& facts) {
+  for (const MemberFact& member : facts.members) {
+    if (!member.leader.empty() && member.leader == member.raft_address) return member.http_address;
+  }
+  return "";
+}
+
+void AnswerStatus(const CallPtr& call, bool asks_nodes) {
+  const ApiContext& context = call->context();
+  const auto leader = [&] { return context.member.LeaderAddress().http; };
+  const auto is_led = [&] { return !leader().empty(); };
+  ClusterFacts facts = GatherCluster(context.observed.health);
+  if (!is_led()) {
+    AskMembers(context.observed.health, &facts.health);
+    if (const std::string elsewhere = LeaderElsewhere(facts.health); !elsewhere.empty()) {
+      call->SetHeader("Location", context.scheme + "://" + elsewhere + call->request().target);
+      return call->Empty(307);
+    }
+    const auto others_up = static_cast<std::size_t>(std::ranges::count_if(
+        facts.health.members, [](const MemberFact& member) { return member.is_up == true; }));
+    const bool may_elect = 2 * (others_up + 1) > facts.health.members.size() + 1;
+    if (!may_elect || !PollUntil(context.clock, context.clock.Now() + kStatusElectionPatience,
+                                 kStatusElectionPoll, is_led)) {
+      return ReplyStatus(call, facts);
+    }
+  }
+  if (leader() != facts.health.self_http) return call->RedirectToLeader();
+  auto queued = asks_nodes ? RefreshForStatus(context.data) : std::set<ShardId>();
+  if (!queued) return call->Fail(queued.error());
+  facts = GatherCluster(context.observed.health);
+  facts.queued = std::move(*queued);
+  ReplyStatus(call, facts);
+}
+
+}  // namespace
+
+void ShowClusterStatus(const CallPtr& call) {
+  const std::string refresh = call->Parameter("refresh");
+  if (!refresh.empty() && refresh != "true" && refresh != "false") {
+    return call->Fail(400, "'refresh' must be true or false");
+  }
+  const HealthFacts facts = GatherHealth(call->context().observed.health);
+  if (const auto reason = WhyNotReady(facts); reason && !facts.raft) {
+    return call->Fail(503, reason->text);
+  }
+  OnDataWorker(call, [call, asks_nodes = refresh != "false"] { AnswerStatus(call, asks_nodes); });
+}
+
+}  // namespace almanac::server::routes

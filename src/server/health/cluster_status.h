@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The verdict on the whole cluster. `influxd-ctl status`, the console and the alerts all show this
+// one, as the leader computes it.
+//
+// Layer: server/health. Pure: facts in, verdict out.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/announcements/announcement.h"
+#include "server/health/health.h"
+
+namespace almanac::server {
+
+/// The numbers are a monitoring plugin's exit statuses.
+enum class Severity : std::uint8_t { kOk, kWarning, kCritical };
+
+[[nodiscard]] std::string_view Name(Severity severity);
+/// Critical: no quorum, or points that cannot be read.
+[[nodiscard]] Severity SeverityOf(const HealthReason& reason);
+
+struct ClusterFacts {
+  HealthFacts health;  ///< With a census.
+  std::shared_ptr<const model::Cluster> cluster;
+  WallTime now;
+  std::map<std::string, Announcement> announced{};  ///< By TCP address.
+  std::set<ShardId> queued{};                       ///< Shards with a handoff queue, if known.
+};
+
+struct ServerStatus {
+  std::string http_address;
+  std::string tcp_address;
+  bool is_leader = false;
+  bool is_voter = false;
+  bool is_up = false;
+};
+
+struct ClusterStatus {
+  Severity verdict = Severity::kOk;
+  std::vector<HealthReason> reasons;  ///< The worst first.
+  std::vector<ServerStatus> servers;
+  /// Replicated shards whose replicas are known to hold all acknowledged points.
+  std::size_t verified = 0;
+  std::size_t verified_percent = 100;  ///< Rounded down.
+  /// How many more may fail without loss of the quorum, or of a shard's last complete replica.
+  std::size_t spare_servers = 0;
+  std::size_t spare_data_nodes = 0;
+};
+
+/// For the leader, or for a server that knows none and has asked the other members.
+[[nodiscard]] ClusterStatus AssessCluster(const ClusterFacts& facts);
+
+}  // namespace almanac::server

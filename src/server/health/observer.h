@@ -1,0 +1,43 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// On the leader, records that a data node has gone down or returned, and that the leader is new.
+// The entries become events.
+//
+// Layer: server/health.
+#pragma once
+
+#include <atomic>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/os/thread.h"
+#include "model/commands.h"
+#include "server/census/census.h"
+#include "store/store.h"
+
+namespace almanac::server {
+
+/// The commands that bring the observations of `cluster` up to date. Pure.
+[[nodiscard]] std::vector<model::Command> NewObservations(const model::Cluster& cluster,
+                                                          const CensusReport& report, RaftId self,
+                                                          Instant now);
+
+/// Borrows its arguments. The pool ends before this does.
+class Observer {
+ public:
+  Observer(store::Store& store, const Census& census, WorkerPool& pool, const Clock& clock)
+      : store_(store), census_(census), pool_(pool), clock_(clock) {}
+
+  /// Never blocks. Confined to one thread.
+  void Tick();
+
+ private:
+  store::Store& store_;
+  const Census& census_;
+  WorkerPool& pool_;
+  const Clock& clock_;
+  std::atomic<Instant> due_at_{Instant::min()};  ///< Instant::max() while it commits.
+};
+
+}  // namespace almanac::server

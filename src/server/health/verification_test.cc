@@ -1,0 +1,234 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Verification and the status in the simulated world, with the default settings.
+#include <cstdlib>
+#include <string>
+
+#include "model/observations.h"
+#include "server/health/cluster_status.h"
+#include "server/placement/layout_of.h"
+#include "server/placement/planner.h"
+#include "server/shards/job_test_kit.h"
+
+namespace almanac::server::job_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+
+/// As the route computes it, on a healthy leader.
+ClusterStatus StatusOf(World& world) {
+  ClusterFacts facts;
+  facts.queued = world.verifier().QueuedShards(*world.TakeCensus());
+  facts.health.census = world.TakeCensus();
+  facts.cluster = facts.health.census->cluster;
+  facts.health.has_started = true;
+  facts.health.state = NodeState::kMember;
+  facts.health.readability = Member::Readability::kFresh;
+  facts.health.leader_http = "meta";
+  facts.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
+  return AssessCluster(facts);
+}
+
+bool IsAllVerified(World& world) {
+  const ClusterStatus status = StatusOf(world);
+  return status.verdict == Severity::kOk && status.verified_percent == 100;
+}
+
+ShardTally TallyOf(World& world) { return *world.TakeCensus()->shards; }
+
+void WriteFor(World& world, ShardId shard, Duration time, Duration between = milliseconds(500)) {
+  for (const Instant end = world.now() + time; world.now() < end; world.RunFor(between)) {
+    world.Write(shard);
+  }
+}
+
+/// Leaves the newest `kept` points, as a node does that is given an empty disk under writes.
+void Hollow(World& world, NodeId node, ShardId shard, std::size_t kept) {
+  testing::sim::SimCopy& copy = world.node(node).copies.at(shard);
+  while (copy.points.size() > kept) copy.points.erase(copy.points.begin());
+  copy.version += 1'000'000;
+}
+
+TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
+  InWorld([](World& world) {
+    for (int i = 0; i < 10; ++i) world.AddShard({kA, kB, kC}, 5);
+    world.AddShard({kA}, 5);
+    world.Verify(false);
+    EXPECT_EQ(StatusOf(world).verified_percent, 0U);
+    world.RunFor(seconds(30));
+    EXPECT_TRUE(IsAllVerified(world));
+    EXPECT_EQ(world.comparisons, 30U);
+    const std::uint64_t commits = world.commits;
+    world.ChangeLeader();
+    world.RunFor(hours(2));
+    EXPECT_TRUE(IsAllVerified(world));
+    EXPECT_EQ(world.comparisons, 30U);
+    EXPECT_EQ(world.commits, commits);
+  });
+}
+
+TEST(Verification, AShardThatTakesWritesIsSeldomFlushed) {
+  for (const Duration between : {Duration(seconds(2)), Duration(minutes(1))}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA, kB}, 1000);
+      world.Verify(false);
+      WriteFor(world, shard, minutes(20), between);
+      const std::uint64_t early = world.comparisons;
+      WriteFor(world, shard, hours(2), between);
+      EXPECT_EQ(world.comparisons - early, 4U);
+      EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+      world.RunFor(minutes(4));
+      EXPECT_TRUE(IsAllVerified(world));
+    });
+  }
+}
+
+TEST(Verification, FindsAHollowReplicaUnderWritesWithinAMinute) {
+  for (const std::size_t kept : {0U, 400U}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA, kB}, 1000);
+      world.Verify(false);
+      WriteFor(world, shard, minutes(2));
+      Hollow(world, kB, shard, kept);
+      WriteFor(world, shard, seconds(50));
+      const ShardTally tally = TallyOf(world);
+      ASSERT_EQ(tally.under_replicated, 1U);
+      EXPECT_THAT(tally.faults.at(0).standing.incomplete, ElementsAre(kB));
+      EXPECT_EQ(StatusOf(world).verdict, Severity::kWarning);
+      EXPECT_EQ(StatusOf(world).spare_data_nodes, 0U);
+      world.Crash(kA, minutes(1));
+      EXPECT_EQ(StatusOf(world).verdict, Severity::kCritical);
+      EXPECT_TRUE(model::JobsOf(world.cluster()).jobs.empty()) << "auto-repair is off";
+    });
+  }
+}
+
+TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 1000);
+    world.Verify(false);
+    WriteFor(world, shard, minutes(1));
+    world.node(kB).copies.at(shard).points.erase(1);
+    for (int i = 0; i < 6000; ++i) {  // It is never delivered.
+      world.node(kC).queues[{kB, shard}] = {};
+      if (i % 10 == 0) world.Write(shard);
+      world.RunFor(milliseconds(50));
+    }
+    EXPECT_EQ(TallyOf(world).incomplete, 0U);
+    world.node(kC).queues.clear();
+    world.RunFor(seconds(50));
+    EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
+TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    world.Verify(false);
+    world.RunFor(seconds(30));
+    ASSERT_TRUE(IsAllVerified(world));
+    world.node(kC).queues[{kA, shard}] = {999};
+    EXPECT_EQ(StatusOf(world).verified_percent, 0U);
+  });
+}
+
+TEST(Verification, NamesEachIncompleteReplicaOfThree) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB, kC}, 10);
+    Hollow(world, kA, shard, 9);
+    Hollow(world, kB, shard, 9);
+    world.Verify(false);
+    world.RunFor(seconds(40));
+    EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kA, kB));
+  });
+}
+
+TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    world.unmergeable.insert(shard);
+    world.Verify(true);
+    world.RunFor(seconds(40));
+    EXPECT_EQ(TallyOf(world).faults.at(0).standing.problem, "a damaged file");
+    EXPECT_EQ(StatusOf(world).reasons.at(0).code, "replicas-incomparable");
+    world.Commit(model::DropDatabase{"db1"});
+    world.RunFor(seconds(20));
+    EXPECT_TRUE(model::ObservationsOf(world.cluster()).verdicts.empty());
+  });
+}
+
+TEST(Verification, HealComparesFirstEvenWithoutVerification) {
+  InWorld([](World& world) {
+    world.AddShard({kA, kB, kC}, 10);
+    const ShardId hollow = world.AddShard({kA, kB, kC}, 10);
+    Hollow(world, kC, hollow, 9);
+    const auto census = world.TakeCensus();
+    placement::Layout layout = placement::LayoutOf(world.cluster(), *census, WallTime{}, {});
+    world.verifier().MarkFlaws(world.cluster(), *census, &layout);
+    const placement::Plan plan = placement::PlanHeal(layout);
+    ASSERT_EQ(plan.moves.size(), 1U);
+    EXPECT_EQ(plan.moves[0].shard, hollow);
+    EXPECT_EQ(plan.moves[0].reason, "the replica on 3 is incomplete");
+  });
+}
+
+/// Node 1 never loses files, and gets every point, so that a repair is always possible.
+void CauseRandomFault(World& world, const std::vector<ShardId>& shards) {
+  Random& random = world.random();
+  const NodeId victim(2 + random.Below(2));
+  const ShardId shard = shards[random.Below(shards.size())];
+  switch (random.Below(5)) {
+    case 0:
+      return world.ChangeLeader();
+    case 1:
+      return world.Crash(victim, milliseconds(random.Below(30'000)));
+    case 2:
+      for (const NodeId holder : {kA, kB, kC}) world.node(holder).queues.erase({victim, shard});
+      return;
+    case 3:
+      world.node(victim).copies.erase(shard);
+      return;
+    default:
+      if (Holds(world, victim, shard)) {
+        Hollow(world, victim, shard,
+               random.Below(world.node(victim).copies[shard].points.size() + 1));
+      }
+  }
+}
+
+TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
+  const char* wanted = std::getenv("ALMANAC_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread.
+  const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 40;
+  std::uint64_t damaged_runs = 0;
+  for (std::uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    testing::sim::InShardWorld(seed, 3, [&](World& world) {
+      const std::vector<ShardId> shards = {world.AddShard({kA, kB}, 20),
+                                           world.AddShard({kA, kB, kC}, 20)};
+      const bool repairs = seed % 4 != 0;
+      world.Verify(repairs);
+      world.lost_outcome_chance = 0.05;
+      for (int round = 0; round < 400; ++round) {
+        if (round / 80 % 2 == 0) world.Write(shards[world.random().Below(2)]);
+        if (world.random().Chance(0.04)) CauseRandomFault(world, shards);
+        world.RunFor(milliseconds(500));
+      }
+      world.RunFor(World::kGrace);  // The last writes are acknowledged.
+      if (world.MissingPoints() > 0) ++damaged_runs;
+      const Instant end = world.now() + minutes(repairs ? 40 : 5);
+      while (world.now() < end && !IsAllVerified(world)) world.RunFor(seconds(1));
+      if (repairs || IsAllVerified(world)) {
+        EXPECT_TRUE(IsAllVerified(world));
+        EXPECT_EQ(world.MissingPoints(), 0U);
+      } else {
+        EXPECT_EQ(StatusOf(world).verdict == Severity::kOk, world.MissingPoints() == 0);
+      }
+    });
+  }
+  EXPECT_GT(damaged_runs, seeds / 2);
+}
+
+}  // namespace
+}  // namespace almanac::server::job_test

@@ -1,0 +1,119 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Continuous verification: with default settings under writes, and with each kind of finding."""
+import os
+import re
+import time
+import unittest
+
+import disk_kit
+import job_kit
+import operator_kit as kit
+import scenario
+from job_kit import DATABASE, lines, numbers_on
+from scenario import DAY, START, data_node, pc, shard_load
+from status_kit import codes, status, wait_status, wait_verified
+
+QUICK = {"verify-interval": "36s"}
+
+
+def bytes_read(server):
+    metrics = pc.request(server.http, "GET", "/metrics")[2].decode()
+    return float(re.search(r"^almanac_verify_read_bytes_total (\S+)", metrics, re.MULTILINE)[1])
+
+
+class WithDefaults(unittest.TestCase):
+    def test_an_emptied_node_is_found_under_writes_and_repaired(self):
+        with kit.Cluster(1, {"auto-repair": "true"}) as cluster:
+            cluster.form()
+            nodes = [cluster.join_data(1, data_node.Settings(index=index))[0] for index in job_kit.INDEXES]
+            cluster.create_database(DATABASE, 2, "52w")
+            whole, emptied = nodes
+            with shard_load.Load(nodes, DATABASE, late=0, pause=0.02) as load:
+                load.wait_for(20000, 120)
+                pc.wait_for("the first comparison", lambda: bytes_read(cluster.nodes[0]), 30, 0.5)
+                self.assertEqual(status(cluster)["verdict"], "ok")
+                emptied.kill()
+                emptied.wipe()
+                emptied.start()
+                pc.wait_for("the queue is gone", lambda: not whole.handoff_queues(), 150, 0.5)
+                began = time.monotonic()
+                # Only the log is read, because a request for the status would refresh the listings.
+                pc.wait_for("the finding", lambda: "A replica is incomplete" in cluster.nodes[0].tail(10**6), 60, 0.5)
+                print(f"found {time.monotonic() - began:.0f} s after the queue had gone", flush=True)
+                pc.wait_for("the repair", lambda: re.search("automatic repair +done", cluster.must("jobs")), 120, 1)
+            # What the emptied node had queued for the other is on neither.
+            wait_verified(cluster, 240)
+            self.assertEqual(emptied.count(DATABASE, "load"), whole.count(DATABASE, "load"))
+            self.assertEqual(cluster.missing(load), {})
+
+
+class Findings(job_kit.JobCase):
+    def test_writes_and_queued_values_raise_no_alarm(self):
+        first, second = self.begin(2, {"verify-interval": "1s"})
+        with shard_load.Load([first], DATABASE, late=DAY // 2) as load:
+            for _ in range(2):
+                load.wait_for(2000)
+                disk_kit.restart(second, lambda: load.wait_for(500))
+            load.wait_for(2000)
+        wait_verified(self.cluster, 90)
+        self.assertEqual(self.cluster.missing(load), {})
+        self.assertNotRegex(self.cluster.nodes[0].tail(10**7), "A replica is incomplete|different values")
+
+    def test_heal_finds_one_missing_value_without_verification(self):
+        first, second = self.begin(2, {"verify-interval": "0s"}, index="tsi1")
+        second.write_shard(DATABASE, 1, lines([1000]))
+        self.assertEqual(status(self.cluster)["verification"], "off")
+        self.cluster.must("heal", "-y", "-wait", "1m")
+        self.assertEqual(numbers_on(first), list(range(1001)))
+        self.assertIsNone(self.cluster.answer("heal", "-y")["job"])
+
+    def test_a_missed_delete_is_reported_and_not_undone(self):
+        first, second = self.begin(2, QUICK)
+        wait_verified(self.cluster)
+        first.execute_here(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
+        wait_status(self.cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
+        second.query(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
+        wait_verified(self.cluster)
+        self.assert_only_on([first, second], range(100, 1000))
+
+    def test_a_conflict_ends_as_the_manual_says(self):
+        first, second = self.begin(2, QUICK)
+        wait_verified(self.cluster)
+        second.write_shard(DATABASE, 1, [f"m,s=0 v=-1i {START}"])
+        wait_status(self.cluster, "the finding", lambda found: codes(found) == {"replicas-conflict"})
+        self.assertIn("Shard 1: the replicas differ in 1 of its values", self.cluster.must("show-shards", "-m"))
+        self.cluster.must("remove-shard", second.tcp, "1")
+        self.cluster.must("heal", "-y", "-wait", "1m")
+        wait_verified(self.cluster)
+        self.assert_only_on([first, second])
+
+    def test_a_damaged_file_ends_as_the_manual_says(self):
+        first, second = self.begin(2, QUICK)
+        wait_verified(self.cluster)
+
+        def damage():
+            with open(disk_kit.files_of(second, DATABASE, 1, ".tsm")[0], "r+b") as file:
+                file.seek(12)
+                byte = file.read(1)[0]
+                file.seek(-1, os.SEEK_CUR)
+                file.write(bytes([byte ^ 1]))
+        disk_kit.restart(second, damage)
+        wait_status(self.cluster, "the finding", lambda found: "replicas-incomparable" in codes(found))
+        self.assertRegex(self.cluster.must("show-shards", "-m"), f"Shard 1: cannot be compared: .*{second.tcp}")
+        self.cluster.must("remove-shard", "-force", second.tcp, "1")
+        self.cluster.must("heal", "-y", "-wait", "1m")
+        wait_verified(self.cluster)
+        self.assert_only_on([first, second])
+
+    def test_a_frozen_node_is_a_warning_and_leaves_no_finding(self):
+        first, second = self.begin(2, QUICK)
+        second.pause()
+        wait_status(self.cluster, "it is down", lambda found: "data-node-down" in codes(found))
+        second.resume()
+        wait_verified(self.cluster, 60)
+        self.assertNotIn("A replica is incomplete", self.cluster.nodes[0].tail(10**6))
+
+
+if __name__ == "__main__":
+    scenario.main()
