@@ -57,8 +57,9 @@ configure_package_config_file(
   ${CMAKE_SOURCE_DIR}/packaging/almanac-config.cmake.in ${CMAKE_BINARY_DIR}/bundle/almanac-config.cmake
   INSTALL_DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/almanac
   PATH_VARS ALMANAC_INCLUDE_DIR ALMANAC_LIBRARY_DIR)
+# A project that asks for 0.1 must still find this library.
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/bundle/almanac-config-version.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 # From the file's directory to the prefix, however deep the libraries are.
 file(RELATIVE_PATH ALMANAC_PC_TO_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 string(REGEX REPLACE "/$" "" ALMANAC_PC_TO_PREFIX "${ALMANAC_PC_TO_PREFIX}")
