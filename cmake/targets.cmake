@@ -12,8 +12,9 @@
 include(GoogleTest OPTIONAL)
 
 # Sources with a planted bug (src/base/planted.h). Tests link a second copy of them in place of the library's, so
-# each must be an object file of its own, also in a unity build.
-if(ALMANAC_TESTS)
+# each must be an object file of its own, also in a unity build. A build without tests does the same, because other
+# unity groups could have colliding names.
+if(PROJECT_IS_TOP_LEVEL)
   execute_process(COMMAND grep -rlE --include=*.cc "PLANTED\\(" ${CMAKE_SOURCE_DIR}/src
                   OUTPUT_VARIABLE ALMANAC_PLANTED_SOURCES OUTPUT_STRIP_TRAILING_WHITESPACE)
   string(REPLACE "\n" ";" ALMANAC_PLANTED_SOURCES "${ALMANAC_PLANTED_SOURCES}")
