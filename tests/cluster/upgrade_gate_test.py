@@ -5,15 +5,14 @@
 import json
 import os
 import subprocess
-import sys
 import unittest
 
 import harness
 import access_kit
 import process_cluster as pc
+import released
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-RELEASED = os.path.join(ROOT, "build", "released", "bin")
+RELEASED = released.programs(released.FIRST)
 #: A complete RaiseFeatureLevel{1} and ReorderMetaNodes{2}.
 NEW_COMMANDS = (bytes.fromhex("d246020801" "088608"), bytes.fromhex("da46020802" "088708"))
 
@@ -181,7 +180,4 @@ class UpgradeGate(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not os.path.exists(os.path.join(RELEASED, "influxd-meta")):
-        print("skipped: run scripts/build_released first")
-        sys.exit(77)
     harness.main()

@@ -1,7 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# The promises to users of the last release: its files open, its client programs build, and its interfaces exist.
+# The promises to users of earlier releases: their files open, their client programs build, and their interfaces exist.
+# The tests with the label `long` need scripts/build_released.
 if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl)
   return()
 endif()
@@ -17,6 +18,7 @@ endfunction()
 almanac_compat_test(stored_files_test compat)
 almanac_compat_test(interfaces_test compat)
 almanac_compat_test(rolling_upgrade_test long)
+almanac_compat_test(old_programs_test long)
 if(NOT ALMANAC_SANITIZE)
   almanac_compat_test(client_program_test compat ${CMAKE_BINARY_DIR}/bundle/libalmanac.a)
   set_tests_properties(compat_client_program_test PROPERTIES ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A program written for the release builds against the installed library, runs, and reads the release's saved files."""
+"""Programs written for the releases build against the installed library, run, and read the releases' saved files."""
 import os
 import tempfile
 import unittest
 from pathlib import Path
 
-from compat_kit import call_every_function, compile_client, harness, recorded, run, unpack
+from compat_kit import (RELEASES, call_every_function, compile_client, harness, recorded, released, run, unpack,
+                        write_journal)
 import wire
 
 
@@ -17,24 +18,34 @@ class ClientProgramTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         build = Path(harness.BIN).parent
-        cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir=build)))
+        cls.prefix = Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir=build)))
         run("cmake", "--install", build, "--component", "client", "--prefix", "/usr",
-            env={**os.environ, "DESTDIR": str(cls.root)})
-        package, = cls.root.rglob("almanac.pc")
-        cls.client = cls.root / "released_client"
-        compile_client(cls.client, *run("pkg-config", "--cflags", "--libs", package).decode().split())
+            env={**os.environ, "DESTDIR": str(cls.prefix)})
+        cls.client = compile_client("released_client", cls.prefix, cls.prefix)
+
+    def open_saved(self, release, name):
+        """Returns the group, the first server and the metadata."""
+        with tempfile.TemporaryDirectory(dir=self.prefix) as folder:
+            source, group, server, encoded = run(self.client, "saved", unpack(release, name, folder)).split(b"\n", 3)
+        self.assertEqual(source, b"disk")
+        return group.decode(), server.decode(), wire.decode_state(encoded)
 
     def test_every_public_function(self):
         call_every_function(self.client)
 
+    def test_deltas_and_origin(self):
+        write_journal(compile_client("delta_client", self.prefix, self.prefix), self.prefix / "saved")
+
     def test_saved_files_open_without_a_server(self):
-        expected = recorded("state.json")
-        output = run(self.client, "saved", unpack("client", self.root))
-        source, group, server, encoded = output.split(b"\n", 3)
-        self.assertEqual(source, b"disk")
-        self.assertEqual(group.decode(), expected["identity"]["group_id"])
-        self.assertEqual(server.decode(), expected["state"]["MetaNodes"][0]["Addr"])
-        self.assertEqual(wire.decode_state(encoded), expected["state"])
+        for release in RELEASES:
+            with self.subTest(release):
+                expected = recorded(release, "state.json")
+                self.assertEqual(self.open_saved(release, "client"), (
+                    expected["identity"]["group_id"], expected["state"]["MetaNodes"][0]["Addr"], expected["state"]))
+
+    def test_a_saved_journal_is_applied(self):
+        _, _, state = self.open_saved(released.LEVEL_4, "client_journal")
+        self.assertEqual([database["Name"] for database in state["Databases"]], ["large", "in_journal"])
 
 
 if __name__ == "__main__":

@@ -13,10 +13,9 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import released  # noqa: E402
 
-FIXTURES = HERE / "released"
-#: Where scripts/build_released builds the release.
-RELEASED_BUILD = HERE.parents[1] / "build" / "released"
+RELEASES = (released.FIRST, released.LEVEL_4)
 #: The recorded leases outlast every test.
 SETTINGS = {**harness.QUICK, "lease-duration": "100h", "snapshot-log-bytes": 65536}
 
@@ -33,13 +32,17 @@ def program(name):
     return Path(harness.BIN, name)
 
 
-def recorded(name):
-    return json.loads((FIXTURES / name).read_text("utf-8"))
+def fixture(release, name):
+    return HERE / "releases" / release / name
 
 
-def unpack(name, parent):
+def recorded(release, name):
+    return json.loads(fixture(release, name).read_text("utf-8"))
+
+
+def unpack(release, name, parent):
     """Extracts one of the folders that the release wrote, and returns its path."""
-    run("tar", "--no-same-owner", "-xJf", FIXTURES / "files.tar.xz", "-C", parent, name)
+    run("tar", "--no-same-owner", "-xJf", fixture(release, "files.tar.xz"), "-C", parent, name)
     return Path(parent, name)
 
 
@@ -52,10 +55,13 @@ def wait_ready(node):
     return node
 
 
-def compile_client(output, *flags):
+def compile_client(name, prefix, folder):
+    """Builds NAME.cc into the folder, against the library below the prefix."""
+    package, = Path(prefix).rglob("almanac.pc")
     run(os.environ.get("CXX", "c++"), "-std=c++20", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
-        "-Wno-deprecated-declarations", "-Wno-missing-field-initializers",
-        HERE / "released_client.cc", "-o", output, *flags)
+        "-Wno-deprecated-declarations", "-Wno-missing-field-initializers", HERE / f"{name}.cc",
+        "-o", Path(folder, name), *run("pkg-config", "--cflags", "--libs", package).decode().split())
+    return Path(folder, name)
 
 
 def call_every_function(client):
@@ -63,3 +69,13 @@ def call_every_function(client):
         first, second = cluster.start_all().nodes
         cluster.add_meta(first)
         run(client, "calls", Path(cluster.root, "client"), first.http, second.http)
+
+
+def write_journal(client, directory):
+    """Runs delta_client against a new server, and returns the metadata that it leaves."""
+    with harness.Cluster(1, settings=harness.QUICK) as cluster:
+        node, = cluster.form().nodes
+        run(client, directory, node.http)
+        event = node.get_json("/events?database=in_journal")["events"][0]
+        assert event["address"].startswith("192.0.2.1"), event
+        return harness.state_of(node)

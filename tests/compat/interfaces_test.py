@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The routes, commands, flags and configuration keys of the release still exist. Each check has a control that shows
-how a missing one is reported."""
+"""The routes, commands, flags and configuration keys of the releases still exist. Each check has a control that
+shows how a missing one is reported."""
 import subprocess
 import tempfile
 import unittest
 
-from compat_kit import FIXTURES, harness, pc, program, recorded
-
-RECORDED = recorded("interfaces.json")
+from compat_kit import fixture, harness, pc, program, recorded, released
 
 
 def output_of(name, *words):
@@ -33,13 +31,18 @@ def has_route(address, route):
 
 
 class InterfacesTest(unittest.TestCase):
+    release = released.FIRST
+
+    def setUp(self):
+        self.recorded = recorded(self.release, "interfaces.json")
+
     def test_commands_and_flags(self):
         for name, command in (("influxd-meta", "run"), ("influxd-ctl", "show")):
             self.assertFalse(accepts(name, "no-such-command", []))
             self.assertFalse(accepts(name, command, ["-no-such-flag"]))
-            for command, flags in RECORDED[name].items():
+            for command, flags in self.recorded[name].items():
                 self.assertTrue(accepts(name, command, flags), f"{name} {command} {flags}")
-        self.assertTrue(accepts("influxd_ctl", "remove-meta", RECORDED["influxd-ctl"]["remove-meta"]))
+        self.assertTrue(accepts("influxd_ctl", "remove-meta", self.recorded["influxd-ctl"]["remove-meta"]))
 
     def test_routes(self):
         # A server outside any cluster, where requests without arguments have nothing to change.
@@ -51,18 +54,23 @@ class InterfacesTest(unittest.TestCase):
             for port, address in (("meta", node.http), ("admin", node.admin)):
                 self.assertFalse(has_route(address, "GET /no-such-route"))
                 self.assertFalse(has_route(address, "POST /ping"))
-                self.assertEqual([route for route in RECORDED[f"{port} routes"] if not has_route(address, route)], [])
+                routes = self.recorded[f"{port} routes"]
+                self.assertEqual([route for route in routes if not has_route(address, route)], [])
 
     def test_configuration_keys(self):
-        status, text = output_of("influxd-meta", "config", "-config", FIXTURES / "every_key.conf")
+        status, text = output_of("influxd-meta", "config", "-config", fixture(self.release, "every_key.conf"))
         self.assertEqual(status, 0, text)
-        status, text = output_of("influxd-ctl", "check-config", FIXTURES / "every_key.conf")
+        status, text = output_of("influxd-ctl", "check-config", fixture(self.release, "every_key.conf"))
         self.assertEqual(status, 0, text)
         self.assertNotIn("unknown", text)
         with tempfile.NamedTemporaryFile("w") as control:
             control.write("[meta]\nno-such-key = 1\n")
             control.flush()
             self.assertIn("unknown", output_of("influxd-ctl", "check-config", control.name)[1])
+
+
+class InterfacesOfLevel4Test(InterfacesTest):
+    release = released.LEVEL_4
 
 
 if __name__ == "__main__":

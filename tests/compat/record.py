@@ -1,32 +1,33 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the fixtures in tests/compat/released with the programs and the library of the release.
+"""record.py COMMIT: makes the fixtures in tests/compat/releases/COMMIT with that release's programs and library.
 
-Run scripts/build_released first. Needs faketime and strace. The fixtures stand for files that users have, so never
-record them again to make a test pass.
+Run `scripts/build_released COMMIT` first. Needs root, faketime and strace, and ALMANAC_DATA_NODE for a release with
+shard jobs. The fixtures stand for files that users have, so never record them again to make a test pass.
 """
 import json
 import re
 import shutil
 import subprocess
+import sys
 import tarfile
 import time
 from pathlib import Path
 
 import yaml
 
-from compat_kit import (FIXTURES, RELEASED_BUILD, SETTINGS, call_every_function, compile_client, harness, identity_in,
-                        pc, program, run, wait_ready)
+from compat_kit import (HERE, SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
+                        program, released, run, wait_ready, write_journal)
 import command_ids
+import record_jobs
 import wire
 
-#: No test listens here, so a server that opens the fixture cannot reach another test's servers.
-HOST = "127.0.91.1"
+HOST = record_jobs.HOST
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
 HOUR = 3600 * 10**9
 DAY = 24 * HOUR
-FLAG_VALUES = {"duration": "1s", "host:port": f"{HOST}:1"}
+FLAG_VALUES = {"duration": "1s", "host:port": f"{HOST}:1", "time": "2026-01-02T00:00:00Z", "id": "1", "json": "{}"}
 
 
 class Recorder:
@@ -118,9 +119,9 @@ class Recorder:
         wait_ready(self.node.start())
 
 
-def record_files(cluster, client):
+def record_files(release, cluster, client, out):
     recorder = Recorder(cluster)
-    node, out = recorder.node, Path(cluster.root, "files")
+    node = recorder.node
     cluster.add_meta(node.start(), bind=node.http)
     recorder.fill("in_snapshot", 1)
     recorder.add_and_remove_member("guest1")
@@ -128,12 +129,13 @@ def record_files(cluster, client):
     recorder.add_and_remove_member("guest2")   # A join takes a snapshot too.
     snapshots = recorder.snapshots()
     recorder.fill("in_log", 2)
-    recorder.write_entry_of_version_2()
+    if release == released.FIRST:   # One fixture has this entry; 9e6d65a does not start with these faketime settings.
+        recorder.write_entry_of_version_2()
     assert recorder.snapshots() == snapshots, "the second half must be in the log only"
     run(client, "saved", out / "client", node.http)
     run(program("influxd-ctl"), "-bind", node.http, "backup", "-strategy", "only-meta", out / "backup")
-    write_json("state.json", {"state": harness.state_of(node), "identity": identity_in(node.dir),
-                              "leases": node.get_json("/leases"), "commands": recorder.commands})
+    write_json(release, "state.json", {"state": harness.state_of(node), "identity": identity_in(node.dir),
+                                       "leases": node.get_json("/leases"), "commands": recorder.commands})
     node.kill()
     shutil.copytree(node.dir, out / "server")
     shutil.copytree(Path(cluster.root, "guest2/meta"), out / "removed")
@@ -143,9 +145,6 @@ def record_files(cluster, client):
                     "recover", "-y", "-config", node.write_config()], capture_output=True, timeout=60)
     assert mark.exists()
     shutil.copytree(node.dir, out / "recovering")
-    with tarfile.open(FIXTURES / "files.tar.xz", "w:xz") as archive:
-        for folder in sorted(out.iterdir()):
-            archive.add(folder, folder.name)
 
 
 def flags_of(*command):
@@ -153,43 +152,49 @@ def flags_of(*command):
     text = subprocess.run([*command, "-h"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
     flags = []
     for flag, kind in re.findall(r"^    (-[\w-]+)(?: <(.*?)>)?", text, re.M):
-        flags += [f"{flag}={value}" for value in FLAG_VALUES.get(kind, kind).split("|")] if kind else [flag]
+        flags += [f"{flag}={FLAG_VALUES.get(word, word)}" for word in kind.split("|")] if kind else [flag]
     return flags
 
 
-def record_interfaces():
+def record_interfaces(release):
     interfaces = {}
     for name in ("influxd-meta", "influxd-ctl"):
         commands = re.findall(r"^    ([a-z][\w-]*)", run(program(name), "help").decode(), re.M)
         interfaces[name] = {command: flags_of(program(name), command) for command in commands if command != "help"}
     interfaces["influxd-ctl"][""] = flags_of(program("influxd-ctl"))
     for port, document in (("meta", "openapi.yaml"), ("admin", "openapi_admin.yaml")):
-        paths = yaml.safe_load((RELEASED_BUILD / "source/docs" / document).read_text("utf-8"))["paths"]
+        paths = yaml.safe_load(run("git", "-C", HERE, "show", f"{release}:docs/{document}"))["paths"]
         interfaces[f"{port} routes"] = [f"{method.upper()} {path}" for path in paths for method in paths[path]
                                         if method in ("get", "post")]
-    write_json("interfaces.json", interfaces)
+    write_json(release, "interfaces.json", interfaces)
     # `ciphers` is printed only when it is set.
     environment = {"INFLUXDB_META_DIR": "/var/lib/influxdb/meta", "INFLUXDB_META_ALLOW_INSECURE": "true",
                    "INFLUXDB_TLS_CIPHERS": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}
-    (FIXTURES / "every_key.conf").write_bytes(
+    fixture(release, "every_key.conf").write_bytes(
         run(program("influxd-meta"), "config", "-config", "/dev/null", env=environment))
 
 
-def write_json(name, value):
-    (FIXTURES / name).write_text(json.dumps(value, indent=1, ensure_ascii=False) + "\n", "utf-8")
+def write_json(release, name, value):
+    fixture(release, name).write_text(json.dumps(value, indent=1, ensure_ascii=False) + "\n", "utf-8")
 
 
 def main():
-    harness.BIN = str(RELEASED_BUILD / "bin")
+    release, = sys.argv[1:]
+    fixture(release, "").mkdir(exist_ok=True)
+    harness.BIN = released.programs(release)
     with harness.Cluster(0) as cluster:
-        client = Path(cluster.root, "released_client")
-        libraries = run("pkg-config", "--libs", RELEASED_BUILD / "bundle/almanac.pc").decode().split()
-        compile_client(client, f"-I{RELEASED_BUILD}/source/include", "-Wl,--start-group",
-                       *RELEASED_BUILD.glob("src/**/*.a"), "-Wl,--end-group",
-                       *(word for word in libraries if word != "-lalmanac"))
+        out = Path(cluster.root, "files")
+        client = compile_client("released_client", released.prefix(release), cluster.root)
         call_every_function(client)
-        record_files(cluster, client)
-    record_interfaces()
+        record_files(release, cluster, client, out)
+        if release != released.FIRST:
+            delta_client = compile_client("delta_client", released.prefix(release), cluster.root)
+            write_journal(delta_client, out / "client_journal")
+            write_json(release, "responses.json", record_jobs.record(out))
+        with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
+            for folder in sorted(out.iterdir()):
+                archive.add(folder, folder.name)
+    record_interfaces(release)
 
 
 if __name__ == "__main__":

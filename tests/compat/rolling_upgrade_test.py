@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Three servers of the release are replaced one at a time while clients write. No acknowledged write is lost."""
+"""Three servers of a release are replaced one at a time while clients write. No acknowledged write is lost."""
 import os
 import unittest
 from pathlib import Path
 
-from compat_kit import RELEASED_BUILD, harness, pc, wait_ready
+from compat_kit import RELEASES, harness, pc, released, wait_ready
 import wire
 
-RELEASED_BIN = RELEASED_BUILD / "bin"
 #: A command that is logged and then rejected: the log grows and the state does not.
 FILLER = wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 100000))
 
@@ -36,10 +35,14 @@ class RollingUpgradeTest(unittest.TestCase):
         pc.wait_for("the leader takes two snapshots", is_compacted, 60)
 
     def test_upgrade_under_writes(self):
-        self.assertTrue((RELEASED_BIN / "influxd-meta").exists(), "run scripts/build_released first")
+        for release in RELEASES:
+            with self.subTest(release):
+                self.upgrade(released.programs(release))
+
+    def upgrade(self, programs):
         with harness.Cluster(3, settings={"snapshot-log-bytes": 65536}) as cluster:
             for part in (cluster, *cluster.nodes):
-                part.bin_dir = str(RELEASED_BIN)
+                part.bin_dir = programs
             cluster.form()
             with harness.Writers(cluster.nodes) as writers:
                 writers.wait_progress()

@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The data directories and the backup that the release wrote open whole."""
+"""The data directories and the backups that the releases wrote open whole."""
 import json
 import unittest
 from pathlib import Path
 
-from compat_kit import SETTINGS, harness, identity_in, pc, program, recorded, run, unpack, wait_ready
+from compat_kit import SETTINGS, harness, identity_in, pc, program, recorded, released, run, unpack, wait_ready
 import wire
 
-RECORDED = recorded("state.json")
 #: `recover` and `import` skip ids that the old cluster may have used.
 ID_COUNTERS = ("MaxNodeID", "MaxShardGroupID", "MaxShardID")
 
@@ -18,33 +17,48 @@ def without(state, *keys):
     return {key: value for key, value in state.items() if key not in keys}
 
 
-class StoredFilesTest(unittest.TestCase):
+class ServerCase(unittest.TestCase):
     maxDiff = None
+    release = released.FIRST
 
     def setUp(self):
         self.cluster = self.enterContext(harness.Cluster(1, settings=SETTINGS))
         self.node = self.cluster.nodes[0]
 
     def place(self, name):
-        unpack(name, self.cluster.root).rename(self.node.dir)
+        self.unpack(name).rename(self.node.dir)
+
+    def unpack(self, name):
+        return unpack(self.release, name, self.cluster.root)
+
+    def import_backup(self, name):
+        backup, = self.unpack(name).iterdir()
+        run(program("influxd-meta"), "import", "-config", self.node.write_config(), "-file", backup)
+
+
+class StoredFilesTest(ServerCase):
+    @property
+    def recorded(self):
+        return recorded(self.release, "state.json")
 
     def assert_metadata_is_whole(self, node, *raised):
         """The server runs at other addresses than it was recorded with, and noting them raises the index."""
         state = harness.state_of(wait_ready(node))
         ignored = ("Index", "MetaNodes", *raised)
-        self.assertEqual(without(state, *ignored), without(RECORDED["state"], *ignored))
+        self.assertEqual(without(state, *ignored), without(self.recorded["state"], *ignored))
         for counter in ("Index", *raised):
-            self.assertGreaterEqual(state[counter], RECORDED["state"][counter])
+            self.assertGreaterEqual(state[counter], self.recorded["state"][counter])
 
     def assert_server_is_whole(self, node):
         self.assert_metadata_is_whole(node)
         for key in ("ID", "raft_id", "group_id", "state"):
-            self.assertEqual(identity_in(node.dir)[key], RECORDED["identity"][key])
-        self.assertEqual(harness.state_of(node)["MetaNodes"][0]["ID"], RECORDED["state"]["MetaNodes"][0]["ID"])
-        for lease, expected in zip(node.get_json("/leases")["leases"], RECORDED["leases"]["leases"], strict=True):
+            self.assertEqual(identity_in(node.dir)[key], self.recorded["identity"][key])
+        self.assertEqual(harness.state_of(node)["MetaNodes"][0]["ID"], self.recorded["state"]["MetaNodes"][0]["ID"])
+        leases = node.get_json("/leases")["leases"]
+        for lease, expected in zip(leases, self.recorded["leases"]["leases"], strict=True):
             self.assertEqual({key: lease[key] for key in expected}, expected)
             self.assertEqual(pc.request(node.http, "GET", f"/lease?name={lease['name']}&nodeid=99")[0], 409)
-        for command in RECORDED["commands"]:
+        for command in self.recorded["commands"]:
             status, _, body = node.execute(bytes.fromhex(command["request"]))
             self.assertEqual((status, wire.decode_response(body)), (200, command["response"]))
 
@@ -61,7 +75,7 @@ class StoredFilesTest(unittest.TestCase):
         self.cluster.add_meta(second)
         self.cluster.check_whole()
         self.assert_metadata_is_whole(second, "MaxNodeID")
-        removed = identity_in(unpack("removed", self.cluster.root))
+        removed = identity_in(self.unpack("removed"))
         self.assertGreater(identity_in(second.dir)["raft_id"], removed["raft_id"], "a Raft id is never used again")
 
     def test_a_removed_server_stays_removed(self):
@@ -80,9 +94,51 @@ class StoredFilesTest(unittest.TestCase):
         self.assertEqual(identity_in(self.node.dir)["group_id"], group)
 
     def test_backup(self):
-        backup, = unpack("backup", self.cluster.root).iterdir()
-        run(program("influxd-meta"), "import", "-config", self.node.write_config(), "-file", backup)
+        self.import_backup("backup")
         self.assert_metadata_is_whole(self.node.start(), *ID_COUNTERS)
+
+
+class StoredFilesOfLevel4Test(StoredFilesTest):
+    release = released.LEVEL_4
+
+
+class JobsAndRolesTest(ServerCase):
+    release = released.LEVEL_4
+
+    def assert_contains(self, actual, expected, place):
+        """Today's responses may have further keys."""
+        if isinstance(expected, dict):
+            for key, value in expected.items():
+                self.assert_contains(actual.get(key), value, f"{place}.{key}")
+        elif isinstance(expected, list):
+            for number, pair in enumerate(zip(actual, expected, strict=True)):
+                self.assert_contains(*pair, f"{place}[{number}]")
+        else:
+            self.assertEqual(actual, expected, place)
+
+    def assert_responses(self, *kinds):
+        def are_as_recorded():
+            """A new leader needs a moment to say what a task waits for."""
+            try:
+                for kind in kinds:
+                    for target, expected in recorded(self.release, "responses.json")[kind].items():
+                        self.assert_contains(self.node.get_json(target, timeout=30), expected, target)
+            except AssertionError as error:
+                raise ValueError(error) from error
+            return True
+        wait_ready(self.node.start())
+        pc.wait_for("the responses are as recorded", are_as_recorded, 20, 0.1)
+
+    def test_snapshot_and_log(self):
+        self.place("jobs")
+        self.assert_responses("access", "labels", "history")
+        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > 4)
+        self.node.kill()
+        self.assert_responses("access", "labels", "history")
+
+    def test_backup(self):
+        self.import_backup("jobs_backup")
+        self.assert_responses("access", "labels")
 
 
 if __name__ == "__main__":

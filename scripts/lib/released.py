@@ -1,0 +1,21 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The earlier releases, by commit, and where scripts/build_released puts their builds."""
+from pathlib import Path
+
+#: Version 0.1.0, at feature level 0.
+FIRST = "3d93657"
+#: Also reports the version 0.1.0. Its jobs read shards with a query that the fake data node lacks.
+LEVEL_4 = "9e6d65a"
+
+
+def prefix(commit: str) -> Path:
+    """The directory with the release's bin, include and lib."""
+    path = Path(__file__).resolve().parents[2] / "build" / "released" / commit
+    if not (path / "bin").is_dir():
+        raise FileNotFoundError(f"{path}/bin is missing; run scripts/build_released")
+    return path
+
+
+def programs(commit: str) -> str:
+    return str(prefix(commit) / "bin")

@@ -1,0 +1,90 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The part of record.py for feature levels 2 to 4: a server with events, jobs, labels and roles."""
+import json
+import shutil
+import sys
+from pathlib import Path
+
+from compat_kit import HERE, SETTINGS, pc
+import access_kit
+import data_node
+import wire
+
+sys.path.insert(0, str(HERE.parent / "data_nodes"))
+
+import job_kit  # noqa: E402
+import operator_kit  # noqa: E402
+
+#: No test listens here, so a server that opens the fixture cannot reach another test's servers.
+HOST = "127.0.91.1"
+NODES = "/data-nodes?refresh=true"
+
+
+class JobRecorder(job_kit.JobCase):
+    def __init__(self, cluster):
+        super().__init__()
+        self.cluster, self.server = cluster, cluster.nodes[0]
+        self.server.http, self.server.raft = f"{HOST}:30", f"{HOST}:31"
+        self.server.settings = SETTINGS
+        cluster.form()
+        self.source = self.join(40)
+        cluster.create_database("db", 1)
+        for day in range(6):
+            self.source.write("db", job_kit.lines(range(100), day))
+        self.destination = self.join(42)
+
+    def join(self, port):
+        node = data_node.DataNode(data_node.real_program(), f"{self.cluster.root}/data{port}",
+                                  data_node.Settings(host=HOST, quick_handoff=True),
+                                  (f"{HOST}:{port}", f"{HOST}:{port + 1}"))
+        self.cluster.data.append(node)
+        self.cluster.must("add-data", node.start().tcp)
+        return node
+
+    def fill(self, name, shard):
+        """A finished, a cancelled and a paused move, of three shards from `shard` on; a label; a user with a role."""
+        self.assert_ends(self.start_move(self.source, self.destination, shard))
+        cancelled = self.start_move(self.source, self.destination, shard + 1)
+        self.wait_step(cancelled, "catch-up")
+        self.cluster.must("jobs", "cancel", str(cancelled))
+        self.tasks(cancelled)
+        paused = self.start_move(self.source, self.destination, shard + 2)
+        self.wait_step(paused, "retire")
+        self.cluster.must("jobs", "pause", str(paused))
+        self.cluster.must("node-labels", "set", "-nodeid", self.source.tcp, "-labels", json.dumps({name: "östlich"}))
+        api = access_kit.Caller(self.server)
+        api.must("user", "create", f"{name}-admin", hash=access_kit.HASH, admin=True)
+        api.must("user", "create", name, hash=access_kit.HASH, permissions={"db": ["ReadData"], "": ["Monitor"]})
+        api.must("role", "create", name, permissions={"db": ["WriteData"], "": ["Rebalance"]}, users=[name])
+
+    def snapshots(self):
+        return sorted(Path(self.server.dir).glob("raft/snapshots/*.snap"))
+
+    def responses(self):
+        """What GET returns of the stored state. The rest of a response depends on the running data nodes."""
+        get = self.server.get_json
+        jobs = {f"/jobs?id={job['id']}": get(f"/jobs?id={job['id']}") for job in get("/jobs")["jobs"]}
+        events = get("/events?limit=1000")["events"]
+        nodes = [{key: node[key] for key in ("id", "tcpAddr", "labels")} for node in get(NODES)["nodes"]]
+        return {"access": {"/user": get("/user"), "/role": get("/role")},
+                "labels": {NODES: {"nodes": nodes}},
+                "history": {**jobs, f"/events?limit={len(events)}": {"events": events}}}
+
+
+def record(out):
+    """Writes out/jobs and out/jobs_backup, and returns the responses by kind and target."""
+    with operator_kit.Cluster(1, {"move-grace": "2s", "zone-label": "in_log"}) as cluster:
+        recorder = JobRecorder(cluster)
+        recorder.fill("in_snapshot", 1)
+        before = recorder.snapshots()
+        recorder.server.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+        pc.wait_for("a snapshot", lambda: recorder.snapshots() != before)
+        snapshots = recorder.snapshots()
+        recorder.fill("in_log", 4)
+        assert recorder.snapshots() == snapshots, "the second half must be in the log only"
+        cluster.must("backup", "-strategy", "only-meta", str(out / "jobs_backup"))
+        responses = recorder.responses()
+        recorder.server.kill()
+        shutil.copytree(recorder.server.dir, out / "jobs")
+    return responses
