@@ -15,9 +15,11 @@ import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "cluster"))
+sys.path.insert(0, os.path.join(os.path.dirname(HERE), "docs"))
 
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import shell_blocks  # noqa: E402
 
 SETTINGS = {}
 WARNINGS = ["-std=c++20", "-Wall", "-Wextra", "-Wpedantic", "-Werror"]
@@ -141,10 +143,16 @@ class Installed(unittest.TestCase):
     def test_by_pkg_config(self):
         environment = {**os.environ, "PKG_CONFIG_PATH": self.path(self.libraries, "pkgconfig")}
         self.assertRegex(run("pkg-config", "--modversion", "almanac", env=environment), r"^\d+\.\d+\.\d+$")
-        flags = run("pkg-config", "--cflags", "--libs", "almanac", env=environment).split()
-        program = os.path.join(self.root, "by-pkg-config")
-        run(SETTINGS["compiler"], *WARNINGS, self.path("share/doc/libalmanac-dev/main.cc"), "-o", program, *flags)
-        self.use(program)
+        with open(self.path("share/doc/libalmanac-dev/client.md"), encoding="utf-8") as f:
+            page = f.read()
+        block, = shell_blocks.extract(page, "Example")
+        self.assertTrue(block.expected)
+        with shell_blocks.shell({"c++": SETTINGS["compiler"]}) as shell, harness.Cluster(1) as cluster:
+            node, = cluster.form().nodes
+            (shell.directory / "example.cc").write_text(re.search(r"```cpp\n(.*?)```", page, re.S)[1])
+            block.commands = block.commands.replace("localhost:8091", node.http).replace(WARNINGS[0], " ".join(WARNINGS))
+            shell.run([block], {"PKG_CONFIG_PATH": environment["PKG_CONFIG_PATH"]})
+            self.assertIn("example", harness.names_in(harness.state_of(node)))
 
     def use(self, program):
         with harness.Cluster(1) as cluster:
