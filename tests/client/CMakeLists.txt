@@ -24,7 +24,7 @@ almanac_client_test(client_acceptance_test 300 acceptance_test.cc)
 target_link_libraries(client_acceptance_test PRIVATE almanac_wire)
 almanac_client_test(client_many_clients_test 900 many_clients_test.cc)
 target_link_libraries(client_many_clients_test PRIVATE almanac_wire)
-set_tests_properties(client_many_clients_test PROPERTIES RUN_SERIAL ON)
+set_tests_properties(client_many_clients_test PROPERTIES RUN_SERIAL ON LABELS "client;long")
 # Talks the wire format itself, as an unmodified data node does; `./dev bench follower` runs it at length.
 almanac_client_test(client_follower_test 300 follower_test.cc)
 target_link_libraries(client_follower_test PRIVATE almanac_wire almanac_http_client)

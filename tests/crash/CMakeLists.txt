@@ -28,3 +28,5 @@ almanac_crash_test(corruption_test corruption_test 1 300)
 almanac_crash_test(failing_calls_test failing_calls_test 1 300)
 almanac_crash_test(disk_full_test disk_full_test 2 400)
 almanac_crash_test(power_cut_test power_cut_test 2 300)
+set_property(TEST crash_kill_founding_test crash_kill_running_test crash_failing_calls_test crash_disk_full_test
+             APPEND PROPERTY LABELS long)

@@ -62,4 +62,4 @@ endif()
 add_test(NAME fuzz_execute
          COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/execute_fuzz.py --seconds 20
                  --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
-set_tests_properties(fuzz_execute PROPERTIES LABELS fuzz TIMEOUT 180 PROCESSORS 2)
+set_tests_properties(fuzz_execute PROPERTIES LABELS "fuzz;long" TIMEOUT 180 PROCESSORS 2)

@@ -12,7 +12,7 @@ add_test(NAME installed_test
                  --compiler ${CMAKE_CXX_COMPILER}
                  --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
                  ${bundled})
-set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240 PROCESSORS 2)
+set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240)
 
 # almanac_package_test(NAME LABELS TIMEOUT SCRIPT [ARGUMENT...]): for a test that builds the packages.
 function(almanac_package_test name labels timeout script)

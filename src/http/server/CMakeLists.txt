@@ -19,6 +19,6 @@ almanac_test(http_server_attack_test
 if(ALMANAC_TESTS)
   foreach(test http_server_test http_server_attack_test)
     add_test(NAME M25_${test} COMMAND ${test})
-    set_tests_properties(M25_${test} PROPERTIES LABELS unit TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
+    set_tests_properties(M25_${test} PROPERTIES LABELS "unit;long" TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
   endforeach()
 endif()

@@ -9,7 +9,6 @@ almanac_library(sim_cluster
   DEPS almanac_daemon almanac almanac_sim_http almanac_testing GTest::gtest)
 almanac_test(cluster_seeds_test SOURCES cluster_seeds_test.cc ../seeds_main.cc
   DEPS almanac_sim_cluster LABELS sim TIMEOUT 1800 OPTIMIZED)
-set_tests_properties(cluster_seeds_test PROPERTIES PROCESSORS 2)
 target_compile_definitions(cluster_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")
 

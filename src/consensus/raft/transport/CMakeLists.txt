@@ -17,5 +17,5 @@ almanac_test(raft_transport_test
 if(ALMANAC_TESTS)
   add_test(NAME M25_raft_transport_test COMMAND raft_transport_test)
   set_tests_properties(M25_raft_transport_test PROPERTIES
-    LABELS "unit;concurrent" TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
+    LABELS "unit;concurrent;long" TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
 endif()
