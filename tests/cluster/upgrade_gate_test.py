@@ -149,6 +149,7 @@ class UpgradeGate(unittest.TestCase):
                 self.assertEqual(cluster.ctl("transfer-leader", first.http).returncode, 0)
             api = access_kit.Caller(first)
             api.must("user", "create", "ann", password="one")
+            api.must("user", "create", "eve", password="one")   # The last admin could not be demoted at any level.
             api.must("user", "change-password", "ann", password="two")
             read = {"permissions": {"": ["ReadData"]}}
             for request, fields in ((("role", "create", "r"), {}), (("user", "remove-permissions", "ann"), read),
@@ -160,7 +161,7 @@ class UpgradeGate(unittest.TestCase):
             done = cluster.ctl("role", "create", "r", bind=third.http)
             self.assertIn("does not support permissions and roles", done.stderr)
             self.assertIn("does not report admins", cluster.ctl("user", "list", bind=third.http).stderr)
-            self.assertEqual(harness.names_in(cluster.check_whole()), {"ann"})
+            self.assertEqual(harness.names_in(cluster.check_whole()), {"ann", "eve"})
 
             run_version(third, harness.BIN)
             self.await_open(cluster.nodes)
