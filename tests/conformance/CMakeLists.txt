@@ -41,7 +41,7 @@ add_test(NAME conformance_http
                  --cluster ${http_cases})
 set_tests_properties(conformance_sequences conformance_must_not_crash conformance_http PROPERTIES
                      LABELS conformance TIMEOUT 900)
-set_tests_properties(conformance_sequences PROPERTIES PROCESSORS 1)
+set_tests_properties(conformance_sequences PROPERTIES PROCESSORS 2)
 
 # With fake data nodes. They listen on the protocol's own ports, in a network namespace of their own, which takes root.
 if(TARGET influxd-ctl)
