@@ -166,6 +166,7 @@ paths:
       x-right: authenticated
       parameters:
         - {name: search, in: query, description: A part of the name., schema: {type: string}, example: D}
+        - {name: order, in: query, description: "`size` puts the largest first.", schema: {enum: [health, size], default: health}, example: size}
         - &offset {name: offset, in: query, schema: {type: integer, minimum: 0}, example: 0}
       responses:
         "200":
@@ -200,7 +201,7 @@ paths:
   /shard-map/cell:
     get:
       operationId: shardMapCell
-      summary: 10 shards of one owner in a range of time, the least healthy first.
+      summary: 10 shards that one node owns, receives or removes in a range of time, the least healthy first.
       x-right: authenticated
       parameters:
         - *mapDatabase
@@ -1323,11 +1324,12 @@ components:
           type: array
           items:
             type: object
-            required: [name, continuous-queries, policy-count, policies]
+            required: [name, bytes, continuous-queries, policy-count, policies]
             properties:
+              bytes: {type: integer, description: Of all replicas as their owners last listed them.}
               policies:
                 type: array
-                items: {required: [name, default, duration, shard-duration, replication, groups, subscriptions, unavailable, under-replicated]}
+                items: {required: [name, default, duration, shard-duration, replication, groups, bytes, subscriptions, unavailable, under-replicated]}
     ShardMap:
       type: object
       required: [replication, groups, columns]
@@ -1341,8 +1343,10 @@ components:
               first: {type: string, description: With `last` it selects this column in another request.}
               cells:
                 type: object
-                description: By the owner's id; "0" has the ownerless shards.
-                additionalProperties: {required: [shards, under-replicated, unavailable, moving, bytes]}
+                description: >-
+                  By the node's id; "0" has the ownerless shards. `queued`, `sending`, `receiving` and `removing` count what jobs
+                  do on the node, also with shards that it does not own. `moving` counts its own shards that are part of a job.
+                additionalProperties: {required: [shards, under-replicated, unavailable, moving, bytes, queued, sending, receiving, removing]}
     ShardMapCell:
       type: object
       required: [total, shards]
@@ -1351,10 +1355,14 @@ components:
           type: array
           items:
             type: object
-            required: [id, start, end, health, wanted, job, owners]
+            required: [id, start, end, health, wanted, job, activities, owners]
             properties:
               health: {enum: [healthy, under-replicated, unavailable, ownerless]}
               job: {type: integer, description: 0 if no job works on the shard.}
+              activities:
+                type: array
+                description: What that job does on each node.
+                items: {required: [id, tcpAddr, activity], properties: {activity: {enum: [queued, sending, receiving, removing]}}}
               owners:
                 type: array
                 items: {required: [id, tcpAddr, copy, bytes], properties: {copy: {enum: [ok, down, missing, incomplete]}}}

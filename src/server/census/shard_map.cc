@@ -3,6 +3,7 @@
 #include "server/census/shard_map.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace almanac::server {
@@ -10,9 +11,12 @@ namespace {
 
 MappedShard MapShard(const ShardMapSource& source, const model::ShardGroup& group,
                      const model::Shard& shard) {
-  const auto job = source.moving.find(shard.id);
-  return {&group, &shard, source.census.Classify(shard, source.replica_n),
-          job == source.moving.end() ? model::JobId() : job->second};
+  MappedShard mapped{&group, &shard, source.census.Classify(shard, source.replica_n)};
+  if (const auto busy = source.moving.find(shard.id); busy != source.moving.end()) {
+    mapped.busy = busy->second;
+    mapped.activities = ActivitiesOf(*busy->second.task, shard);
+  }
+  return mapped;
 }
 
 void CountInCell(const MappedShard& mapped, std::uint64_t bytes, ShardMapCell& cell) {
@@ -21,7 +25,7 @@ void CountInCell(const MappedShard& mapped, std::uint64_t bytes, ShardMapCell& c
   cell.bytes += bytes;
   if (health == ShardHealth::kUnderReplicated) ++cell.under_replicated;
   if (health > ShardHealth::kUnderReplicated) ++cell.unavailable;
-  if (mapped.job != model::JobId()) ++cell.moving;
+  if (mapped.busy.task != nullptr) ++cell.moving;
 }
 
 void AddToColumn(const ShardMapSource& source, const model::ShardGroup& group,
@@ -31,6 +35,8 @@ void AddToColumn(const ShardMapSource& source, const model::ShardGroup& group,
   column.end = std::max(column.end, group.effective_end());
   for (const model::Shard& shard : group.shards) {
     const MappedShard mapped = MapShard(source, group, shard);
+    for (const auto& [node, activity] : mapped.activities)
+      ++column.cells[node].activities[activity];
     if (mapped.standing.health == ShardHealth::kOwnerless) {
       CountInCell(mapped, 0, column.cells[NodeId()]);
       continue;
@@ -43,6 +49,75 @@ void AddToColumn(const ShardMapSource& source, const model::ShardGroup& group,
 }
 
 }  // namespace
+
+std::string_view Name(CopyActivity activity) {
+  constexpr std::array<std::string_view, kCopyActivities.size()> kNames = {"queued", "sending",
+                                                                           "receiving", "removing"};
+  return kNames.at(static_cast<std::size_t>(activity));
+}
+
+std::map<ShardId, BusyTask> BusyTasks(const model::ShardJobs& jobs) {
+  std::map<ShardId, BusyTask> busy;
+  for (const auto& job : jobs.jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.kind != model::TaskKind::kCompare)
+        busy.emplace(task.shard, BusyTask{job->id, &task});
+      return false;
+    });
+  }
+  return busy;
+}
+
+std::map<NodeId, CopyActivity> ActivitiesOf(const model::ShardTask& task,
+                                            const model::Shard& shard) {
+  using model::TaskStep;
+  std::map<NodeId, CopyActivity> activities;
+  const auto of_owners = [&](CopyActivity activity) {
+    for (const model::ShardOwner owner : shard.owners) activities[owner.node_id] = activity;
+  };
+  switch (task.step) {
+    case TaskStep::kQueued:
+      if (task.kind == model::TaskKind::kRepair) of_owners(CopyActivity::kQueued);
+      activities[task.source] = CopyActivity::kQueued;
+      break;
+    case TaskStep::kClear:
+    case TaskStep::kCopy:
+    case TaskStep::kAdmit:
+    case TaskStep::kCatchUp:
+      activities[task.source] = CopyActivity::kSending;
+      activities[task.destination] = CopyActivity::kReceiving;
+      break;
+    case TaskStep::kMerge:
+      of_owners(CopyActivity::kReceiving);
+      if (task.kind == model::TaskKind::kDrop) activities[task.source] = CopyActivity::kSending;
+      break;
+    case TaskStep::kRetire:
+    case TaskStep::kDelete:
+      activities[task.source] = CopyActivity::kRemoving;
+      break;
+    case TaskStep::kDiscard:
+    case TaskStep::kWithdraw:
+      activities[task.destination] = CopyActivity::kRemoving;
+      break;
+    case TaskStep::kFinished:
+      break;
+  }
+  activities.erase(NodeId());  // A task need not have a source or a destination.
+  return activities;
+}
+
+std::uint64_t BytesOfPolicy(const CensusReport& census, const model::RetentionPolicy& policy) {
+  std::uint64_t bytes = 0;
+  policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+    if (!group->is_live()) return;
+    for (const model::Shard& shard : group->shards) {
+      for (const model::ShardOwner owner : shard.owners) {
+        bytes += census.BytesOf(owner.node_id, shard.id).value_or(0);
+      }
+    }
+  });
+  return bytes;
+}
 
 std::vector<const model::ShardGroup*> LiveGroupsIn(const model::RetentionPolicy& policy,
                                                    StartRange range) {
@@ -81,14 +156,20 @@ CellListing ListCell(const ShardMapSource& source, NodeId node, std::size_t offs
   std::vector<MappedShard> shards;
   for (const model::ShardGroup* group : source.groups) {
     for (const model::Shard& shard : group->shards) {
-      if (node != NodeId() && !shard.owners.Contains(node)) continue;
+      const bool is_listed = node == NodeId() || shard.owners.Contains(node);
+      if (!is_listed && !source.moving.contains(shard.id)) continue;
       MappedShard mapped = MapShard(source, *group, shard);
       const bool is_ownerless = mapped.standing.health == ShardHealth::kOwnerless;
-      if (is_ownerless == (node == NodeId())) shards.push_back(std::move(mapped));
+      if ((is_listed && is_ownerless == (node == NodeId())) || mapped.activities.contains(node)) {
+        shards.push_back(std::move(mapped));
+      }
     }
   }
-  std::ranges::stable_sort(shards, std::greater(), [](const MappedShard& mapped) {
-    return std::pair(mapped.standing.health, mapped.job != model::JobId());
+  std::ranges::stable_sort(shards, std::greater(), [node](const MappedShard& mapped) {
+    const auto here = mapped.activities.find(node);
+    const bool is_under_way =
+        here != mapped.activities.end() && here->second != CopyActivity::kQueued;
+    return std::tuple(mapped.standing.health, is_under_way, mapped.busy.task != nullptr);
   });
   CellListing listing{shards.size(), {}};
   for (std::size_t i = offset; i < shards.size() && listing.shards.size() < limit; ++i) {

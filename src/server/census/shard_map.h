@@ -6,9 +6,11 @@
 // Layer: server/census. Pure. Each function passes over the policy's groups: for worker threads.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "model/shard_jobs.h"
@@ -22,9 +24,27 @@ struct StartRange {
   model::UnixNanos last = model::kMaxTime;
 };
 
+/// An unfinished task other than a comparison. The pointer lives as long as the cluster.
+struct BusyTask {
+  model::JobId job{};  ///< 0: no job works on the shard.
+  const model::ShardTask* task = nullptr;
+};
+
+/// What a task does with one node's copy of its shard.
+enum class CopyActivity {
+  kQueued,  ///< The task has not begun, and will read or remove this copy.
+  kSending,
+  kReceiving,  ///< Also each copy of a repair.
+  kRemoving,   ///< The node is no owner; its copy is checked and then deleted.
+};
+inline constexpr std::array kCopyActivities = {CopyActivity::kQueued, CopyActivity::kSending,
+                                               CopyActivity::kReceiving, CopyActivity::kRemoving};
+/// "queued", "sending", "receiving" or "removing".
+[[nodiscard]] std::string_view Name(CopyActivity activity);
+
 struct ShardMapSource {
   const CensusReport& census;
-  const std::map<ShardId, model::JobId>& moving;
+  const std::map<ShardId, BusyTask>& moving;
   /// The live groups that are shown, by rising start time.
   std::vector<const model::ShardGroup*> groups;
   std::uint32_t replica_n = 1;
@@ -36,6 +56,8 @@ struct ShardMapCell {
   std::size_t unavailable = 0;  ///< Includes ownerless shards.
   std::size_t moving = 0;
   std::uint64_t bytes = 0;
+  /// Unlike the counts above, these include shards that the node does not own.
+  std::map<CopyActivity, std::size_t> activities;
 };
 
 /// Consecutive groups. Columns hold equal numbers of groups, not equal spans of time, so one point
@@ -44,20 +66,29 @@ struct ShardMapColumn {
   StartRange starts;
   model::UnixNanos end = model::kMinTime;
   std::size_t groups = 0;
-  std::map<NodeId, ShardMapCell> cells;  ///< By owner. Node 0 has the ownerless shards.
+  std::map<NodeId, ShardMapCell> cells;  ///< Node 0 has the ownerless shards.
 };
 
 struct MappedShard {
   const model::ShardGroup* group = nullptr;
   const model::Shard* shard = nullptr;
   ShardStanding standing;
-  model::JobId job{};  ///< 0: no job works on it.
+  BusyTask busy{};
+  std::map<NodeId, CopyActivity> activities{};  ///< Of the nodes that `busy` involves.
 };
 
 struct CellListing {
   std::size_t total = 0;
   std::vector<MappedShard> shards;
 };
+
+[[nodiscard]] std::map<ShardId, BusyTask> BusyTasks(const model::ShardJobs& jobs);
+[[nodiscard]] std::map<NodeId, CopyActivity> ActivitiesOf(const model::ShardTask& task,
+                                                          const model::Shard& shard);
+
+/// The listed size of all owners' copies.
+[[nodiscard]] std::uint64_t BytesOfPolicy(const CensusReport& census,
+                                          const model::RetentionPolicy& policy);
 
 [[nodiscard]] std::vector<const model::ShardGroup*> LiveGroupsIn(
     const model::RetentionPolicy& policy, StartRange range);
@@ -66,8 +97,8 @@ struct CellListing {
 [[nodiscard]] std::vector<ShardMapColumn> MapShards(const ShardMapSource& source,
                                                     std::size_t columns_max);
 
-/// One page of the shards that `node` owns: the least healthy first, then moving ones, then by
-/// time.
+/// One page of the shards that `node` owns or has an activity in: the least healthy first, then
+/// those under way on that node, then those of a job, then by time.
 [[nodiscard]] CellListing ListCell(const ShardMapSource& source, NodeId node, std::size_t offset,
                                    std::size_t limit);
 

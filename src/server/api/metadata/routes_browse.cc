@@ -36,6 +36,7 @@ struct BrowseQuery {
   std::size_t columns = kMapColumns;
   std::uint64_t node = 0;
   StartRange range;
+  bool is_by_size = false;
 };
 
 Result<BrowseQuery> ParseBrowseQuery(Call& call) {
@@ -54,6 +55,11 @@ Result<BrowseQuery> ParseBrowseQuery(Call& call) {
   if (!wrong.empty()) return Fail(ErrorCode::kInvalid, wrong + " must be a whole number in range");
   if (query.columns == 0 || query.columns > kMapColumnsMax) {
     return Fail(ErrorCode::kInvalid, "columns must be from 1 to " + std::to_string(kMapColumnsMax));
+  }
+  const std::string order = call.Parameter("order");
+  query.is_by_size = order == "size";
+  if (!order.empty() && order != "health" && !query.is_by_size) {
+    return Fail(ErrorCode::kInvalid, "order must be health or size");
   }
   return query;
 }
@@ -86,9 +92,13 @@ struct FaultCount {
 /// By database and policy.
 using FaultCounts = std::map<std::string_view, std::map<std::string_view, FaultCount>>;
 
-boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCounts& faults) {
+boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCounts& faults,
+                                        const CensusReport& census) {
   boost::json::array policies;
+  std::uint64_t total_bytes = 0;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    const std::uint64_t bytes = BytesOfPolicy(census, policy);
+    total_bytes += bytes;
     if (policies.size() == kPoliciesListedMax) return;
     policies.push_back(boost::json::object{
         {"name", policy.name},
@@ -97,14 +107,27 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
         {"shard-duration", FormatGoDuration(Duration(policy.shard_group_duration))},
         {"replication", policy.replica_n},
         {"groups", policy.shard_groups.summary().live_count},
+        {"bytes", bytes},
         {"subscriptions", policy.subscriptions.size()},
         {"unavailable", faults[database.name][policy.name].unavailable},
         {"under-replicated", faults[database.name][policy.name].under_replicated}});
   });
   return {{"name", database.name},
+          {"bytes", total_bytes},
           {"continuous-queries", database.continuous_queries.size()},
           {"policy-count", database.retention_policies.size()},
           {"policies", std::move(policies)}};
+}
+
+void SortLargestFirst(const CensusReport& census, std::vector<const model::Database*>& databases) {
+  std::map<std::string_view, std::uint64_t> bytes;
+  for (const model::Database* database : databases) {
+    database->retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      bytes[database->name] += BytesOfPolicy(census, policy);
+    });
+  }
+  std::ranges::stable_sort(databases, std::greater(),
+                           [&](const model::Database* database) { return bytes[database->name]; });
 }
 
 Result<boost::json::object> BrowseDatabases(Call& call, const model::Cluster& cluster,
@@ -129,9 +152,10 @@ Result<boost::json::object> BrowseDatabases(Call& call, const model::Cluster& cl
     const auto rank = urgency.find(database->name);
     return std::pair(rank == urgency.end() ? 0 : rank->second, std::string_view(database->name));
   });
+  if (query.is_by_size) SortLargestFirst(*census, found);
   boost::json::array page;
   for (std::size_t i = query.offset; i < found.size() && page.size() < kDatabasesPerPage; ++i) {
-    page.push_back(BrowsedDatabaseJson(*found[i], faults));
+    page.push_back(BrowsedDatabaseJson(*found[i], faults, *census));
   }
   return boost::json::object{{"total", found.size()}, {"databases", std::move(page)}};
 }
@@ -150,7 +174,7 @@ Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& clus
       model::FindRetentionPolicyOrDefault(*database, call.Parameter("policy"));
   if (policy == nullptr) return Fail(ErrorCode::kNotFound, "retention policy not found");
   const auto census = call.context().data.census.report();
-  const auto moving = model::BusyShards(model::JobsOf(cluster));
+  const auto moving = BusyTasks(model::JobsOf(cluster));
   return render(
       ShardMapSource{*census, moving, LiveGroupsIn(*policy, query.range), policy->replica_n});
 }
@@ -158,11 +182,16 @@ Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& clus
 boost::json::object MapColumnJson(const ShardMapColumn& column) {
   boost::json::object cells;
   for (const auto& [node, cell] : column.cells) {
-    cells[std::to_string(node.value())] = {{"shards", cell.shards},
-                                           {"under-replicated", cell.under_replicated},
-                                           {"unavailable", cell.unavailable},
-                                           {"moving", cell.moving},
-                                           {"bytes", cell.bytes}};
+    boost::json::object counts = {{"shards", cell.shards},
+                                  {"under-replicated", cell.under_replicated},
+                                  {"unavailable", cell.unavailable},
+                                  {"moving", cell.moving},
+                                  {"bytes", cell.bytes}};
+    for (const CopyActivity activity : kCopyActivities) {
+      const auto found = cell.activities.find(activity);
+      counts[Name(activity)] = found == cell.activities.end() ? 0 : found->second;
+    }
+    cells[std::to_string(node.value())] = std::move(counts);
   }
   // Nanoseconds are strings, because JavaScript rounds such numbers.
   return {{"first", std::to_string(column.starts.first)},
@@ -184,6 +213,18 @@ Result<boost::json::object> BrowseMap(Call& call, const model::Cluster& cluster,
                                {"groups", source.groups.size()},
                                {"columns", std::move(columns)}};
   });
+}
+
+boost::json::array ActivitiesJson(const MappedShard& mapped, const CensusReport& census) {
+  boost::json::array activities;
+  for (const auto& [id, activity] : mapped.activities) {
+    const DataNodeReport* node = census.Find(id);
+    if (node == nullptr) continue;
+    activities.push_back(boost::json::object{{"id", id.value()},
+                                             {"tcpAddr", node->node.tcp_address},
+                                             {"activity", std::string(Name(activity))}});
+  }
+  return activities;
 }
 
 boost::json::object MappedShardJson(const MappedShard& mapped, const CensusReport& census) {
@@ -210,7 +251,8 @@ boost::json::object MappedShardJson(const MappedShard& mapped, const CensusRepor
           {"end", MapTime(mapped.group->effective_end())},
           {"health", std::string(Name(standing.health))},
           {"wanted", standing.wanted},
-          {"job", mapped.job.value()},
+          {"job", mapped.busy.job.value()},
+          {"activities", ActivitiesJson(mapped, census)},
           {"owners", std::move(owners)}};
 }
 
