@@ -42,14 +42,17 @@ paths:
     get:
       operationId: consoleView
       summary: Forwards a read-only request to port 8091 with the caller's credentials and parameters.
-      description: Needs the permission ViewAdmin, and that of the route. With authentication off, it is open to every caller.
+      description: >-
+        Needs the permission ViewAdmin, and that of the route. With authentication off, it is open to every caller. The response to
+        Basic credentials has the header `Almanac-Console-Token`; `Authorization: Console TOKEN` then stands for them, on this route
+        of this process only.
       x-right: view-admin
       parameters:
         - name: view
           in: query
           required: true
           description: The GET route of that name; `rebalance` is always a dry run.
-          schema: {enum: [data-nodes, databases, events, health, jobs, meta-nodes, rebalance, role, shard-map, shard-map/cell, status, user]}
+          schema: {enum: [cluster-status, data-nodes, databases, events, health, jobs, meta-nodes, rebalance, role, shard-map, shard-map/cell, status, user]}
           example: health
       responses:
         "200": &forwarded {description: The route's response., content: {application/json: {schema: {type: object}}}}

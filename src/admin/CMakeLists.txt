@@ -11,7 +11,8 @@ add_custom_command(
   VERBATIM)
 set_source_files_properties(${embedded_console} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 almanac_library(admin
-  SOURCES ${embedded_console} admin_service.cc console.cc removal_request.cc remove_meta_node.cc
+  SOURCES ${embedded_console} admin_service.cc console.cc login_tokens.cc removal_request.cc
+          remove_meta_node.cc
   DEPS almanac almanac_http_client almanac_http_server
-  PRIVATE_DEPS almanac_credentials almanac_http_json Boost::json)
-almanac_test(admin_test SOURCES removal_request_test.cc DEPS almanac_admin)
+  PRIVATE_DEPS almanac_credentials almanac_http_json Boost::json OpenSSL::Crypto)
+almanac_test(admin_test SOURCES login_tokens_test.cc removal_request_test.cc DEPS almanac_admin)

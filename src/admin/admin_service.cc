@@ -62,11 +62,13 @@ struct AdminService::Parts {
       : options(std::move(admin_options)),
         client(std::move(http_client)),
         clock(the_clock),
+        logins(options.login_key),
         pool("admin-worker", kWorkers, kRequestsWaitingMax) {}
 
   const AdminOptions options;
   const std::unique_ptr<http::Client> client;
   const Clock& clock;
+  LoginTokens logins;
   WorkerPool pool;
   std::unique_ptr<http::Server> server;
 
@@ -77,6 +79,7 @@ struct AdminService::Parts {
 
   void Handle(const ExchangePtr& exchange);
   void Route(const ExchangePtr& exchange, const std::string& origin);
+  void ServeConsoleView(const ExchangePtr& exchange);
   void Ping(const ExchangePtr& exchange) const;
   void RemoveMeta(const ExchangePtr& exchange, const std::string& origin);
   void Show(const ExchangePtr& exchange);
@@ -143,6 +146,7 @@ void AdminService::Parts::Handle(const ExchangePtr& exchange) {
     return;
   }
   if (route->path == kConsolePath) return exchange->Respond(ConsoleFileResponse(request.path));
+  if (route->path == kConsoleApiPath) return ServeConsoleView(exchange);
   if (route->is_for_everybody) {
     Ping(exchange);
     return;
@@ -156,12 +160,20 @@ void AdminService::Parts::Handle(const ExchangePtr& exchange) {
   });
 }
 
-void AdminService::Parts::Route(const ExchangePtr& exchange, const std::string& origin) {
-  if (exchange->request().path == kConsoleApiPath) {
+void AdminService::Parts::ServeConsoleView(const ExchangePtr& exchange) {
+  const auto asked =
+      std::make_shared<ConsoleRequest>(ResolveLogin(exchange->request(), logins, clock.Now()));
+  options.admit(asked->request, [this, exchange, asked](const Result<std::string>& admitted) {
+    if (!admitted) {
+      return Fail(exchange, options.status_of(admitted.error()), admitted.error().message);
+    }
     const std::string scheme = options.metadata.tls.enabled ? "https://" : "http://";
-    return ConsoleGateway{*client, clock, scheme + options.metadata.servers.at(0)}.Forward(
-        exchange);
-  }
+    ConsoleGateway{*client, clock, scheme + options.metadata.servers.at(0)}.Forward(exchange,
+                                                                                    *asked);
+  });
+}
+
+void AdminService::Parts::Route(const ExchangePtr& exchange, const std::string& origin) {
   if (const Status meant = http::CheckDryRun(exchange->request(), http::DryRunSupport::kNone);
       !meant) {
     return Fail(exchange, 400, meant.error().message);

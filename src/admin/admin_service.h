@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/login_tokens.h"
 #include "almanac/options.h"
 #include "base/clock.h"
 #include "base/error.h"
@@ -34,7 +35,8 @@ struct AdminOptions {
   MetaClientOptions metadata;  ///< How the meta servers are reached, by whom.
   Admit admit;
   StatusOfError status_of;
-  std::string version;  ///< In the answers' X-Influxdb-Version.
+  std::string version;   ///< In the answers' X-Influxdb-Version.
+  LoginKey login_key{};  ///< Random; encrypts the console's login tokens.
 };
 
 struct AdminRoute {

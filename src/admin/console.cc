@@ -21,10 +21,13 @@ constexpr std::chrono::seconds kViewTimeout{5};
 constexpr std::chrono::seconds kPreviewTimeout{30};
 constexpr std::size_t kViewBytesMax = 32 * limits::kKiB * limits::kKiB;
 
+constexpr std::string_view kLoginScheme = "Console ";
+constexpr std::string_view kLoginHeader = "Almanac-Console-Token";
+
 /// Each is the GET route of that name. None changes anything or returns a secret.
 constexpr auto kViews = std::to_array<std::string_view>(
-    {"data-nodes", "databases", "events", "health", "jobs", "meta-nodes", "role", "shard-map",
-     "shard-map/cell", "status", "user"});
+    {"cluster-status", "data-nodes", "databases", "events", "health", "jobs", "meta-nodes", "role",
+     "shard-map", "shard-map/cell", "status", "user"});
 
 std::string_view ContentTypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
@@ -40,12 +43,13 @@ http::Response Hardened(http::Response response) {
   return response;
 }
 
-http::Response ViewResponse(Result<http::ClientResponse> answer) {
+http::Response ViewResponse(Result<http::ClientResponse> answer, const std::string& token) {
   if (!answer) return Hardened(http::ErrorResponse(502, answer.error().message));
   if (answer->status == 307) return Hardened(http::ErrorResponse(503, "the leader is changing"));
   http::Response response;
   response.status = answer->status;
   response.headers.Set("Content-Type", "application/json");
+  if (!token.empty()) response.headers.Set(kLoginHeader, token);
   response.body = http::Body(std::move(answer->body));
   return Hardened(std::move(response));
 }
@@ -70,8 +74,24 @@ http::Response ConsoleFileResponse(std::string_view path) {
   return Hardened(std::move(response));
 }
 
-void ConsoleGateway::Forward(const std::shared_ptr<http::Exchange>& exchange) const {
-  const http::Request& asked = exchange->request();
+ConsoleRequest ResolveLogin(const http::Request& request, LoginTokens& tokens, Instant now) {
+  ConsoleRequest resolved{request, ""};
+  const std::string_view sent = request.headers.Get("Authorization").value_or("");
+  if (sent.starts_with("Basic ")) {
+    resolved.next_token = tokens.Seal({std::string(sent), now}, now);
+  } else if (sent.starts_with(kLoginScheme)) {
+    resolved.request.headers.Remove("Authorization");
+    if (const auto login = tokens.Open(sent.substr(kLoginScheme.size()), now)) {
+      resolved.request.headers.Set("Authorization", login->authorization);
+      resolved.next_token = tokens.Seal(*login, now);
+    }
+  }
+  return resolved;
+}
+
+void ConsoleGateway::Forward(const std::shared_ptr<http::Exchange>& exchange,
+                             const ConsoleRequest& admitted) const {
+  const http::Request& asked = admitted.request;
   const std::string view(http::QueryParameters(asked.raw_query).Get("view").value_or(""));
   http::ClientRequest request;
   request.max_response_bytes = kViewBytesMax;
@@ -89,14 +109,16 @@ void ConsoleGateway::Forward(const std::shared_ptr<http::Exchange>& exchange) co
   if (const auto credentials = asked.headers.Get("Authorization")) {
     request.headers.Set("Authorization", *credentials);
   }
-  sender.Send(request, [&leader = sender, exchange, request](Result<http::ClientResponse> answer) {
-    if (!answer || answer->status != 307) return exchange->Respond(ViewResponse(std::move(answer)));
+  const auto respond = [exchange,
+                        token = admitted.next_token](Result<http::ClientResponse> answer) {
+    exchange->Respond(ViewResponse(std::move(answer), token));
+  };
+  sender.Send(request, [&leader = sender, respond, request](Result<http::ClientResponse> answer) {
+    if (!answer || answer->status != 307) return respond(std::move(answer));
     // This process's own server names the leader, so the credentials stay within the cluster.
     http::ClientRequest redirected = request;
     redirected.url = answer->headers.Get("Location").value_or("");
-    leader.Send(std::move(redirected), [exchange](Result<http::ClientResponse> second) {
-      exchange->Respond(ViewResponse(std::move(second)));
-    });
+    leader.Send(std::move(redirected), respond);
   });
 }
 

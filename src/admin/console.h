@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "admin/login_tokens.h"
 #include "base/clock.h"
 #include "http/client/client.h"
 #include "http/server/exchange.h"
@@ -32,6 +33,16 @@ struct ConsoleFile {
 /// The response to a GET of "/ui" or of a path below it. The files contain no cluster data.
 [[nodiscard]] http::Response ConsoleFileResponse(std::string_view path);
 
+/// A request to the gateway, with a login token replaced by the credentials that it stands for.
+struct ConsoleRequest {
+  http::Request request;
+  std::string next_token;  ///< For the response. Empty if the caller sent no password or token.
+};
+
+/// A token that does not open counts as no credentials.
+[[nodiscard]] ConsoleRequest ResolveLogin(const http::Request& request, LoginTokens& tokens,
+                                          Instant now);
+
 /// Borrowed until `sender` has stopped.
 struct ConsoleGateway {
   http::Sender& sender;
@@ -39,7 +50,8 @@ struct ConsoleGateway {
   std::string meta_url;  ///< Scheme and address of this process's meta server.
 
   /// Answers GET /ui/api?view=NAME with the meta API's response. Never blocks.
-  void Forward(const std::shared_ptr<http::Exchange>& exchange) const;
+  void Forward(const std::shared_ptr<http::Exchange>& exchange,
+               const ConsoleRequest& admitted) const;
 };
 
 }  // namespace almanac::admin

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/os/socket.h"
+#include "base/random.h"
 #include "server/api/access/access_table.h"
 #include "server/api/call.h"
 #include "server/auth/request_origin.h"
@@ -38,6 +39,7 @@ Result<std::unique_ptr<admin::AdminService>> StartAdmin(const AdminEnvironment& 
   options.calls.name = "admin-client";
   options.metadata = MetadataOptions(environment, meta_address);
   options.version = version;
+  SystemRandom().Fill(options.login_key);
   options.status_of = [](const Error& error) { return server::StatusOf(error.code); };
   server::Authenticator& auth = environment.auth;
   options.admit = [&auth](const http::Request& request,
