@@ -32,6 +32,16 @@ bool IsRefusal(const Status& answer) {
   return !answer && answer.error().code == ErrorCode::kRejected;
 }
 
+/// Each server with its cause: one that is not started yet must not hide another's certificate.
+std::string DescribeSilent(const std::vector<ListedServer>& servers) {
+  std::string text;
+  for (const ListedServer& server : servers) {
+    if (!text.empty()) text += ", ";
+    text += server.address + " (" + server.status.error().message + ")";
+  }
+  return text;
+}
+
 }  // namespace
 
 Joiner::Joiner(std::vector<std::string> peers, const JoinerEnvironment& environment)
@@ -124,8 +134,10 @@ Status Joiner::AskPeers() {
   if (listed.has_member || listed.size() == 1) return joined;
   if (!member_.options().single_server) return Found(listed);
   if (!listed.may_hide_cluster) return {};  // It bootstraps alone.
-  return Fail(ErrorCode::kUnavailable,
-              "a server of [meta] join is unreachable, or in a cluster that has no leader");
+  return Fail(
+      ErrorCode::kUnavailable,
+      "a server of [meta] join is unreachable, or in a cluster that has no leader" +
+          (listed.silent.empty() ? "" : "; no answer from " + DescribeSilent(listed.silent)));
 }
 
 JoinList Joiner::Judge(const Listed& listed) const {
@@ -156,8 +168,9 @@ void Joiner::Count(ListedServer server, Listed* listed) const {
     listed->may_hide_cluster = true;
   }
   if (!server.status) {
-    if (std::ranges::find(listed->silent, server.address) != listed->silent.end()) return;
-    return listed->silent.push_back(std::move(server.address));
+    auto& silent = listed->silent;
+    if (std::ranges::find(silent, server.address, &ListedServer::address) != silent.end()) return;
+    return silent.push_back(std::move(server));
   }
   const std::string& raft = server.status->raft_address;
   const bool is_counted = raft == member_.options().raft_address ||
@@ -174,7 +187,7 @@ Status Joiner::Found(const Listed& listed) {
     return Fail(ErrorCode::kUnavailable,
                 "no cluster exists yet, and " + std::to_string(needed) + " of the " +
                     std::to_string(all) + " servers must be up to bootstrap one; no answer from " +
-                    listed.silent.front());
+                    DescribeSilent(listed.silent));
   }
   if (Status is_new = member_.CheckMayBootstrap(); !is_new) return is_new;
   // Any one may, so that one without a list, or one that fails, keeps nobody waiting for ever.

@@ -55,7 +55,7 @@ class Joiner {
   /// The servers of the list but this one, as they answered.
   struct Listed {
     std::vector<RemoteStatus> unjoined;
-    std::vector<std::string> silent;
+    std::vector<ListedServer> silent;
     bool has_member = false;
     bool may_hide_cluster = false;  ///< A server is unreachable, or a member without a leader.
 

@@ -65,6 +65,16 @@ TEST_F(JoinerTest, ARefusalIsTheProblemBeforeTheNextServerIsAsked) {
   EXPECT_EQ(member.join_problem(), problems[1]) << "one line in the log for each problem";
 }
 
+TEST_F(JoinerTest, EachSilentServerIsNamedWithItsCause) {
+  peers.on_status = [](const std::string& address) -> Result<RemoteStatus> {
+    return Fail(ErrorCode::kUnavailable,
+                address == "n2:8091" ? "connection refused" : "unknown authority");
+  };
+  Attempt();
+  EXPECT_THAT(member.join_problem(), HasSubstr("no answer from n2:8091 (connection refused), "
+                                               "n3:8091 (unknown authority)"));
+}
+
 TEST_F(JoinerTest, WhoSaysNoCountsMoreThanWhoKnowsNoLeader) {
   peers.on_join = [](const std::string& address) -> Status {
     return address == "n2:8091" ? Fail(ErrorCode::kUnavailable, "no leader")
