@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/go/go_flags.h"
+#include "config/risks.h"
 #include "http/url.h"
 
 namespace almanac::apps {
@@ -60,9 +61,6 @@ Result<std::string> ReadText(const std::string& path) {
   out << in.rdbuf();
   return out.str();
 }
-
-/// Random characters that nobody tries all of.
-constexpr std::size_t kSecretBytesMin = 16;
 
 void DeclareImportFlags(GoFlags& parser, ImportFlags& flags, bool& uses_tls) {
   parser.String("file", &flags.file)
@@ -178,15 +176,7 @@ Result<LoadedConfig> LoadConfig(const ServerFlags& flags, const server::Environm
       !applied) {
     return tl::unexpected(applied.error());
   }
-  const auto& meta = loaded.config.meta;
-  const bool has_own = !meta.raft_shared_secret.empty();
-  const std::string& secret = has_own ? meta.raft_shared_secret : meta.internal_shared_secret;
-  if (!secret.empty() && secret.size() < kSecretBytesMin) {
-    loaded.warnings.push_back(
-        std::string(has_own ? "raft-shared-secret" : "internal-shared-secret") +
-        " is short: a client that reaches the Raft port can guess it by brute force; generate a "
-        "longer one with: openssl rand -hex 32");
-  }
+  for (const std::string& risk : server::FindRisks(loaded.config)) loaded.warnings.push_back(risk);
   if (!flags.profile.empty()) {
     loaded.warnings.emplace_back("-cpuprofile and -memprofile are ignored; use perf");
   }

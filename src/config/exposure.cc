@@ -6,9 +6,13 @@
 
 #include "base/os/loopback.h"
 #include "config/config.h"
+#include "config/risks.h"
 
 namespace almanac::server {
 namespace {
+
+/// Random characters that cannot be guessed by brute force.
+constexpr std::size_t kSecretBytesMin = 16;
 
 /// host:port that only this machine can reach.
 bool IsLoopback(std::string_view address) {
@@ -55,6 +59,23 @@ Warnings FindExposures(const Config& config) {
                  kAuthentication, meta.auth_enabled));
   }
   return out;
+}
+
+Warnings FindRisks(const Config& config) {
+  const MetaConfig& meta = config.meta;
+  Warnings risks;
+  const bool has_own = !meta.raft_shared_secret.empty();
+  const std::string& secret = has_own ? meta.raft_shared_secret : meta.internal_shared_secret;
+  if (!secret.empty() && secret.size() < kSecretBytesMin) {
+    risks.push_back(std::string(has_own ? "raft-shared-secret" : "internal-shared-secret") +
+                    " is short: a client that reaches the Raft port can guess it by brute force; "
+                    "generate a longer one with: openssl rand -hex 32");
+  }
+  if (meta.https_enabled && meta.https_insecure_tls) {
+    risks.emplace_back(
+        "https-insecure-tls is set: certificates of other meta servers are not verified");
+  }
+  return risks;
 }
 
 Status CheckExposure(const Config& config) {

@@ -20,9 +20,8 @@ Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
   if (!server) return tl::unexpected(server.error());
   auto peers = tls::ClientContext::Load({meta.https_insecure_tls, meta.https_ca_certificate});
   if (!peers) return Annotate(peers.error(), "https-ca-certificate");
-  if (meta.https_insecure_tls) {
-    log::Warn("https-insecure-tls is set: certificates of other meta servers are not verified");
-  } else if (const auto address = http::ParseHostPort(config.AdvertisedHttpAddress())) {
+  if (const auto address = http::ParseHostPort(config.AdvertisedHttpAddress());
+      address && !meta.https_insecure_tls) {
     if (const Status named = (*server)->CheckIsFor(address->host); !named) {
       log::Warn("Clients will reject this server's certificate",
                 {{"error", named.error().message}});

@@ -5,6 +5,9 @@
 #include <fstream>
 #include <map>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <gtest/gtest.h>
 #include <boost/json.hpp>
 
@@ -70,6 +73,12 @@ class CtlCheckConfig : public ::testing::Test {
     return path_ + ": " + problem + "\n";
   }
 
+  static std::string Secured(const std::string& dir, const std::string& certificate) {
+    return "[meta]\ndir = \"" + dir + "\"\nhttps-certificate = \"" + certificate +
+           "\"\nhttps-enabled = true\nauth-enabled = true\n"
+           "internal-shared-secret = \"0123456789abcdef\"\n";
+  }
+
   const testing::TemporaryDirectory directory_;
   const std::string path_ = directory_.path() + "/meta.conf";
   const std::string local_ =
@@ -127,14 +136,65 @@ TEST_F(CtlCheckConfig, ACertificateIsForTheNameThatOthersUse) {
   const tls::CertificateDirectory certificates;
   const tls::PairFiles pair =
       tls::TestAuthority(certificates, "ca").Issue("meta", {.names = "DNS:meta1.example"});
-  const std::string meta = "[meta]\ndir = \"/x\"\nallow-insecure = true\nhttps-enabled = true\n" +
-                           ("https-certificate = \"" + pair.both + "\"\n");
+  const std::string meta = Secured("/x", pair.both);
   EXPECT_EQ(Check("hostname = \"meta1.example\"\n" + meta).out, Line("good"));
   const Ran ran = Check("hostname = \"meta1\"\n" + meta);
   EXPECT_EQ(ran.status, 1);
   EXPECT_NE(ran.out.find("is not valid for \"meta1\", the advertised name"), std::string::npos)
       << ran.out;
   EXPECT_EQ(Check("hostname = \"meta1\"\n" + meta + "https-insecure-tls = true\n").status, 0);
+}
+
+TEST_F(CtlCheckConfig, ACertificateNearItsEndIsAWarningAndAnExpiredOneAProblem) {
+  const tls::CertificateDirectory certificates;
+  tls::TestAuthority authority(certificates, "ca");
+  const std::string soon = authority.Issue("soon", {.lifetime = std::chrono::hours(5 * 24)}).both;
+  Ran ran = Check(Secured("/x", soon));
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_EQ(ran.out,
+            Line("warning: The certificate expires within 14 days; renew it file=" + soon) +
+                Line("usable, with a warning"));
+  ran = Check(Secured("/x", authority.Issue("past", {.lifetime = std::chrono::hours(-1)}).both));
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_NE(ran.out.find("holds an expired certificate"), std::string::npos) << ran.out;
+}
+
+TEST_F(CtlCheckConfig, TheServersOtherWarningsAreListedAndFailNothing) {
+  const Ran ran =
+      Check("[meta]\ndir = \"/x\"\nallow-insecure = true\nraft-shared-secret = \"a\"\n");
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_NE(ran.out.find("warning: raft-shared-secret is short"), std::string::npos) << ran.out;
+  EXPECT_TRUE(ran.out.ends_with(Line("usable, with 3 warnings"))) << ran.out;
+  const auto answer =
+      boost::json::parse(Call("influxd-ctl", {"-o", "json", "check-config", path_}).out);
+  EXPECT_EQ(answer.at("warnings").as_array().size(), 3U);
+}
+
+TEST_F(CtlCheckConfig, RootChecksFilesAsTheOwnerOfTheMetaDirectory) {
+  if (::geteuid() != 0) GTEST_SKIP() << "needs root";
+  constexpr uid_t kOwner = 54321;
+  const tls::CertificateDirectory files;
+  const std::string pair = tls::TestAuthority(files, "ca").Issue("meta").both;
+  const std::string dir = files.Path("dir");
+  ASSERT_EQ(::chmod(files.Path(".").c_str(), 0755), 0);
+  ASSERT_EQ(::chmod(pair.c_str(), 0600), 0);
+  ASSERT_EQ(::mkdir(dir.c_str(), 0700), 0);
+  EXPECT_EQ(Check(Secured(dir, pair)).out, Line("good")) << "root runs this server";
+
+  ASSERT_EQ(::chown(dir.c_str(), kOwner, kOwner), 0);
+  const Ran ran = Check(Secured(dir, pair));
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_EQ(ran.out, Line("https-certificate \"" + pair +
+                          "\" cannot be read: Permission denied; check the path, its owner and its "
+                          "mode (checked as the server's user, 54321)"));
+  EXPECT_EQ(::getuid() + ::geteuid(), 0U);
+
+  ASSERT_EQ(::chown(pair.c_str(), kOwner, kOwner), 0);
+  ASSERT_EQ(::mkdir((dir + "/lost+found").c_str(), 0700), 0);
+  EXPECT_EQ(Check(Secured(dir, pair)).out, Line("good"));
+  ASSERT_EQ(::mkdir((dir + "/raft").c_str(), 0700), 0);
+  EXPECT_NE(Check(Secured(dir, pair)).out.find("mode of " + dir + "/raft"), std::string::npos);
+  EXPECT_NE(Check(Secured(path_ + "/dir", pair)).out.find("is not a directory"), std::string::npos);
 }
 
 TEST_F(CtlCheckConfig, AFileThatIsNotThereIsAnErrorAndNoneIsUsage) {
