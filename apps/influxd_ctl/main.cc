@@ -14,6 +14,7 @@
 
 #include "apps/version.h"
 #include "base/clock.h"
+#include "base/journal.h"
 #include "base/log.h"
 #include "base/os/posix_file_system.h"
 #include "ctl/output/terminal_text.h"
@@ -43,6 +44,14 @@ std::optional<std::string> FindVariable(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
+void MarkErrorsForJournal() {
+  almanac::log::DetectJournal(Variable("JOURNAL_STREAM"));
+  if (!almanac::log::IsJournal()) return;
+  // Never destroyed: std::cerr is flushed at exit.
+  static auto& marked = *new almanac::log::ErrorsByDefault(*std::cerr.rdbuf());
+  std::cerr.rdbuf(&marked);
+}
+
 /// Every line is flushed as it is printed, so that nothing is lost.
 void EndOnInterrupt() {
   for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { ::_exit(0); });
@@ -61,6 +70,7 @@ int main(int argc, char** argv) {
   almanac::log::Configure({almanac::log::Level::kError, almanac::log::Format::kLogfmt});
   almanac::http::AdoptEnvironment(Variable);
   std::ios::sync_with_stdio(false);
+  MarkErrorsForJournal();
   almanac::ctl::PromptInput in(STDIN_FILENO);
   almanac::ctl::TerminalText out(std::cout, ::isatty(STDOUT_FILENO) != 0);
   almanac::ctl::TerminalText err(std::cerr);

@@ -13,6 +13,7 @@
 #include <system_error>
 #include <vector>
 
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "apps/influxd_meta/command_line.h"
@@ -20,6 +21,7 @@
 #include "apps/influxd_meta/usage.h"
 #include "apps/version.h"
 #include "base/clock.h"
+#include "base/journal.h"
 #include "base/log.h"
 #include "base/log_queue.h"
 #include "base/os/posix_file_system.h"
@@ -61,8 +63,25 @@ std::string WithoutControlCodes(std::string text) {
 }
 
 int Complain(const std::string& text) {
-  log::WriteToStderr(WithoutControlCodes(text) + "\n");
+  log::WriteToStderr(std::string(log::JournalPrefix(log::Level::kError)) +
+                     WithoutControlCodes(text) + "\n");
   return 1;
+}
+
+/// For an error that a restart cannot cure. Scripts expect 1, so a distinct status is given only to
+/// a caller that asks for it, as the systemd unit does.
+int ComplainOfSetup(const std::string& text) {
+  const int status = Complain(text);
+  return Variable("INFLUXD_META_EX_CONFIG") == "true" ? EX_CONFIG : status;
+}
+
+/// A busy port, an unknown host name or a full disk may pass. A bad setting, an unusable
+/// certificate or a wrong directory does not.
+int ComplainOfOpening(const Error& error) {
+  const std::string text = "run: open server: " + error.message;
+  const bool is_setup = error.code == ErrorCode::kInvalid || error.code == ErrorCode::kDenied ||
+                        error.code == ErrorCode::kPrecondition;
+  return is_setup ? ComplainOfSetup(text) : Complain(text);
 }
 
 void ConfigureLogging(const server::Config& all) {
@@ -177,7 +196,7 @@ int Serve(apps::MetaServer& meta, const sigset_t& signals, const ServiceManager&
 
 int RunServer(const apps::ServerFlags& flags) {
   const auto loaded = apps::LoadConfig(flags, FromEnvironment);
-  if (!loaded) return Complain("run: " + loaded.error().message);
+  if (!loaded) return ComplainOfSetup("run: " + loaded.error().message);
   ConfigureLogging(loaded->config);
   // Every thread inherits the mask; only this one takes signals.
   sigset_t signals;
@@ -198,10 +217,10 @@ int RunServer(const apps::ServerFlags& flags) {
   }
   PidFile pid_file(flags.pid_file);
   auto meta = apps::MetaServer::Open(loaded->config, flags.single_server, apps::kVersion);
-  if (!meta) return Complain("run: open server: " + meta.error().message);
+  if (!meta) return ComplainOfOpening(meta.error());
   // Not before the directory is known to be ours: the file may be that of the server which has it.
   if (const Status written = pid_file.Write(); !written)
-    return Complain("run: write pid file: " + written.error().message);
+    return ComplainOfSetup("run: write pid file: " + written.error().message);
   const ServiceManager manager(Variable("NOTIFY_SOCKET"));
   return Serve(**meta, signals, manager, pid_file);
 }
@@ -282,8 +301,9 @@ int RunImport(const apps::ServerFlags& flags) {
 
 int main(int argc, char** argv) {
   apps::ExitWhenExhausted();
+  log::DetectJournal(Variable("JOURNAL_STREAM"));
   const auto flags = apps::ParseServerFlags(std::vector<std::string>(argv + 1, argv + argc));
-  if (!flags) return Complain(flags.error().message);
+  if (!flags) return ComplainOfSetup(flags.error().message);
   const std::string usage = apps::UsageText(flags->command);
   if (flags->wants_usage || flags->command == apps::ServerCommand::kHelp) {
     std::printf("%s", usage.c_str());

@@ -131,7 +131,9 @@ std::string ManualText() {
          ".SH SIGNALS\nTERM and INT stop the server; a leader first transfers leadership. HUP "
          "reloads the certificates.\n.SH ENVIRONMENT\n.TP\n.B INFLUXDB_META_CONFIG_PATH\nthe "
          "configuration file\n.TP\n.B INFLUXDB_<SECTION>_<KEY>\noverrides a key of the "
-         "configuration, as in INFLUXDB_META_HTTP_BIND_ADDRESS\n.SH FILES\n.TP\n"
+         "configuration, as in INFLUXDB_META_HTTP_BIND_ADDRESS\n.TP\n"
+         ".B INFLUXD_META_EX_CONFIG\nif true, a configuration error exits with 78 instead of 1\n"
+         ".SH FILES\n.TP\n"
          ".I /etc/influxdb/influxdb\\-meta.conf\nthe configuration; influxd\\-ctl "
          "check\\-config checks it\n.SH SEE ALSO\n.BR influxd\\-ctl (1)\n";
 }

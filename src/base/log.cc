@@ -17,6 +17,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/check.h"
+#include "base/journal.h"
 #include "base/log_queue.h"
 #include "base/text/utf8.h"
 
@@ -39,9 +40,17 @@ spdlog::level::level_enum ToSpdlog(Level level) {
   return spdlog::level::info;
 }
 
+Level FromSpdlog(spdlog::level::level_enum level) {
+  if (level >= spdlog::level::err) return Level::kError;
+  if (level == spdlog::level::warn) return Level::kWarn;
+  return level == spdlog::level::info ? Level::kInfo : Level::kDebug;
+}
+
 class StderrSink final : public spdlog::sinks::base_sink<std::mutex> {
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
+    const std::string_view prefix = JournalPrefix(FromSpdlog(message.level));
+    line.append(prefix.data(), prefix.data() + prefix.size());
     formatter_->format(message, line);
     WriteToStderr({line.data(), line.size()});
   }

@@ -9,6 +9,7 @@
 #include <ostream>
 
 #include "base/go/go_duration.h"
+#include "base/journal.h"
 #include "base/os/await.h"
 #include "base/text/base64.h"
 #include "credentials/saved_credential.h"
@@ -255,6 +256,7 @@ Answer Invocation::Post(const std::string& address, std::string path, FormFields
 }
 
 void Invocation::Warn(std::string_view text) {
+  environment_.err << log::JournalPrefix(log::Level::kWarn);
   if (output_ == Output::kText) {
     environment_.err << "warning: " << PrintableText(text) << "\n";
   } else {

@@ -1,0 +1,10 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# The image under Podman and the packages under systemd, in an empty Debian. Skipped without root and those programs.
+if(NOT COMMAND almanac_package_test)
+  return()
+endif()
+
+almanac_package_test(image_test "cluster;long" 900 image_test.py)
+almanac_package_test(systemd_test "cluster;long" 900 systemd_test.py)

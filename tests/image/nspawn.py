@@ -1,0 +1,144 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Hosts that boot a real systemd in systemd-nspawn, from an empty Debian with this build's packages."""
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+TESTS = Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TESTS / folder) for folder in ("cluster", "chaos", "packages")]
+
+import harness  # noqa: E402
+import network  # noqa: E402
+import process_cluster as pc  # noqa: E402
+import scratch_root  # noqa: E402
+from scratch_root import run  # noqa: E402
+
+#: This machine need not run systemd.
+NSPAWN = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--link-journal=no", "--timezone=off"]
+PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+def own_cgroups() -> list[Path]:
+    """This process's control groups in the hierarchies that systemd uses."""
+    mounts = {"name=systemd": ["systemd"], "": ["", "unified"]}
+    folders = []
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        folders += [Path("/sys/fs/cgroup", mount, path.lstrip("/")) for mount in mounts.get(controllers, [])]
+    return [folder for folder in folders if (folder / "cgroup.procs").exists()]
+
+
+def remove_cgroup(group: Path) -> bool:
+    for folder, _, _ in os.walk(group, topdown=False):
+        os.rmdir(folder)
+    return True
+
+
+@contextlib.contextmanager
+def in_new_cgroup() -> Iterator[list[str]]:
+    """Yields the start of a command line. Hosts that shared a control group would stop each other's services."""
+    groups = [Path(tempfile.mkdtemp(prefix="almanac-", dir=parent)) for parent in own_cgroups()]
+    try:
+        yield ["sh", "-ec", "".join(f"echo $$ >{group}/cgroup.procs; " for group in groups) + 'exec "$@"', "sh"]
+    finally:
+        for group in groups:
+            pc.wait_for(f"{group} is empty", lambda g=group: remove_cgroup(g), 30, 0.1)
+
+
+def make_root(root: Path, bin_dir: str) -> None:
+    """Installs systemd and the packages, with nothing that they merely recommend. Uses the package sources."""
+    root.mkdir()
+    run("tar", "-C", root, "-xf", scratch_root.base_archive())
+    packages = [f"/packages/{package.name}"
+                for package in scratch_root.build_almanac(bin_dir, root / "packages", with_dependencies=True)]
+    (root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
+    proxies = [f"--setenv={name}" for name in ("http_proxy", "https_proxy", "no_proxy") if name in os.environ]
+    with in_new_cgroup() as prefix:
+        run(*prefix, *NSPAWN, "--console=pipe", f"--directory={root}", "--resolv-conf=copy-host", *proxies,
+            "--setenv=DEBIAN_FRONTEND=noninteractive", "sh", "-ec",
+            'apt-get -q update; apt-get -q install -y --no-install-recommends systemd dbus "$@"', "sh", *packages)
+    (root / "etc/machine-id").write_text("")
+    (root / "etc/hostname").unlink(missing_ok=True)
+
+
+class Host:
+    """A booted copy of the root. Its network is the namespace at the given path, or only loopback."""
+
+    def __init__(self, stack: contextlib.ExitStack, name: str, folder: Path, namespace: str = "") -> None:
+        self.root, self.log = folder / name / "root", folder / name / "console"
+        for part in ("root", "upper", "work"):
+            (folder / name / part).mkdir(parents=True)
+        run("mount", "-t", "overlay", "overlay", self.root, "-o",
+            f"lowerdir={os.environ['ALMANAC_TEST_ROOT']},upperdir={folder / name}/upper,workdir={folder / name}/work")
+        stack.callback(run, "umount", self.root)
+        (self.root / "etc/hosts").write_text(Path("/etc/hosts").read_text())
+        command = [*stack.enter_context(in_new_cgroup()), *NSPAWN, "--console=pipe", f"--directory={self.root}",
+                   f"--machine=almanac-{os.getpid()}-{name}", f"--hostname={name}", "--resolv-conf=off",
+                   f"--network-namespace-path={namespace}" if namespace else "--private-network", "--boot"]
+        with open(self.log, "wb") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        stack.callback(self._power_off)
+        self.init = 0
+
+    def wait_booted(self) -> "Host":
+        def is_booted() -> bool:
+            if self.process.poll() is not None:
+                raise pc.ClusterError(f"systemd-nspawn has exited: {self.log.read_text()[-3000:]}")
+            self.init = self._find_init()
+            state = self.attempt("systemctl is-system-running").stdout.strip() if self.init else ""
+            return state in ("running", "degraded")
+        pc.wait_for("systemd has booted", is_booted, 120, 0.2)
+        return self
+
+    def attempt(self, script: str, variables: Mapping[str, str] | None = None) -> "subprocess.CompletedProcess[str]":
+        """Runs a script as root."""
+        settings = [f"{key}={value}" for key, value in (variables or {}).items()]
+        return subprocess.run(["nsenter", "--all", "--root", "--wd", f"--target={self.init}", "env", "-i", PATH,
+                               *settings, "bash", "-euc", script], stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, timeout=180, check=False)
+
+    def shell(self, script: str, variables: Mapping[str, str] | None = None) -> str:
+        done = self.attempt(script, variables)
+        if done.returncode != 0:
+            journal = self.attempt("journalctl --unit 'influxd-*' --lines 30").stdout
+            raise AssertionError(f"{script}\nexited with {done.returncode}:\n{done.stdout}{done.stderr}\n{journal}")
+        return done.stdout
+
+    def _find_init(self) -> int:
+        """The child of systemd-nspawn that has become systemd; 0 if there is none."""
+        for status in Path("/proc").glob("[0-9]*/status"):
+            with contextlib.suppress(OSError):
+                text = status.read_text()
+                if text.startswith("Name:\tsystemd\n") and f"\nPPid:\t{self.process.pid}\n" in text:
+                    return int(status.parent.name)
+        return 0
+
+    def _power_off(self) -> None:
+        if init := self._find_init():
+            os.kill(init, signal.SIGKILL)
+        else:
+            self.process.terminate()
+        self.process.wait(60)
+
+
+def main() -> None:
+    """In place of harness.main(). Makes the root, and then runs the test again without a route out."""
+    if os.environ.get(network.INSIDE):
+        harness.main()
+    reason = scratch_root.why_no_system("systemd-nspawn") or network.why_not()
+    if not reason and not all(os.access(group, os.W_OK) for group in own_cgroups() or [Path("/nonexistent")]):
+        reason = "control groups cannot be created"
+    if reason:
+        print("skipped: " + reason)
+        sys.exit(77)
+    with tempfile.TemporaryDirectory(prefix="almanac-systemd-", dir="/tmp") as folder:
+        make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]))
+        status = subprocess.call(["unshare", "--net", "--mount", sys.executable, "-B", *sys.argv],
+                                 env={**os.environ, network.INSIDE: "1", "ALMANAC_TEST_ROOT": f"{folder}/root"})
+    sys.exit(status)
