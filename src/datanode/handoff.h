@@ -19,9 +19,6 @@
 
 namespace almanac::datanode {
 
-/// The answer to a question that a data node may be unable to answer.
-enum class Certainty : std::uint8_t { kYes, kNo, kUnknown };
-
 /// The hinted handoff queues on one data node. An empty queue remains listed until the node purges
 /// it (`purge-interval`).
 struct HandoffQueues {
@@ -35,24 +32,6 @@ struct HandoffQueues {
   std::set<std::pair<NodeId, ShardId>> queues;
   /// Why the state is not kListed.
   std::string reason;
-
-  /// Whether this node has no writes queued for that copy.
-  [[nodiscard]] Certainty IsDrained(NodeId target, ShardId shard) const {
-    return IfListed(!queues.contains({target, shard}));
-  }
-  /// Whether this node has no writes queued for any shard of `target`.
-  [[nodiscard]] Certainty IsDrained(NodeId target) const {
-    const auto first = queues.lower_bound({target, ShardId{}});
-    return IfListed(first == queues.end() || first->first != target);
-  }
-  /// Whether this node has no queue at all, so that it can leave.
-  [[nodiscard]] Certainty IsEmpty() const { return IfListed(queues.empty()); }
-
- private:
-  [[nodiscard]] Certainty IfListed(bool holds) const {
-    if (state != State::kListed) return Certainty::kUnknown;
-    return holds ? Certainty::kYes : Certainty::kNo;
-  }
 };
 
 struct HandoffAccess {

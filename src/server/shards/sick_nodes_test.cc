@@ -213,6 +213,7 @@ TEST(ManyShards, ShareTheirGracesAndListings) {
     EXPECT_EQ(ResultWithin(world, JobId(world.Commit(job).value), seconds(400)), TaskResult::kDone);
     EXPECT_TRUE(world.node(kA).copies.empty());
     EXPECT_EQ(world.most_copies_into_one_node, 1U);
+    EXPECT_LT(world.listings, job.tasks.size());
   });
 }
 
