@@ -10,6 +10,7 @@ almanac_library(ctl
           commands/completion.cc dry_run/confirm_loss.cc
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
+          dry_run/absent_copies.cc dry_run/present_owners.cc
           restore/command.cc restore/loader.cc restore/points_restore.cc restore/prepared_shard.cc restore/restore_client.cc
           restore/review.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
           commands/access.cc new_password.cc output/access_tables.cc

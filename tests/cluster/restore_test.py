@@ -72,7 +72,6 @@ class Restore(unittest.TestCase):
             backup = populate(cluster)
             saved = state(cluster)
             node = add_data_node(cluster)
-            execute(cluster, "CopyShardOwner", ID=1, NodeID=node)
             add_group(cluster, 70)
             cluster.write_one("u-\x1b[2J")
             before = state(cluster)
@@ -80,9 +79,10 @@ class Restore(unittest.TestCase):
             listed = cluster.ctl(*RESTORE, "-dry-run", backup, bind=follower)
             self.assertEqual(listed.returncode, 0, listed.stderr)
             self.assertRegex(listed.stdout, f"Would drop data node {node} \\(.*\n"
-                                            f"Would drop data node {node} as an owner of shard 1 of db.autogen\n"
                                             "Would drop shard group 2 of db.autogen .*\n"
-                                            r"Would drop user u-\\u001b\[2J\n")
+                                            r"Would drop user u-\\u001b\[2J\n"
+                                            "Summary:\n  data node dropped: 1\n  shard group dropped: 1\n"
+                                            "  user dropped: 1\n")
             for answer in (b"n\n", b""):
                 declined = start_restore(cluster, backup)
                 self.assertIn(b"nothing was restored", declined.communicate(answer, 60)[1])
@@ -97,6 +97,47 @@ class Restore(unittest.TestCase):
                     self.assertEqual(after[key], saved[key])
                 for key in COUNTERS:
                     self.assertGreater(after[key], before[key])
+
+    def test_an_owner_that_does_not_respond_is_kept_at_its_present_address(self):
+        with harness.Cluster(1) as cluster:
+            backup = populate(cluster)
+            (moved,) = state(cluster)["DataNodes"]
+            execute(cluster, "UpdateDataNode", ID=moved["ID"], HTTPAddr=moved["Addr"],
+                    TCPAddr=f"{pc.LOOPBACK}:{pc.free_port()}")
+            execute(cluster, "CopyShardOwner", ID=1, NodeID=add_data_node(cluster))
+            before = state(cluster)
+            done = cluster.ctl(*RESTORE, "-y", "-o", "json", backup)
+            self.assertEqual(json.loads(done.stdout)["summary"],
+                             {"data node kept for its copies": 2, "shard kept on its present owners": 1})
+            for key in ("Databases", "DataNodes"):
+                self.assertEqual(state(cluster)[key], before[key])
+
+    def test_owners_are_kept_only_for_the_same_shard_of_the_same_cluster(self):
+        def shift_group(changed):
+            group = changed["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][0]
+            group["EndTime"] += DAY
+
+        for change in (shift_group, lambda changed: changed.update(ClusterID=1)):
+            with harness.Cluster(1) as cluster:
+                backup = populate(cluster)
+                saved = state(cluster)
+                execute(cluster, "CopyShardOwner", ID=1, NodeID=add_data_node(cluster))
+                changed = {"Term": 1, **state(cluster)}
+                change(changed)
+                execute(cluster, "SetData", Data=changed)
+                self.assertEqual(cluster.ctl(*RESTORE, "-y", backup).returncode, 0)
+                for key in ("Databases", "DataNodes"):
+                    self.assertEqual(state(cluster)[key], saved[key])
+
+    def test_only_a_dry_run_lists_every_change_of_a_kind(self):
+        with harness.Cluster(1) as cluster:
+            backup = populate(cluster)
+            for week in range(1, 13):
+                add_group(cluster, 7 * week)
+            self.assertEqual(cluster.ctl(*RESTORE, "-dry-run", backup).stdout.count("Would drop shard group"), 12)
+            printed = cluster.ctl(*RESTORE, "-y", backup).stdout
+            self.assertEqual(printed.count("Will drop shard group"), 10)
+            self.assertIn("... and 2 more; -dry-run lists all\nSummary:\n  shard group dropped: 12\n", printed)
 
     def test_another_cluster_keeps_its_meta_nodes_and_id(self):
         with harness.Cluster(1) as old, harness.Cluster(2) as new:

@@ -5,7 +5,7 @@
 // backup. It uses only requests that both Almanac and the reference serve.
 #include <algorithm>
 #include <functional>
-
+#include <map>
 #include <memory>
 #include <optional>
 #include <ostream>
@@ -18,6 +18,7 @@
 #include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
+#include "ctl/dry_run/absent_copies.h"
 #include "ctl/dry_run/restore_plan.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/command.h"
@@ -35,6 +36,8 @@ namespace {
 constexpr std::chrono::seconds kRestoreWait{30};
 constexpr std::chrono::milliseconds kRestorePollInterval{100};
 constexpr std::chrono::seconds kRestoreProbeTimeout{3};
+/// A dry run and JSON list all.
+constexpr std::size_t kLossesListedPerKind = 10;
 
 tl::unexpected<CommandError> NotRestored(const std::string& reason, std::string next = "") {
   return tl::unexpected(CommandError{false, reason + "; nothing was restored", std::move(next)});
@@ -56,24 +59,27 @@ class RestoreRun {
       : invocation_(invocation),
         flags_(flags),
         backup_(std::move(backup.state)),
-        extra_commands_(std::move(backup.extras)),
-        extras_(wire::EncodeBackupExtras(extra_commands_)) {}
+        saved_extras_(std::move(backup.extras)) {}
 
   CommandResult Run() {
     if (auto read = ReadLive(); !read) return read;
+    ListCopies();
+    Plan();
     if (live_.is_almanac) {
-      const Status fits =
-          wire::CheckFitsLog({RestoredState(live_.state, backup_), extra_commands_}, "the backup");
+      const Status fits = wire::CheckFitsLog(
+          {RestoredState(live_.state, kept_.state), extra_commands_}, "the backup");
       if (!fits) return NotRestored(fits.error().message);
     }
     static_cast<void>(ListNewLosses());
     if (losses_.empty()) invocation_.out() << Verb() << "drop nothing from the running cluster\n";
+    PrintSummary();
     if (flags_.dry_run) {
       invocation_.out() << "Dry run: nothing was restored\n";
       invocation_.SetAnswer(JsonObject()
                                 .Text("command", "restore")
                                 .Flag("dry_run", true)
                                 .Texts("would", losses_)
+                                .Raw("summary", SummaryJson())
                                 .Texts("against", {})
                                 .ToString());
       return {};
@@ -82,7 +88,10 @@ class RestoreRun {
         !invocation_.Confirm("Overwrite the metadata of the cluster at " + live_.server + "?")) {
       return NotRestored("not confirmed");
     }
+    if (!flags_.yes) ListCopies();
+    // After the listing, so that the owners that a job has changed meanwhile are kept.
     if (auto read = ReadLiveAgain(); !read) return read;
+    Plan();
     if (ListNewLosses() && !flags_.yes) {
       return NotRestored("the metadata changed after the listing",
                          "run the command again, and review the new list");
@@ -134,24 +143,62 @@ class RestoreRun {
     return ReadLive();
   }
 
-  /// Prints the losses that were not printed before, and returns whether there are any.
-  [[nodiscard]] bool ListNewLosses() {
-    const std::set<std::string> listed(losses_.begin(), losses_.end());
-    losses_ = RestoreLosses(live_.state, backup_);
-    if (!live_extras_.empty() && live_extras_ != extras_) {
-      losses_.emplace_back("replace the node labels and roles with those of the backup");
-    }
-    // The list must precede the prompt, which -o json writes to standard error.
+  /// Asks the data nodes only if the result can depend on them.
+  void ListCopies() {
+    const KeptOwners most = KeepPresentOwners(live_.state, backup_, {});
+    if (most.shards > 0 || !most.nodes.empty()) absent_ = ReadAbsentCopies(invocation_, live_);
+  }
+
+  void Plan() {
+    kept_ = KeepPresentOwners(live_.state, backup_, absent_);
+    const auto live_extras = wire::DecodeBackupExtras(live_extras_);
+    extra_commands_ =
+        live_extras ? RestoredExtras(saved_extras_, *live_extras, backup_, kept_) : saved_extras_;
+    extras_ = wire::EncodeBackupExtras(extra_commands_);
+  }
+
+  /// The list must precede the prompt, which -o json writes to standard error.
+  [[nodiscard]] std::ostream& ListStream() const {
     const bool prompts_on_stderr =
         invocation_.output() == Output::kJson && !flags_.yes && !flags_.dry_run;
-    std::ostream& out = prompts_on_stderr ? invocation_.environment().err : invocation_.out();
-    bool has_new = false;
-    for (const std::string& loss : losses_) {
-      if (listed.contains(loss)) continue;
-      out << Verb() << PrintableText(loss) << "\n";
-      has_new = true;
+    return prompts_on_stderr ? invocation_.environment().err : invocation_.out();
+  }
+
+  /// Prints the losses that are new since the last call, and returns whether there are any.
+  [[nodiscard]] bool ListNewLosses() {
+    const std::set<std::string> listed(losses_.begin(), losses_.end());
+    std::vector<RestoreLoss> losses = RestoreLosses(live_.state, kept_.state);
+    if (!live_extras_.empty() && live_extras_ != extras_) {
+      losses.push_back({"node labels and roles replaced",
+                        "replace the node labels and roles with those of the backup"});
     }
-    return has_new;
+    summary_ = SummarizeRestore(live_.state, kept_, losses);
+    losses_.clear();
+    std::map<std::string, std::size_t> counts;
+    std::size_t omitted = 0;
+    for (const RestoreLoss& loss : losses) {
+      losses_.push_back(loss.text);
+      if (listed.contains(loss.text)) continue;
+      if (++counts[loss.kind] > kLossesListedPerKind && !flags_.dry_run) {
+        ++omitted;
+      } else {
+        ListStream() << Verb() << PrintableText(loss.text) << "\n";
+      }
+    }
+    if (omitted > 0) ListStream() << "... and " << omitted << " more; -dry-run lists all\n";
+    return !counts.empty();
+  }
+
+  void PrintSummary() const {
+    if (!summary_.empty()) ListStream() << "Summary:\n";
+    for (const auto& [kind, count] : summary_)
+      ListStream() << "  " << kind << ": " << count << "\n";
+  }
+
+  [[nodiscard]] std::string SummaryJson() const {
+    JsonObject object;
+    for (const auto& [kind, count] : summary_) object.Number(kind, count);
+    return object.ToString();
   }
 
   /// The Index after the command.
@@ -182,7 +229,7 @@ class RestoreRun {
 
   CommandResult Write() {
     const auto state =
-        std::make_shared<const model::PublicState>(RestoredState(live_.state, backup_));
+        std::make_shared<const model::PublicState>(RestoredState(live_.state, kept_.state));
     // One request for both, because the restore may change the caller's password.
     const bool has_extras = live_.is_almanac && !(extras_.empty() && live_extras_.empty());
     const auto index = has_extras ? Post("/restore", extras_ + wire::EncodeData(*state))
@@ -193,7 +240,10 @@ class RestoreRun {
     }
     if (!index) return tl::unexpected(index.error());
     invocation_.Report("Restored the metadata at Index " + std::to_string(index->value()),
-                       JsonObject().Number("index", index->value()).Texts("changes", losses_));
+                       JsonObject()
+                           .Number("index", index->value())
+                           .Texts("changes", losses_)
+                           .Raw("summary", SummaryJson()));
     const MetaIndex before = HasAccess(live_extras_) ? live_.state.index.Next() : live_.state.index;
     if (*index > before.Next()) {
       invocation_.Warn(
@@ -245,11 +295,15 @@ class RestoreRun {
   Invocation& invocation_;
   const CommandFlags& flags_;
   const model::PublicState backup_;
-  const std::vector<model::Command> extra_commands_;
-  const std::string extras_;  ///< Encoded, as is live_extras_.
+  const std::vector<model::Command> saved_extras_;
+  AbsentCopies absent_;
+  KeptOwners kept_;  ///< What is written, as are the next two.
+  std::vector<model::Command> extra_commands_;
+  std::string extras_;  ///< Encoded, as is live_extras_.
   std::string live_extras_;
   CurrentMetadata live_;
   std::vector<std::string> losses_;
+  std::map<std::string, std::size_t> summary_;
 };
 
 CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,

@@ -53,36 +53,37 @@ std::string GroupWithShards(const std::string& policy, const model::ShardGroup& 
 }
 
 void ListOwnerLosses(const model::Shard& live, const model::Shard& saved, const std::string& policy,
-                     std::vector<std::string>& losses) {
+                     std::vector<RestoreLoss>& losses) {
   const auto name = [&](const model::ShardOwner& owner) {
     return "data node " + std::to_string(owner.node_id.value()) + " as an owner of shard " +
            std::to_string(live.id.value()) + " of " + policy;
   };
   for (const model::ShardOwner& owner : live.owners) {
-    if (!saved.owners.Contains(owner.node_id)) losses.push_back("drop " + name(owner));
+    if (saved.owners.Contains(owner.node_id)) continue;
+    losses.push_back({"owner dropped", "drop " + name(owner)});
   }
   for (const model::ShardOwner& owner : saved.owners) {
     if (live.owners.Contains(owner.node_id)) continue;
-    losses.push_back("add " + name(owner) + ", although it may hold no copy");
+    losses.push_back({"owner added", "add " + name(owner) + ", although it may hold no copy"});
   }
 }
 
 void ListGroupLosses(const model::PublicState& live, const model::PublicState& backup,
-                     std::vector<std::string>& losses) {
+                     std::vector<RestoreLoss>& losses) {
   const LiveGroups saved_groups = LiveGroupsOf(backup);
   for (const auto& [key, group] : LiveGroupsOf(live)) {
     const auto found = saved_groups.find(key);
     // The backup of another cluster can use the same id for another time range.
     if (found == saved_groups.end() || found->second->start_time != group->start_time ||
         found->second->end_time != group->end_time) {
-      losses.push_back("drop " + GroupWithShards(key.first, *group));
+      losses.push_back({"shard group dropped", "drop " + GroupWithShards(key.first, *group)});
       continue;
     }
     const std::vector<model::Shard>& saved_shards = found->second->shards;
     for (const model::Shard& shard : group->shards) {
       const auto saved = std::ranges::find(saved_shards, shard.id, &model::Shard::id);
       if (saved == saved_shards.end()) {
-        losses.push_back("drop " + ShardWithOwners(shard) + " of " + key.first);
+        losses.push_back({"shard dropped", "drop " + ShardWithOwners(shard) + " of " + key.first});
       } else {
         ListOwnerLosses(shard, *saved, key.first, losses);
       }
@@ -91,16 +92,17 @@ void ListGroupLosses(const model::PublicState& live, const model::PublicState& b
 }
 
 void ListDataNodeLosses(const model::NodeList& live, const model::NodeList& backup,
-                        std::vector<std::string>& losses) {
-  const auto list_missing = [&](const std::string& verb, const auto& nodes, const auto& others) {
+                        std::vector<RestoreLoss>& losses) {
+  const auto list_missing = [&](const char* kind, const std::string& verb, const auto& nodes,
+                                const auto& others) {
     for (const model::Node& node : nodes) {
       if (std::ranges::find(others, node) != others.end()) continue;
-      losses.push_back(verb + " data node " + std::to_string(node.id.value()) + " (tcp " +
-                       node.tcp_address + ", http " + node.http_address + ")");
+      losses.push_back({kind, verb + " data node " + std::to_string(node.id.value()) + " (tcp " +
+                                  node.tcp_address + ", http " + node.http_address + ")"});
     }
   };
-  list_missing("drop", live.nodes, backup.nodes);
-  list_missing("add", backup.nodes, live.nodes);
+  list_missing("data node dropped", "drop", live.nodes, backup.nodes);
+  list_missing("data node added", "add", backup.nodes, live.nodes);
 }
 
 }  // namespace
@@ -118,13 +120,36 @@ model::PublicState RestoredState(const model::PublicState& live, const model::Pu
   return state;
 }
 
-std::vector<std::string> RestoreLosses(const model::PublicState& live,
+std::vector<model::Command> RestoredExtras(std::vector<model::Command> saved,
+                                           const std::vector<model::Command>& live,
+                                           const model::PublicState& backup,
+                                           const KeptOwners& kept) {
+  const auto has = [](const std::vector<model::Node>& nodes, NodeId id) {
+    return std::ranges::count(nodes, id, &model::Node::id) > 0;
+  };
+  for (model::Command& command : saved) {
+    auto* labels = std::get_if<model::RestoreNodeLabels>(&command);
+    for (const model::Command& present : live) {
+      const auto* present_labels = std::get_if<model::RestoreNodeLabels>(&present);
+      if (labels == nullptr || present_labels == nullptr) continue;
+      for (const model::NodeMarks& marks : present_labels->nodes) {
+        if (!has(kept.nodes, marks.node) || has(backup.data_nodes->nodes, marks.node)) continue;
+        labels->nodes.push_back(marks);
+      }
+      std::ranges::stable_sort(labels->nodes, {}, &model::NodeMarks::node);
+    }
+  }
+  return saved;
+}
+
+std::vector<RestoreLoss> RestoreLosses(const model::PublicState& live,
                                        const model::PublicState& backup) {
-  std::vector<std::string> losses;
+  std::vector<RestoreLoss> losses;
   if (backup.cluster_id != live.cluster_id) {
-    losses.push_back("load the backup of another cluster: its ClusterID is " +
-                     std::to_string(backup.cluster_id) + ", and the running cluster keeps " +
-                     std::to_string(live.cluster_id));
+    losses.push_back({"backup of another cluster",
+                      "load the backup of another cluster: its ClusterID is " +
+                          std::to_string(backup.cluster_id) + ", and the running cluster keeps " +
+                          std::to_string(live.cluster_id)});
   }
   ListDataNodeLosses(*live.data_nodes, *backup.data_nodes, losses);
   ListGroupLosses(live, backup, losses);
@@ -142,13 +167,31 @@ std::vector<std::string> RestoreLosses(const model::PublicState& live,
   for (const MetadataChange& change : ChangesBetween(before, backup)) {
     if (change.kind == "shard group" || change.what == "added") continue;
     const std::string object = change.kind + " " + change.name;
-    losses.push_back(change.what == "dropped" ? "drop " + object
-                                              : "change " + object + " (" + change.detail + ")");
+    losses.push_back({change.kind + " " + change.what,
+                      change.what == "dropped" ? "drop " + object
+                                               : "change " + object + " (" + change.detail + ")"});
   }
   if (live.users.summary().admin_count > 0 && backup.users.summary().admin_count == 0) {
-    losses.emplace_back("leave no admin user, which locks users out if authentication is on");
+    losses.push_back({"last admin dropped",
+                      "leave no admin user, which locks users out if authentication is on"});
   }
   return losses;
+}
+
+std::map<std::string, std::size_t> SummarizeRestore(const model::PublicState& live,
+                                                    const KeptOwners& kept,
+                                                    const std::vector<RestoreLoss>& losses) {
+  std::map<std::string, std::size_t> counts;
+  for (const RestoreLoss& loss : losses) ++counts[loss.kind];
+  model::PublicState before = live;
+  before.meta_nodes = kept.state.meta_nodes;
+  before.data_nodes = kept.state.data_nodes;
+  for (const MetadataChange& change : ChangesBetween(before, kept.state)) {
+    if (change.what == "added") ++counts[change.kind + " added"];
+  }
+  if (kept.shards > 0) counts["shard kept on its present owners"] = kept.shards;
+  if (!kept.nodes.empty()) counts["data node kept for its copies"] = kept.nodes.size();
+  return counts;
 }
 
 }  // namespace almanac::ctl
