@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/os/socket.h"
-#include "server/shards/orders/adoption.h"
 #include "tls/context.h"
 
 namespace almanac::apps {
@@ -74,11 +73,11 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       job_store_(env.store, env.clock),
       jobs_(env.shards, {job_store_, files_, env.clock, env.random}),
       probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
+      adopter_({env.store, files_, env.clock, stop_.get_token()}),
       census_({env.store, env.announcements, rpc_,
                [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
-               [&store = env.store, &clock = env.clock](const server::CensusReport& report) {
-                 return server::AdoptOwnerless(report, store, clock);
-               }}),
+               [this](const server::CensusReport& report) { adopter_.Observe(report); },
+               [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); }}),
       verified_files_(rpc_, handoff_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
       verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
@@ -108,6 +107,7 @@ void DataNodeParts::Stop() {
   client_.Stop();
   census_.Stop();
   verifier_.Stop();
+  adopter_.Stop();
   jobs_.Stop();
   pool_.Stop();
   copies_.Stop();

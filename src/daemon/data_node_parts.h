@@ -22,6 +22,7 @@
 #include "server/nodes/data_nodes.h"
 #include "server/shards/copies/file_copies.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/shards/verify/verifier.h"
 #include "server/watch/departed_hosts.h"
@@ -84,6 +85,7 @@ class DataNodeParts {
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;
+  server::Adopter adopter_;
   server::Census census_;
   server::copies::FileCopies verified_files_;
   server::Verifier verifier_;

@@ -44,7 +44,7 @@ Duration ListingLife(const CensusReport& report) {
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
-           x.problem.empty() == y.problem.empty();
+           x.problem.empty() == y.problem.empty() && x.unowned == y.unowned;
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
@@ -110,7 +110,7 @@ void Census::Round(Scope scope) {
   AskNodes(scope);
   if (is_stopped_) return;
   Publish();
-  if (env_.on_round && env_.on_round(*report())) Publish();
+  if (env_.on_round) env_.on_round(*report());
 }
 
 void Census::AskNodes(Scope scope) {
@@ -164,7 +164,9 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   } else {
     contact->problem = pinged.error().message;
   }
-  const bool is_stale = was_down || !previous || previous->asked_at <= stale_before;
+  // A move or a restore changes which copies a node should have.
+  const bool is_stale = was_down || !previous || previous->asked_at <= stale_before ||
+                        previous->cluster->index() != listing->cluster->index();
   if (pinged && is_stale && !contact->listing_since) {
     contact->listing_since = listing->asked_at;
     contact->problem.clear();
@@ -218,14 +220,17 @@ void Census::Publish() {
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
   const auto last = report();
   const Instant began = env_.clock.Now();
-  next.shards = HasSameInputs(*last, next)
-                    ? last->shards
-                    : std::make_shared<const ShardTally>(TallyShards(next, env_.clock.WallNow()));
   for (DataNodeReport& node : next.nodes) {
     if (!node.listing) continue;
     node.unowned =
         FindUnownedCopies(*next.cluster, node.node.id, *node.listing, env_.clock.WallNow());
+    for (UnownedCopy& copy : node.unowned) {
+      copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
+    }
   }
+  next.shards = HasSameInputs(*last, next)
+                    ? last->shards
+                    : std::make_shared<const ShardTally>(TallyShards(next, env_.clock.WallNow()));
   tally_took_ = env_.clock.Now() - began;
   const std::vector<Announcement> announced = env_.announcements.All();
   for (DataNodeReport& node : next.nodes) {

@@ -34,9 +34,10 @@ struct CensusEnvironment {
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Status(const std::string&)> ping;
   const Clock& clock;
-  /// Called with the report of each round, on the round's thread. Returns whether it has changed
-  /// the metadata. May be empty.
-  std::function<bool(const CensusReport&)> on_round = nullptr;
+  /// Called with the report of each round, on the round's thread. Must not block. May be empty.
+  std::function<void(const CensusReport&)> on_round = nullptr;
+  /// For UnownedCopy::is_refused. Must not block. May be empty.
+  std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
 };
 
 /// Thread-safe. Background rounds contact only nodes that have announced themselves, even

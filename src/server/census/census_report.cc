@@ -27,6 +27,18 @@ std::optional<Instant> FirstSeen(const CensusReport& report, const model::Shard&
   return first;
 }
 
+/// The same for the nodes that do not own it.
+std::optional<Instant> FirstSeenUnowned(const CensusReport& report, ShardId shard) {
+  std::optional<Instant> first;
+  for (const DataNodeReport& node : report.nodes) {
+    const auto copy = std::ranges::lower_bound(node.unowned, shard, {}, &UnownedCopy::shard);
+    if (copy == node.unowned.end() || copy->shard != shard) continue;
+    if (copy->bytes == 0 || !copy->can_be_merged()) continue;
+    first = std::min(first.value_or(Instant::max()), node.listing->Find(shard)->seen_since);
+  }
+  return first;
+}
+
 /// Whether a listing without the shard was taken when the node should have had it.
 bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Instant written_by) {
   if (listing.asked_at < written_by + kFirstWriteSpread) return false;
@@ -158,7 +170,8 @@ std::optional<std::uint64_t> CensusReport::ListingsOf(const model::Shard& shard)
 ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t replica_n) const {
   ShardStanding out;
   out.wanted = std::min<std::size_t>(std::max(replica_n, 1U), nodes.size());
-  const std::optional<Instant> written_by = FirstSeen(*this, shard);
+  std::optional<Instant> written_by = FirstSeen(*this, shard);
+  if (!written_by) written_by = FirstSeenUnowned(*this, shard.id);
   for (const model::ShardOwner& owner : shard.owners) {
     const DataNodeReport* node = Find(owner.node_id);
     if (node == nullptr) continue;

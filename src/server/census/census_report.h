@@ -93,7 +93,7 @@ struct ShardStanding {
   std::size_t wanted = 0;
   std::vector<NodeId> replicas;  ///< Owners that count.
   std::vector<NodeId> down;      ///< Owners that are down.
-  /// Owners that are up, but cannot read their copy, or lack a shard that another owner has.
+  /// Owners that are up, but cannot read their copy, or lack a shard that another node has.
   std::vector<NodeId> missing;
   /// Owners whose copies lack values that another owner has.
   std::vector<NodeId> incomplete;

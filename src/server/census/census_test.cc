@@ -114,6 +114,36 @@ TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
   EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kUnderReplicated) << "unreadable";
 }
 
+TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
+  const model::Shard shard = OwnedBy({1});
+  report.cluster = ClusterWith(shard);
+  List(0, {}, kLate, shard);
+  List(1, {{kId, 7, false, kEarly}}, kLate, shard);
+  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "a job works on the copy";
+  report.nodes[1].node.tcp_address = "b:8088";
+  report.nodes[1].unowned = {{kId, 7, model::CopyOrigin::kFormerOwner}};
+  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kUnavailable);
+  report.shards = std::make_shared<const ShardTally>(TallyShards(report, WallTime{}));
+  EXPECT_EQ(RescueCommands(report), std::vector<std::string>{"influxd-ctl strays merge b:8088 1"});
+  report.nodes[1].unowned[0].is_refused = true;
+  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "another shard's copy";
+  report.nodes[1].unowned = {{kId, 0, std::nullopt}};
+  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "an empty copy";
+}
+
+TEST(StrayCommands, MergeOnlyWhatTheMetadataKnows) {
+  using Commands = std::vector<std::string>;
+  const UnownedCopy known{ShardId(1), 5, std::nullopt};
+  const UnownedCopy swept{ShardId(2), 5, model::CopyOrigin::kFormerOwner};
+  const UnownedCopy unknown{ShardId(70), 5, std::nullopt, false};
+  EXPECT_EQ(StrayCommands("b:1", {swept}), Commands{});
+  EXPECT_EQ(StrayCommands("b:1", {known, swept}), Commands{"influxd-ctl strays merge b:1"});
+  EXPECT_EQ(StrayCommands("b:1", {known, unknown}),
+            (Commands{"influxd-ctl strays merge b:1 1", "influxd-ctl strays delete b:1 70"}));
+  EXPECT_EQ(AdviseOnStrays("b:1", {unknown}).find("merge"), std::string::npos);
+  EXPECT_EQ(StrayCommands("$(b)':1", {known}), Commands{"influxd-ctl strays merge '$(b)'\\'':1'"});
+}
+
 TEST_F(ClassifyTest, TheTallyCountsEveryFaultAndListsABoundedNumber) {
   report.cluster = ClusterWith(OwnedBy({1}), ShardTally::kFaultsMax + 1);
   const ShardTally tally = TallyShards(report, WallTime{});

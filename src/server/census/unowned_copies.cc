@@ -3,6 +3,9 @@
 #include "server/census/unowned_copies.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
 
 #include "model/copy_records.h"
 #include "model/lookups.h"
@@ -14,12 +17,54 @@ namespace almanac::server {
 namespace {
 
 constexpr std::size_t kShardsNamed = 20;
+constexpr std::size_t kShardsPerCommand = 200;
 
 bool IsUnowned(const model::Cluster& cluster, ShardId id, NodeId node, WallTime now) {
   const model::ShardView shard = model::FindShard(cluster, id);
   if (!shard) return !model::IsReservedByRestore(cluster, id);
   return !shard.owners->Contains(node) && HasRegisteredOwner(cluster, *shard.owners) &&
          IsKept(*shard.database, *shard.policy, *shard.group, now);
+}
+
+/// An address is a user's text, and the commands are pasted into a shell.
+std::string AsShellWord(const std::string& text) {
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-";
+  if (!text.empty() && text.find_first_not_of(kPlain) == std::string::npos) return text;
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return word + "'";
+}
+
+/// Without shards, the command takes every stray of the node.
+std::string StraysCommand(const std::string& verb, const std::string& address,
+                          const std::vector<ShardId>& shards) {
+  std::string command = "influxd-ctl strays " + verb + " " + AsShellWord(address);
+  for (std::size_t i = 0; i < shards.size() && i < kShardsPerCommand; ++i) {
+    command += " " + std::to_string(shards[i].value());
+  }
+  return command;
+}
+
+std::vector<ShardId> StraysWhere(const std::vector<UnownedCopy>& copies, bool can_be_merged) {
+  std::vector<ShardId> shards;
+  for (const UnownedCopy& copy : copies) {
+    if (copy.is_stray() && copy.can_be_merged() == can_be_merged) shards.push_back(copy.shard);
+  }
+  return shards;
+}
+
+/// These two are empty if they have nothing to do.
+std::string MergeCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
+  std::vector<ShardId> shards = StraysWhere(copies, true);
+  if (shards.empty()) return "";
+  if (StraysWhere(copies, false).empty()) shards.clear();
+  return StraysCommand("merge", address, shards);
+}
+
+std::string DeleteCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
+  const std::vector<ShardId> shards = StraysWhere(copies, false);
+  return shards.empty() ? "" : StraysCommand("delete", address, shards);
 }
 
 }  // namespace
@@ -37,7 +82,8 @@ std::vector<UnownedCopy> FindUnownedCopies(const model::Cluster& cluster, NodeId
         !IsUnowned(*listing.cluster, copy.shard, node, now)) {
       continue;
     }
-    found.push_back({copy.shard, copy.bytes, std::nullopt});
+    const bool is_in_metadata = static_cast<bool>(model::FindShard(cluster, copy.shard));
+    found.push_back({copy.shard, copy.bytes, std::nullopt, is_in_metadata});
     if (const model::CopyRecord* record = model::CopyRecordsOf(cluster).Find(copy.shard, node)) {
       found.back().origin = record->origin;
     }
@@ -60,10 +106,44 @@ std::string DescribeStrays(const std::string& address, const std::vector<Unowned
          NameShards(strays) + ", which no query reads";
 }
 
-std::string StrayCommands(const std::string& address) {
-  return "influxd-ctl strays lists them; run influxd-ctl strays merge " + address +
-         " to add their points to the owners, deleted points included, or influxd-ctl strays " +
-         "delete " + address + " to discard them";
+std::vector<std::string> StrayCommands(const std::string& address,
+                                       const std::vector<UnownedCopy>& copies) {
+  std::vector<std::string> commands;
+  for (std::string command : {MergeCommand(address, copies), DeleteCommand(address, copies)}) {
+    if (!command.empty()) commands.push_back(std::move(command));
+  }
+  return commands;
+}
+
+std::string AdviseOnStrays(const std::string& address, const std::vector<UnownedCopy>& copies) {
+  std::string advice = "influxd-ctl strays lists them";
+  if (const std::string merge = MergeCommand(address, copies); !merge.empty()) {
+    advice += "; run " + merge + " to add their points to the owners, deleted points included, " +
+              "or " + StraysCommand("delete", address, {}) + " to discard them";
+  }
+  if (const std::string erase = DeleteCommand(address, copies); !erase.empty()) {
+    advice += "; run " + erase + " to discard those that match no shard in the metadata";
+  }
+  return advice;
+}
+
+std::vector<std::string> RescueCommands(const CensusReport& report) {
+  std::set<ShardId> lost;
+  for (const ShardFault& fault : report.shards->faults) {
+    if (fault.standing.health == ShardHealth::kUnavailable && !fault.standing.missing.empty()) {
+      lost.insert(fault.shard);
+    }
+  }
+  std::vector<std::string> commands;
+  for (const DataNodeReport& node : report.nodes) {
+    std::vector<ShardId> shards;
+    for (const UnownedCopy& copy : node.unowned) {
+      if (copy.can_be_merged() && lost.contains(copy.shard)) shards.push_back(copy.shard);
+    }
+    if (shards.empty() || node.state == DataNodeState::kDown) continue;
+    commands.push_back(StraysCommand("merge", node.node.tcp_address, shards));
+  }
+  return commands;
 }
 
 std::string NameShards(const std::vector<ShardId>& shards) {

@@ -16,28 +16,43 @@
 
 namespace almanac::server {
 
+struct CensusReport;
 struct ShardListing;
 
 struct UnownedCopy {
   ShardId shard;
   std::uint64_t bytes = 0;
   std::optional<model::CopyOrigin> origin;  ///< Nothing: no job has recorded it.
+  bool is_in_metadata = true;
+  /// The identity check found it damaged, or another shard's. Only the leader knows this.
+  bool is_refused = false;
 
-  /// The sweep leaves it alone, so only an operator can merge or delete it.
+  /// Only an operator may merge it. The sweep deletes a surplus that adds nothing to the owners'
+  /// copies, and otherwise leaves strays alone.
   [[nodiscard]] bool is_stray() const { return !origin || *origin == model::CopyOrigin::kSurplus; }
+  [[nodiscard]] bool can_be_merged() const { return is_in_metadata && !is_refused; }
+  friend bool operator==(const UnownedCopy&, const UnownedCopy&) = default;
 };
 
 /// Omits copies that a job or a restore works on, those whose points no longer matter (IsKept), and
 /// those of ownerless shards, which the leader adopts. A copy must be unowned both in `cluster` and
-/// at the time of the listing.
+/// at the time of the listing. By rising shard id.
 [[nodiscard]] std::vector<UnownedCopy> FindUnownedCopies(const model::Cluster& cluster, NodeId node,
                                                          const ShardListing& listing, WallTime now);
 
 /// "a:8088 holds 2 stray copies (shards 1, 2) that no query reads"; empty without any.
 [[nodiscard]] std::string DescribeStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);
-/// The commands that list, merge and delete them.
-[[nodiscard]] std::string StrayCommands(const std::string& address);
+/// Complete commands for a node's strays: one merges those that can be merged, and one deletes the
+/// others. A command names at most 200 shards.
+[[nodiscard]] std::vector<std::string> StrayCommands(const std::string& address,
+                                                     const std::vector<UnownedCopy>& copies);
+/// The same as prose, with the consequences.
+[[nodiscard]] std::string AdviseOnStrays(const std::string& address,
+                                         const std::vector<UnownedCopy>& copies);
+/// For each running node, the command that merges its copies of the unavailable shards that an
+/// owner lacks. It includes recorded copies, which would otherwise wait for the sweep.
+[[nodiscard]] std::vector<std::string> RescueCommands(const CensusReport& report);
 
 /// "shard 1", "shards 1, 2", or the first 20 and how many more there are.
 [[nodiscard]] std::string NameShards(const std::vector<ShardId>& shards);

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/shard_reasons.h"
 
+#include <algorithm>
+#include <iterator>
 #include <string>
 
 namespace almanac::server {
@@ -42,6 +44,14 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
       "start the owners, or check their logs for shards that failed to open; if the files are "
       "lost, restore the points from a backup");
+  if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
+    HealthReason& unavailable = reasons.back();
+    std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
+    unavailable.advice =
+        "nodes that are no owners have copies; unless the leader adopts them, merge them, which "
+        "also brings back points that were deleted on the owners only" +
+        std::string(down.empty() ? "" : "; start the owners that are down");
+  }
   add(tally.ownerless, "shards-ownerless", "no owner",
       "start the data node that holds the files, and the leader makes it the owner; if no node "
       "has them, run DROP SHARD");
@@ -61,8 +71,12 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
+    std::vector<std::string> commands = StrayCommands(node.node.tcp_address, node.unowned);
+    commands.insert(commands.begin(), "influxd-ctl strays");
     reasons.push_back({Verdict::kDegraded, "stray-copies", std::move(strays),
-                       StrayCommands(node.node.tcp_address)});
+                       "merge the copies that may hold points which the owners lack, deleted "
+                       "points included; delete the others",
+                       std::move(commands)});
   }
   return reasons;
 }

@@ -15,7 +15,6 @@
 #include "server/announcements/announcement_table.h"
 #include "server/census/census.h"
 #include "server/shards/copies/shard_copies.h"
-#include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
 
 namespace almanac::server {
@@ -105,10 +104,7 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
 struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
       : census({store, announcements, nodes,
-                [this](const std::string& address) { return nodes.Ping(address); }, clock,
-                [this, &store](const CensusReport& report) {
-                  return AdoptOwnerless(report, store, clock);
-                }}),
+                [this](const std::string& address) { return nodes.Ping(address); }, clock}),
         moves({store, nodes, census, nodes, clock, {}, Duration::zero(), Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.

@@ -2,27 +2,301 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/orders/adoption.h"
 
+#include <algorithm>
+#include <string>
+#include <tuple>
+
 #include "base/log.h"
+#include "model/copy_records.h"
 #include "model/lookups.h"
+#include "model/shard_jobs.h"
+#include "server/shards/removal_window.h"
+#include "server/shards/steps/next_action.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {
+namespace {
 
-// CopyShardOwner needs no feature level, and adding the holder of the files loses nothing even if
-// the shard has just gained another owner.
-bool AdoptOwnerless(const CensusReport& report, store::Store& store, const Clock& clock) {
-  if (report.shards->ownerless_files.empty() || !store::AwaitBarrier(store, clock)) return false;
-  bool has_adopted = false;
-  for (const auto& [shard, holder] : report.shards->ownerless_files) {
-    const auto view = store.view();
-    const auto found = model::FindShard(*view->cluster, shard);
-    if (!found || HasRegisteredOwner(*view->cluster, *found.owners)) continue;
-    if (!store::ExecuteAndWait(store, clock, model::CopyShardOwner{shard, holder})) break;
-    log::Info("Gave an ownerless shard to the data node that holds its files",
-              {{"shard", shard.value()}, {"node", holder.value()}});
-    has_adopted = true;
+/// Copies are read for this long before the nodes are listed again and the results are committed.
+constexpr std::chrono::seconds kAdoptionBatchTime{2};
+constexpr std::chrono::seconds kAdoptionRetryInterval{15};
+
+bool MeansSameShard(const model::Cluster& cluster, const copies::ShardIdentity& shard) {
+  const model::ShardView now = model::FindShard(cluster, shard.id);
+  return now && now.is_live && now.database->name == shard.database &&
+         now.policy->name == shard.policy && now.group->start_time == shard.start &&
+         now.group->end_time == shard.end;
+}
+
+std::vector<NodeId> RegisteredOwnersOf(const model::Cluster& cluster,
+                                       const model::ShardOwners& owners) {
+  std::vector<NodeId> ids;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    if (owners.Contains(node.id)) ids.push_back(node.id);
   }
-  return has_adopted;
+  return ids;
+}
+
+/// When the newest listing in which an owner has the shard was requested.
+std::optional<Instant> LastListedByOwner(const CensusReport& report, ShardId shard) {
+  std::optional<Instant> last;
+  const model::ShardView view = model::FindShard(*report.cluster, shard);
+  if (!view) return last;
+  for (const model::ShardOwner& owner : *view.owners) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    if (node == nullptr || !node->listing || node->listing->Find(shard) == nullptr) continue;
+    last = std::max(last.value_or(Instant::min()), node->listing->asked_at);
+  }
+  return last;
+}
+
+}  // namespace
+
+Adopter::Adopter(AdopterEnvironment environment)
+    : env_(std::move(environment)), pool_("adoption", 1, 1) {}
+
+void Adopter::Observe(const CensusReport& report) {
+  std::set<ShardId> due;
+  std::vector<model::Node> running;
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.state != DataNodeState::kDown && node.listing) running.push_back(node.node);
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    UpdateNotes(report);
+    for (const auto& [shard, holder] : report.shards->ownerless_files) due.insert(shard);
+    for (const DataNodeReport& node : report.nodes) {
+      if (running.size() < report.nodes.size()) break;
+      for (const UnownedCopy& copy : node.unowned) {
+        if (copy.can_be_merged() && copy.bytes > 0 && !copy.origin &&
+            !IsOutdated(copy.shard, node.node.id) && !LastListedByOwner(report, copy.shard)) {
+          due.insert(copy.shard);
+        }
+      }
+    }
+    const Instant now = env_.clock.Now();
+    std::erase_if(diverged_, [&](const auto& entry) { return !due.contains(entry.first); });
+    std::erase_if(postponed_, [&](const auto& entry) { return entry.second <= now; });
+    std::erase_if(due, [&](ShardId shard) { return postponed_.contains(shard); });
+  }
+  if (due.empty() || is_running_.exchange(true)) return;
+  const bool is_submitted =
+      pool_.Submit([this, running, shards = std::vector<ShardId>(due.begin(), due.end())] {
+        Run(shards, running);
+        is_running_ = false;
+      });
+  if (!is_submitted) is_running_ = false;
+}
+
+void Adopter::UpdateNotes(const CensusReport& report) {
+  const model::Cluster& cluster = *report.cluster;
+  std::erase_if(notes_, [&](const auto& entry) {
+    const auto [shard, id] = entry.first;
+    const DataNodeReport* node = report.Find(id);
+    if (node == nullptr || !MeansSameShard(cluster, entry.second.shard)) return true;
+    const bool is_gone = node->listing && node->listing->asked_at > entry.second.unowned_at &&
+                         node->listing->Find(shard) == nullptr;
+    return is_gone || model::FindShard(cluster, shard).owners->Contains(id);
+  });
+  for (const DataNodeReport& node : report.nodes) {
+    for (const UnownedCopy& copy : node.unowned) {
+      const model::ShardView shard = model::FindShard(cluster, copy.shard);
+      if (!shard) continue;
+      CopyNote& note = notes_
+                           .try_emplace({copy.shard, node.node.id},
+                                        CopyNote{IdentityOf(copy.shard, shard), env_.clock.Now()})
+                           .first->second;
+      if (LastListedByOwner(report, copy.shard) > note.unowned_at) note.is_outdated = true;
+    }
+  }
+}
+
+bool Adopter::IsOutdated(ShardId shard, NodeId node) const {
+  const auto note = notes_.find({shard, node});
+  return note != notes_.end() && note->second.is_outdated;
+}
+
+bool Adopter::IsRefused(ShardId shard, NodeId node) const {
+  const std::lock_guard lock(mutex_);
+  const auto note = notes_.find({shard, node});
+  return note != notes_.end() && note->second.is_refused;
+}
+
+void Adopter::Run(const std::vector<ShardId>& shards, const std::vector<model::Node>& running) {
+  const auto may_continue = [&] {
+    return !env_.stop.stop_requested() && store::AwaitBarrier(env_.store, env_.clock).has_value();
+  };
+  for (auto next = shards.begin(); next != shards.end() && may_continue();) {
+    const Survey before = TakeSurvey(running);
+    const Deadline deadline = env_.clock.Now() + kAdoptionBatchTime;
+    std::vector<Decision> decisions;
+    do {
+      if (auto decision = Decide(*next, before)) {
+        decisions.push_back(std::move(*decision));
+      } else {
+        const std::lock_guard lock(mutex_);
+        postponed_[*next] = env_.clock.Now() + kAdoptionRetryInterval;
+      }
+    } while (++next != shards.end() && env_.clock.Now() < deadline);
+    if (decisions.empty()) continue;
+    const Survey after = TakeSurvey(running);
+    for (Decision& decision : decisions) Commit(std::move(decision), after);
+  }
+}
+
+Adopter::Survey Adopter::TakeSurvey(const std::vector<model::Node>& running) const {
+  Survey survey{.cluster = env_.store.view()->cluster};
+  for (const auto& [shard, job] : model::BusyShards(model::JobsOf(*survey.cluster))) {
+    survey.busy.insert(shard);
+  }
+  for (const model::Node& node : running) {
+    if (std::ranges::count(survey.cluster->public_state().data_nodes->nodes, node) == 0) continue;
+    auto listing = env_.copies.List(node.tcp_address, env_.stop);
+    if (listing) survey.listings.emplace(node.id, std::move(*listing));
+  }
+  return survey;
+}
+
+std::optional<Adopter::Orphan> Adopter::FindOrphan(ShardId shard, const Survey& survey) const {
+  const model::Cluster& cluster = *survey.cluster;
+  const model::ShardView view = model::FindShard(cluster, shard);
+  if (!view || !view.is_live || survey.busy.contains(shard)) return std::nullopt;
+  Orphan orphan{.owners = RegisteredOwnersOf(cluster, *view.owners)};
+  const bool has_owners = !orphan.owners.empty();
+  if (has_owners && (survey.listings.size() < cluster.public_state().data_nodes->nodes.size() ||
+                     cluster.feature_level() < model::ChangeShardOwners::kLevel)) {
+    return std::nullopt;
+  }
+  for (const auto& [node, listing] : survey.listings) {
+    const auto held = listing.find(shard);
+    if (held == listing.end()) continue;
+    if (view.owners->Contains(node)) return std::nullopt;
+    if (!held->second.error.empty() || IsRefused(shard, node)) continue;
+    const std::lock_guard lock(mutex_);
+    if (!has_owners || (held->second.size_bytes > 0 && !IsOutdated(shard, node) &&
+                        model::CopyRecordsOf(cluster).Find(shard, node) == nullptr)) {
+      orphan.holders.push_back(node);
+    }
+  }
+  if (orphan.holders.empty()) return std::nullopt;
+  return orphan;
+}
+
+std::optional<Adopter::Decision> Adopter::Decide(ShardId shard, const Survey& survey) {
+  std::optional<Orphan> orphan = FindOrphan(shard, survey);
+  if (!orphan) return std::nullopt;
+  Nodes holders = orphan->holders;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto diverged = diverged_.find(shard);
+    if (diverged != diverged_.end() && diverged->second == holders) return std::nullopt;
+    std::ranges::stable_sort(holders, std::greater<>(), [&](NodeId node) {
+      return std::tuple(!IsOutdated(shard, node), survey.listings.at(node).at(shard).size_bytes);
+    });
+  }
+  const model::Cluster& cluster = *survey.cluster;
+  Decision decision{IdentityOf(shard, model::FindShard(cluster, shard)), std::move(*orphan), {}};
+  for (const NodeId node : holders) {
+    const copies::Outcome outcome = Check(decision.shard, node, cluster);
+    if (outcome == copies::Outcome::kRefused) {
+      std::erase(decision.orphan.holders, node);
+      continue;
+    }
+    if (outcome != copies::Outcome::kDone) return std::nullopt;
+    // `strays merge` needs an owner, so an ownerless shard takes the best copy in any case.
+    if (decision.orphan.owners.empty()) {
+      decision.adopted = {node};
+      return decision;
+    }
+  }
+  const std::optional<Nodes> common =
+      FindCommonCopies(decision.shard, decision.orphan.holders, cluster);
+  if (!common || decision.orphan.holders.empty()) return std::nullopt;
+  if (common->empty()) {
+    log::Warn("Adopted no copy of a shard: each has values that another lacks",
+              {{"shard", shard.value()}});
+    const std::lock_guard lock(mutex_);
+    diverged_[shard] = decision.orphan.holders;
+    return std::nullopt;
+  }
+  decision.adopted = *common;
+  return decision;
+}
+
+// A value that one copy lacks may have been deleted there.
+std::optional<Adopter::Nodes> Adopter::FindCommonCopies(const copies::ShardIdentity& shard,
+                                                        const Nodes& holders,
+                                                        const model::Cluster& cluster) const {
+  Nodes common;
+  for (const NodeId from : holders) {
+    bool is_common = true;
+    for (const NodeId to : holders) {
+      if (from == to || !is_common) continue;
+      const copies::MergeReport compared = Compare(shard, from, to, cluster);
+      if (compared.outcome != copies::Outcome::kDone) return std::nullopt;
+      is_common = compared.missing == 0;
+    }
+    if (is_common) common.push_back(from);
+  }
+  return common;
+}
+
+copies::Outcome Adopter::Check(const copies::ShardIdentity& shard, NodeId node,
+                               const model::Cluster& cluster) {
+  const copies::MergeReport checked = Compare(shard, node, node, cluster);
+  if (checked.outcome != copies::Outcome::kDone && !env_.stop.stop_requested()) {
+    log::Warn("Cannot adopt a copy of a shard",
+              {{"shard", shard.id.value()}, {"node", node.value()}, {"reason", checked.reason}});
+  }
+  if (checked.outcome == copies::Outcome::kRefused) {
+    const std::lock_guard lock(mutex_);
+    notes_.insert_or_assign({shard.id, node}, CopyNote{shard, env_.clock.Now(), false, true});
+  }
+  return checked.outcome;
+}
+
+copies::MergeReport Adopter::Compare(const copies::ShardIdentity& shard, NodeId from, NodeId to,
+                                     const model::Cluster& cluster) const {
+  copies::Progress unobserved;
+  return env_.copies.Merge(
+      {shard, DataNodeWithId(cluster, from)->tcp_address, DataNodeWithId(cluster, to)->tcp_address},
+      {.mode = copies::Mode::kCompare}, unobserved, env_.stop);
+}
+
+// An owner without a copy answers queries with nothing, so each is disowned. That records it as a
+// former owner, and the sweep merges the writes that still reach it.
+void Adopter::Commit(Decision decision, const Survey& survey) {
+  const ShardId shard = decision.shard.id;
+  const auto current = env_.store.view()->cluster;
+  Nodes& empty = decision.orphan.owners;
+  if (FindOrphan(shard, survey) != decision.orphan || !MeansSameShard(*current, decision.shard) ||
+      RegisteredOwnersOf(*current, *model::FindShard(*current, shard).owners) != empty ||
+      model::JobsOf(*current).last_id != model::JobsOf(*survey.cluster).last_id) {
+    return;
+  }
+  std::vector<model::Command> commands;
+  // This command needs no feature level.
+  if (empty.empty()) commands.emplace_back(model::CopyShardOwner{shard, decision.adopted.front()});
+  Nodes required = empty;
+  const std::size_t steps = empty.empty() ? 0 : std::max(empty.size(), decision.adopted.size());
+  for (std::size_t i = 0; i < steps; ++i) {
+    const NodeId holder = decision.adopted[std::min(i, decision.adopted.size() - 1)];
+    commands.emplace_back(
+        model::ChangeShardOwners{.shard = shard,
+                                 .add = holder,
+                                 .remove = i < empty.size() ? empty[i] : NodeId(),
+                                 .required = std::exchange(required, Nodes{holder}),
+                                 .is_unknown_copy = i < empty.size()});
+  }
+  for (const model::Command& command : commands) {
+    const auto executed = store::ExecuteAndWait(env_.store, env_.clock, command);
+    if (executed) continue;
+    log::Warn("Failed to adopt a copy of a shard",
+              {{"shard", shard.value()}, {"error", executed.error().message}});
+    return;
+  }
+  log::Info("Gave a shard to the data nodes that hold its files",
+            {{"shard", shard.value()}, {"node", decision.adopted.front().value()}});
 }
 
 }  // namespace almanac::server

@@ -24,6 +24,9 @@ namespace {
 constexpr std::chrono::seconds kBetweenQueueLooks{1};
 /// A further job is needed only if the node received new shards during the previous one.
 constexpr int kEvacuationJobsMax = 4;
+/// How long a removal waits for the adoption of ownerless shards, before it picks their owners.
+constexpr int kAdoptionLooksMax = 10;
+constexpr std::chrono::milliseconds kBetweenAdoptionLooks{500};
 
 bool IsKeptShard(const model::Cluster& cluster, ShardId shard, WallTime now) {
   const auto found = model::FindShard(cluster, shard);
@@ -194,12 +197,17 @@ Status ShardMoves::KeepGroupsAlive(const model::Node& node, const NodeSurvey& su
 Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Origin& origin) {
   Evacuation out;
   std::string kept_by_job;
+  int looks = 0;
   for (int jobs = 0; jobs <= kEvacuationJobsMax;) {
     auto survey = Survey(node);
     if (!survey) return tl::unexpected(survey.error());
     // A former leader must not refuse or proceed by stale metadata.
     if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
       return tl::unexpected(leads.error());
+    }
+    if (!survey->report->shards->ownerless_files.empty() && looks++ < kAdoptionLooksMax &&
+        Pause(kBetweenAdoptionLooks)) {
+      continue;
     }
     std::vector<model::ShardTask>& tasks = survey->holdings.tasks;
     std::erase_if(tasks, [&](const auto& task) { return out.left_in_place.contains(task.shard); });
@@ -242,9 +250,13 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
 // Otherwise DeleteDataNode ends the group or picks an empty owner, and the last copy is deleted.
 Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
                                                 const model::Origin& origin) {
-  // Asking the nodes takes seconds if one hangs, so a cluster that has never had a job skips it.
+  // Asking the nodes takes seconds if one hangs, so a cluster without jobs and strays skips it.
   const auto view = env_.store.view();
-  if (model::JobsOf(*view->cluster).jobs.empty()) return Completion{};
+  const auto last = env_.census.report();
+  const auto is_clean = [](const DataNodeReport& each) { return each.unowned.empty(); };
+  if (model::JobsOf(*view->cluster).jobs.empty() && std::ranges::all_of(last->nodes, is_clean)) {
+    return Completion{};
+  }
   const auto report = env_.census.Refresh();
   if (!report) return tl::unexpected(report.error());
   std::vector<ShardId> adopted;

@@ -311,9 +311,10 @@ std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
   if (!listed) return "";
   for (const auto& [shard, held] : *listed)
     listing.copies.push_back({shard, held.size_bytes, false, {}});
-  const std::string strays = DescribeStrays(
-      address, FindUnownedCopies(*env_.store.view()->cluster, node, listing, env_.clock.WallNow()));
-  return strays.empty() ? "" : strays + "; " + StrayCommands(address);
+  const std::vector<UnownedCopy> unowned =
+      FindUnownedCopies(*env_.store.view()->cluster, node, listing, env_.clock.WallNow());
+  const std::string strays = DescribeStrays(address, unowned);
+  return strays.empty() ? "" : strays + "; " + AdviseOnStrays(address, unowned);
 }
 
 Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::string& to,
