@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The web console in a browser, against real servers. With --nodes real, the data nodes are real too."""
+import base64
 import contextlib
 import json
 import os
@@ -45,7 +46,7 @@ class Console(unittest.TestCase):
 
     @contextlib.contextmanager
     def shown(self, node, scheme="http"):
-        """Opens the node's console. It must get through the block without a reload or a script error."""
+        """Opens the node's console. It must get through the block without a reload of its own or a script error."""
         self.page.look()
         self.page.driver.get(f"{scheme}://{node.admin}/ui")
         self.page.script("window.neverReloaded = true")
@@ -55,6 +56,18 @@ class Console(unittest.TestCase):
             self.assertEqual(self.page.errors(), [])
         finally:
             self.page.driver.get("about:blank")
+
+    def reload(self):
+        self.page.driver.refresh()
+        self.page.script("window.neverReloaded = true")
+
+    def commands(self):
+        """The commands of the reasons. Each must be complete, and stand on a line of its own."""
+        self.assertEqual(self.page.script("return Array.from(document.querySelectorAll('.command'))"
+                                          ".filter(e => getComputedStyle(e).display !== 'flex').length"), 0)
+        commands = self.page.texts(".reason .command code")
+        self.assertNotIn("<", "".join(commands))
+        return commands
 
     def sign_in(self, user, password):
         self.page.wait_text("form", "Sign in")
@@ -69,7 +82,9 @@ class Console(unittest.TestCase):
                 page.wait_text(".banner", "The cluster is empty")
                 page.wait_text(META, leader.http, "leader", "up", "0")
                 third.kill()
-                page.wait_text(".reason", f"{third.http} is not responding to the leader")
+                page.wait_text(".reason", "warning", third.http, "remove-meta")
+                self.assertIn(f"influxd-ctl -bind {watched.http} remove-meta -force -tcpAddr {third.raft} {third.http}",
+                              self.commands())
                 third.start()
                 page.wait_text(".verdict", "ok")
                 leader.kill()
@@ -79,9 +94,10 @@ class Console(unittest.TestCase):
                 third.kill()
                 page.wait_text(".banner", "No quorum")
                 page.wait_text(META, third.http, "down")
-                page.wait_text(".verdict", "fail")
+                page.wait_text(".verdict .bad", "critical")
                 watched.kill()
                 page.wait_text(".banner", "Stale data")
+                page.wait_text(".verdict", "unknown")
                 page.wait_text("section.stale", "Meta servers", third.http)
                 cluster.start_all()
                 page.wait_text(".verdict", "ok")
@@ -89,6 +105,8 @@ class Console(unittest.TestCase):
 
     def test_a_rebalance_and_a_stopped_data_node(self):
         with with_consoles() as cluster:
+            for node in cluster.nodes:  # One move takes minutes, and the others stay queued.
+                node.environment.update(INFLUXDB_SHARDS_CONCURRENT_SHARDS="1", INFLUXDB_SHARDS_MERGE_READ_RATE="10")
             first, second = cluster.form().join_data(2)
             fill(cluster, "db", 2, 6)
             fill(cluster, "single", 1, 2)
@@ -96,29 +114,66 @@ class Console(unittest.TestCase):
             watched = next(node for node in cluster.nodes if node is not cluster.leader())
             with self.shown(watched) as page:
                 page.wait_text(DATA, third.tcp, "up")
+                page.wait_text('[aria-label="Databases"] tbody tr', "single", "iB")
+                self.assertEqual([row.split()[0] for row in page.texts('[aria-label="Databases"] tbody tr')],
+                                 ["db", "single"])
+                self.assertEqual(page.texts(".gauge"), [])
+                cluster.must("node-labels", "set", "-nodeid", first.tcp, "-y", "-labels", '{"capacity":"1GiB"}')
+                page.wait_text(DATA, first.tcp, "0% of 1.0 GiB")
+                self.assertEqual(len(page.texts(".gauge")), 1)
+                cluster.must("node-labels", "delete", "-nodeid", first.tcp, "-y", "-labels", '["capacity"]')
                 page.click(".tabs a", "Jobs")
                 page.click("a.button", "Preview")
                 page.wait_text('[aria-label="Rebalance preview"]', "A rebalance would change", f"→ {third.tcp}")
                 self.assertEqual(cluster.leader().get_json("/jobs")["jobs"], [])
                 cluster.must("rebalance", "-y")
                 page.wait_text('[aria-label="Jobs"] tbody tr', "1 rebalance", "running", "0 of")
-                page.click("td a", "1 rebalance")
+                page.click(".tabs a", "Jobs")
                 page.wait_text('[aria-label="Job 1"]', "jobs pause 1", third.tcp)
+                self.assertNotIn("queued", str(page.texts('[aria-label="Job 1"]')))
+                self.assertEqual(page.texts("a.chip[aria-current]"), ["Active"])
+                page.click("a.chip", "All")
+                page.wait_text('[aria-label="Job 1"] tbody tr', "queued")
+                page.click("a.chip", "Failures")
+                page.wait_text('[aria-label="Job 1"]', "No task has failed")
 
                 page.click(".tabs a", "Shard map")
-                page.click("a.cell.busy", "→")
-                page.wait_text('[aria-label="Selected shards"] tbody tr', "jobs show 1")
+                page.wait_text("a.cell.queued", "…")
+                page.wait_text("a.cell.sending", "↑")
+                page.click("a.cell.receiving", "↓")
+                self.assertIn(third.tcp, page.script("return document.querySelector('a.cell.receiving').title"))
+                page.wait_text('[aria-label="Selected shards"] tbody tr', "jobs show 1", "↑ sending", "↓ receiving")
                 cluster.must("jobs", "pause", "-y", "1")
                 second.kill()
                 page.click("a.chip", "db / rp")
                 page.click("a.cell.warn", "▲")
                 page.wait_text('[aria-label="Selected shards"] tbody tr', "under-replicated", first.tcp,
-                               f"{second.tcp} ✕ down", " heal")
+                               second.tcp, "✕ down", " heal")
                 page.click("a.chip", "single / rp")
                 page.wait_text("a.cell.bad", "✕")
                 page.click(".tabs a", "Overview")
                 page.wait_text(DATA, second.tcp, "down")
-                page.wait_text(".reason .command", f"influxd-ctl -bind {watched.http} heal")
+                page.wait_text(".verdict .bad", "critical")
+                page.wait_text(".figure", "Healthy shards", "unavailable")
+                heal = f"influxd-ctl -bind {watched.http} heal"
+                page.wait("the command", lambda: heal in self.commands())
+                page.click(f'button[aria-label="Copy {heal}"]')
+                self.assertEqual(page.script("return getSelection().toString()"), heal)
+
+    def test_a_replica_that_lacks_points(self):
+        with with_consoles(1) as cluster:
+            cluster.nodes[0].environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "1s"
+            first, second = cluster.form().join_data(2)
+            fill(cluster, "db", 2, 2)
+            shard = min(cluster.shards("db"))
+            with self.shown(cluster.nodes[0]) as page:
+                page.wait_text(".figure", "Replicas verified", "100%", "2 of 2")
+                first.write_shard("db", shard, data_node.points(500, START + DAY // 2))
+                page.wait("the finding", lambda: "1 incomplete" in str(page.texts(".figure")), 120)
+                page.wait_text(".verdict", "warning")
+                page.click(".tabs a", "Shard map")
+                page.click("a.cell.warn")
+                page.wait_text('[aria-label="Selected shards"] td div.nowrap', second.tcp, "incomplete")
 
     def test_names_stay_text_and_the_keyboard_is_enough(self):
         with with_consoles() as cluster:
@@ -178,10 +233,35 @@ class Console(unittest.TestCase):
             page.wait_text("tbody tr", "ann", "cluster-wide: ViewAdmin")
             for secret in ("$2a$", "päss word"):
                 self.assertNotIn(secret, page.driver.page_source + page.driver.current_url)
-            self.assertEqual(page.script("return [document.cookie, localStorage.length, sessionStorage.length]"),
-                             ["", 0, 0])
-            page.click("header button", "Sign out")
-            page.wait_text("form", "Sign in")
+            page.click(".tabs a", "Overview")
+            page.wait_text('[aria-label="Meta servers"]', "Certificate expires", " in ")
+            self.check_the_saved_login(cluster.nodes[2], token)
+
+    def check_the_saved_login(self, server, admin):
+        """Continues with the user ann signed in."""
+        page = self.page
+        self.assertEqual(page.script("return [document.cookie, localStorage.length, sessionStorage.length]"),
+                         ["", 0, 1])
+        saved = json.loads(page.script("return Object.values(sessionStorage)[0]"))
+        self.assertEqual(sorted(saved), ["token", "user"])
+        self.assertNotIn(base64.b64encode("ann:päss word".encode()).decode()[:12], saved["token"])
+        headers = {"Authorization": "Console " + saved["token"]}
+        for address, target, status in ((server.admin, "/ui/api?view=user", 200), (server.admin, "/show", 401),
+                                        (server.http, "/user", 401)):
+            self.assertEqual(pc.request(address, "GET", target, headers=headers)[0], status, target)
+        for _ in range(2):
+            self.reload()
+            page.wait_text(META, "leader")
+            page.wait_text("header", "ann")
+
+        admin.must("user", "change-password", "ann", password="another")
+        page.wait_text("form", "Your sign-in has ended")
+        self.sign_in("ann", "another")
+        page.wait_text(META, "leader")
+        page.click("header button", "Sign out")
+        self.reload()
+        page.wait_text("form", "Sign in")
+        self.assertEqual(page.script("return sessionStorage.length"), 0)
 
     def test_100000_groups_are_aggregated(self):
         with with_consoles(1) as cluster:
@@ -220,7 +300,7 @@ class Console(unittest.TestCase):
             self.assertEqual(ask("GET", "/ui/../show")[0], 404)
             self.assertEqual(ask("GET", "/ui/api?view=health", Origin="http://other.invalid")[0], 403)
             self.assertTrue(json.loads(ask("GET", "/ui/api?view=rebalance&dry-run=false")[2])["dry-run"])
-            for query in ("columns=0", "columns=201", "first=x", "offset=-1"):
+            for query in ("columns=0", "columns=201", "first=x", "offset=-1", "order=x"):
                 self.assertEqual(ask("GET", f"/ui/api?view=shard-map&{query}")[0], 400, query)
 
 

@@ -3,15 +3,16 @@
 //
 // The frame of the console: navigation, sign-in, and the banners that qualify everything below them.
 import { access, databases, events } from './catalog.js';
-import { dropUnused, signIn, start, use } from './data.js';
+import { currentLogin, dropUnused, signIn, start, use } from './data.js';
 import { h, patch } from './dom.js';
 import { jobs } from './jobs.js';
-import { overview, useHealth } from './overview.js';
+import { overview } from './overview.js';
 import { ago, aimCommands, badge, command, linkTo, name, place, state } from './parts.js';
 import { shards } from './shards.js';
+import { sentence, useHealth, useStatus } from './status.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {import('./data.js').Source<import('./overview.js').Health>} HealthSource */
+/** @typedef {ReturnType<typeof useHealth>} HealthSource */
 
 const PAGES = [
   { id: 'overview', title: 'Overview', render: overview },
@@ -23,11 +24,8 @@ const PAGES = [
 ];
 const STALE_MS = 6000;
 
-let user = '';
-
 /** @type {(account: string, password: string) => void} */
 const switchUser = (account, password) => {
-  user = account;
   signIn(account, password);
   render();
 };
@@ -42,17 +40,19 @@ const signInForm = (health) => h('form.gate', {
 h('label', {}, 'User', h('input', { name: 'user', autocomplete: 'username', required: true, autofocus: true })),
 h('label', {}, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
 h('button.button', {}, 'Sign in'),
-h('p', { role: 'alert' }, user && [badge('bad', 'not signed in'), ` ${health.error}`]));
+h('p', { role: 'alert' }, currentLogin().isRestored ? 'Your sign-in has ended. Sign in again.' :
+  currentLogin().user && [badge('bad', 'not signed in'), ` ${health.error}`]));
 
 /** @type {(health: HealthSource) => Child} What replaces the pages while the server refuses the caller. */
 const refusal = (health) => {
+  const { user } = currentLogin();
   if (health.status === 401) return signInForm(health);
   if (health.status !== 403 && health.status !== 400) return undefined;
   return h('div.gate', { role: 'alert' }, h('h2', {}, 'No access'), h('p', {}, name(health.error)),
     user && health.status === 403 &&
-      h('p', {}, 'An admin can open the console to this user: ', command('user', 'grant', user, 'ViewAdmin', '-cluster-wide')),
+      h('p', {}, 'An admin can open the console to this user:', command('user', 'grant', user, 'ViewAdmin', '-cluster-wide')),
     health.status === 400 &&
-      h('p', {}, 'Create one with the cluster token: ', command('-auth-type', 'jwt', 'user', 'create', 'NAME', '-as-admin')));
+      h('p', {}, 'Create one with the cluster token:', command('-auth-type', 'jwt', 'user', 'create', 'admin', '-as-admin')));
 };
 
 /** @type {(health: HealthSource, isStale: boolean) => Child} */
@@ -69,9 +69,8 @@ const banners = (health, isStale) => {
       'Changes, and most influxd-ctl commands, fail until a majority of the servers is up.');
   }
   if (codes.includes('no-cluster')) return banner('warn', 'No cluster yet.', 'This server is not a member of a cluster.');
-  if (health.data && health.data.verdict === 'fail') {
-    return banner('bad', 'This server is failing.', 'What it shows may be out of date.');
-  }
+  const failure = health.data && health.data.reasons.find((reason) => reason.verdict === 'fail');
+  if (failure) return banner('bad', 'This server is failing.', name(sentence(failure.text)), '. What it shows may be out of date.');
   const nodes = use('data-nodes').data;
   return nodes && nodes.nodes.length === 0 && banner('busy', 'The cluster is empty.', 'It has no data nodes yet.');
 };
@@ -79,6 +78,7 @@ const banners = (health, isStale) => {
 /** @type {() => HTMLElement} */
 const frame = () => {
   const health = useHealth();
+  const { user } = currentLogin();
   aimCommands('', '');
   const refused = refusal(health);
   const isOpen = !refused && (health.at > 0 || health.error !== '');
@@ -86,12 +86,13 @@ const frame = () => {
   const status = isOpen ? use('status').data : undefined;
   aimCommands(status ? status.httpAddr : '', user);
   const page = PAGES.find(({ id }) => id === place().page) || PAGES[0];
-  const verdict = isStale ? 'unknown' : health.data && health.data.verdict;
+  const cluster = isOpen ? useStatus() : undefined;
+  const verdict = cluster && (isStale || cluster.error ? 'unknown' : cluster.data && cluster.data.verdict);
   document.title = [verdict, page.title, 'Almanac'].filter(Boolean).join(' · ');
   return h('div', {},
     h('header', {},
       h('div.title', {}, h('h1', {}, 'Almanac'),
-        h('a.verdict', { 'href': linkTo('overview'), 'aria-label': `Health: ${verdict}`, 'hidden': !verdict }, verdict && state(verdict)),
+        h('a.verdict', { 'href': linkTo('overview'), 'aria-label': `Status: ${verdict}`, 'hidden': !verdict }, verdict && state(verdict)),
         h('span.muted.server', {}, status && [name(status.httpAddr), isStale ? '' : ' · live']),
         user && health.status !== 401 &&
           h('span', {}, name(user), ' ', h('button', { onclick: () => switchUser('', '') }, 'Sign out'))),

@@ -5,15 +5,15 @@
 import { use } from './data.js';
 import { h } from './dom.js';
 import {
-  badge, count, linkTo, name, offsetOf, pager, place, searchBox, searched, section, table, utc, whyEmpty,
+  badge, bytes, count, linkTo, name, offsetOf, pager, place, searchBox, searched, section, table, toneOf, utc, whyEmpty,
 } from './parts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /**
  * @typedef {{name: string, default: boolean, duration: string, 'shard-duration': string, replication: number,
- *            groups: number, subscriptions: number, unavailable: number, 'under-replicated': number}} Policy
+ *            groups: number, bytes: number, subscriptions: number, unavailable: number, 'under-replicated': number}} Policy
  */
-/** @typedef {{name: string, 'continuous-queries': number, 'policy-count': number, policies: Policy[]}} Database */
+/** @typedef {{name: string, bytes: number, 'continuous-queries': number, 'policy-count': number, policies: Policy[]}} Database */
 /** @typedef {{name: string, admin?: boolean, permissions?: Record<string, string[]>, roles?: string[], users?: string[]}} Grantee */
 /**
  * @typedef {{id: number, time: string, index: number, action: string, database: string, object: string,
@@ -31,25 +31,25 @@ const duration = (text) => {
   return Number(hours[1]) % 24 ? `${hours[1]}h` : `${Number(hours[1]) / 24}d`;
 };
 
-/** @type {(policy: Policy) => Child} */
-export const faults = (policy) => [
-  policy.unavailable > 0 && [' ', badge('bad', `${count(policy.unavailable)} unavailable`)],
-  policy['under-replicated'] > 0 && [' ', badge('warn', `${count(policy['under-replicated'])} under-replicated`)],
-];
+/** @type {(policies: Policy[]) => Child} */
+export const faults = (policies) => /** @type {const} */ (['unavailable', 'under-replicated']).map((word) => {
+  const shards = policies.reduce((sum, policy) => sum + policy[word], 0);
+  return shards > 0 && [' ', badge(toneOf(word), `${count(shards)} ${word}`)];
+});
 
 /** @type {(database: Database) => Child[][]} */
 const databaseRows = (database) => {
   const heading = [h('strong', {}, name(database.name)), database['policy-count'] > database.policies.length &&
     h('div.muted', {}, `first ${database.policies.length} of ${count(database['policy-count'])} policies`)];
   const queries = count(database['continuous-queries']);
-  if (database.policies.length === 0) return [[heading, h('span.muted', {}, 'none'), '', '', '', '', '', queries]];
+  if (database.policies.length === 0) return [[heading, h('span.muted', {}, 'none'), '', '', '', '', '', '', queries]];
   return database.policies.map((policy, i) => [
     i === 0 && heading,
     [h('a', { href: linkTo('shards', { database: database.name, policy: policy.name }) }, name(policy.name)),
       policy.default && h('span.muted', {}, ' default'),
-      faults(policy)],
+      faults([policy])],
     duration(policy.duration), duration(policy['shard-duration']), policy.replication, count(policy.groups),
-    count(policy.subscriptions), i === 0 && queries,
+    bytes(policy.bytes), count(policy.subscriptions), i === 0 && queries,
   ]);
 };
 
@@ -58,7 +58,7 @@ export const databases = () => [
   searchBox('Search databases'),
   section('Databases', use('databases', { search: place().query.search, offset: offsetOf() }),
     (/** @type {{total: number, databases: Database[]}} */ page) => [
-      table(['Database', 'Retention policy', '#Keeps', '#Shard span', '#Replication', '#Groups', '#Subscriptions', '#CQs'],
+      table(['Database', 'Retention policy', '#Keeps', '#Shard span', '#Replication', '#Groups', '#Size', '#Subscriptions', '#CQs'],
         page.databases.flatMap(databaseRows), whyEmpty(page.total, 'This server knows no databases yet.')),
       pager(page.total, DATABASES_PER_PAGE),
     ]),

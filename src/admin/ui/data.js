@@ -16,18 +16,56 @@
  * @typedef {object} Polling
  * @property {number} [every] Milliseconds between polls.
  * @property {number} [timeout] Milliseconds.
+ * @property {boolean} [whenHidden] Polls continue while the tab is hidden.
  * @property {(data: any) => Query} [resume] More parameters, from the data so far.
  * @property {(data: any, page: any) => any} [merge] Combines the data so far with a response.
  */
 /** @typedef {Source<any> & {view: string, query: Query, polling: Polling, due: number, used: boolean}} Entry */
+/** @typedef {{user: string, authorization: string, isRestored: boolean}} Login */
 
+const LOGIN_KEY = 'almanac-login';
 const POLL_MS = 2000;
 const TIMEOUT_MS = 6000;
 
 /** @type {Map<string, Entry>} */
 let entries = new Map();
-let authorization = '';
 let changed = () => {};
+
+/**
+ * The tab's storage holds the user's name and the server's token, never the password. A browser may forbid storage.
+ * @type {(saved?: {user: string, token: string}) => void}
+ */
+const saveLogin = (saved) => {
+  try {
+    if (saved) sessionStorage.setItem(LOGIN_KEY, JSON.stringify(saved));
+    else sessionStorage.removeItem(LOGIN_KEY);
+  } catch (error) {
+    // A reload then signs the user out.
+  }
+};
+
+/** @type {() => Login} */
+const savedLogin = () => {
+  try {
+    const { user, token } = JSON.parse(sessionStorage.getItem(LOGIN_KEY) || '');
+    return { user: String(user), authorization: `Console ${token}`, isRestored: true };
+  } catch (error) {
+    return { user: '', authorization: '', isRestored: false };
+  }
+};
+
+let login = savedLogin();
+export const currentLogin = () => ({ user: login.user, isRestored: login.isRestored });
+
+/** @type {(response: Response) => void} */
+const renewLogin = (response) => {
+  const token = response.headers.get('Almanac-Console-Token');
+  if (response.status === 401) saveLogin();
+  if (!token || !login.user) return;
+  saveLogin({ user: login.user, token });
+  // A page that has the password keeps sending it: unlike a token, it outlasts a restart of the server.
+  if (login.isRestored) login.authorization = `Console ${token}`;
+};
 
 /** @type {(query: Query) => string} */
 export const encode = (query) => Object.entries(query)
@@ -39,15 +77,18 @@ const poll = async (entry) => {
   const { every = POLL_MS, timeout = TIMEOUT_MS, resume, merge } = entry.polling;
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), timeout);
+  const sender = login;
   let pause = every;
   entry.due = Infinity;
   try {
     const query = encode({ view: entry.view, ...entry.query, ...(resume ? resume(entry.data) : {}) });
     const response = await fetch(`api?${query}`, {
-      headers: authorization ? { Authorization: authorization } : {},
+      headers: sender.authorization ? { Authorization: sender.authorization } : {},
       signal: abort.signal,
     });
-    const body = await response.json();
+    if (sender === login) renewLogin(response);
+    // An older leader answers an unknown route in plain text.
+    const body = await (response.ok ? response.json() : response.json().catch(() => ({})));
     entry.status = response.status;
     // A failing health verdict arrives with status 503, and is data all the same.
     entry.error = response.ok || body.verdict ? '' : String(body.error || `status ${response.status}`);
@@ -85,13 +126,11 @@ export const dropUnused = () => {
   entries.forEach((entry) => { entry.used = false; });
 };
 
-/**
- * The credentials stay in this variable: not in storage, a cookie or the URL. No user signs out.
- * @type {(user: string, password: string) => void}
- */
+/** @type {(user: string, password: string) => void} An empty user signs out. */
 export const signIn = (user, password) => {
   const bytes = new TextEncoder().encode(`${user}:${password}`);
-  authorization = user ? `Basic ${btoa(String.fromCharCode(...bytes))}` : '';
+  login = { user, authorization: user ? `Basic ${btoa(String.fromCharCode(...bytes))}` : '', isRestored: false };
+  saveLogin();
   entries = new Map();
 };
 
@@ -99,6 +138,6 @@ export const signIn = (user, password) => {
 export const start = (onChange) => {
   changed = onChange;
   setInterval(() => entries.forEach((entry) => {
-    if (entry.due <= Date.now() && (!document.hidden || entry.view === 'health')) poll(entry);
+    if (entry.due <= Date.now() && (!document.hidden || entry.polling.whenHidden)) poll(entry);
   }), 100);
 };

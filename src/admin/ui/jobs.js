@@ -17,7 +17,7 @@ import {
 /**
  * @typedef {{id: number, kind: string, state: string, created: string, finished: string | null, shards: number,
  *            'shards-done': number, 'shards-failed': number, bytes: number, 'bytes-done': number,
- *            'seconds-left': number | null, waiting: string}} Job
+ *            'seconds-left': number | null, waiting: string, 'shards-running'?: number, percent?: number}} Job
  */
 /** @typedef {{tcpAddr: string, state: string, shards: number, bytes: number, 'shards-after': number, 'bytes-after': number}} Usage */
 /**
@@ -25,14 +25,24 @@ import {
  *            refusals: {shard: number, reason: string}[], warnings: string[]}} Plan
  */
 
-const TASKS_PER_PAGE = 50;
+const TASKS_PER_PAGE = 20;
+/** By the filter's name in the API. */
+const TASK_FILTERS = {
+  running: { title: 'Active', none: 'No task is active now.' },
+  notable: { title: 'Failures and findings', none: 'No task has failed or found a difference.' },
+  all: { title: 'All', none: 'No tasks.' },
+};
+
+/** @type {(job: Job) => number} A leader of an older release counts only finished tasks. */
+const percentOf = (job) => job.percent || Math.floor(100 * job['shards-done'] / (job.shards || 1));
 
 /** @type {(jobs: Job[]) => HTMLElement} */
 export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (UTC)', 'Now'], jobs.map((job) => [
   h('a.nowrap', { href: linkTo('jobs', { id: job.id }) }, `${job.id} ${job.kind}`),
   state(job.state),
-  [h('progress', { 'max': job.shards || 1, 'value': job['shards-done'], 'aria-hidden': 'true' }),
+  [!job.finished && h('div.nowrap', {}, h('progress', { 'max': 100, 'value': percentOf(job), 'aria-hidden': 'true' }), ` ${percentOf(job)}%`),
     h('div.nowrap', {}, `${count(job['shards-done'])} of ${plural(job.shards, 'shard')}`,
+      Boolean(job['shards-running']) && `, ${count(job['shards-running'] || 0)} under way`,
       job['shards-failed'] > 0 && `, ${count(job['shards-failed'])} failed`),
     h('div.muted.nowrap', {}, !job.finished && `${bytes(job['bytes-done'])} of `, bytes(job.bytes),
       job['seconds-left'] !== null && `, about ${span(job['seconds-left'])} left`)],
@@ -48,20 +58,46 @@ const moveCells = (move) => [
   bytes(move.bytes),
 ];
 
-/** @type {(id: string) => HTMLElement} */
-const jobTasks = (id) => section(`Job ${id}`, use('jobs', { id, offset: offsetOf(), limit: TASKS_PER_PAGE }),
-  (/** @type {Job & {tasks: Task[]}} */ job) => [
-    !job.finished && h('p', {}, command('jobs', job.state === 'paused' ? 'resume' : 'pause', job.id), ' ',
-      command('jobs', 'cancel', job.id)),
-    table(['Shard', 'Task', '#Size', 'State', 'Detail'], job.tasks.map((task) => [...moveCells(task),
-      [state(task.state), task.state === 'running' && ` ${task.step}`], name(task.detail || task.reason)]), 'No tasks.'),
-    pager(job.shards, TASKS_PER_PAGE),
-  ]);
+/** @type {(job: Job) => keyof TASK_FILTERS} */
+const filterOf = (job) => {
+  const { tasks } = place().query;
+  if (tasks === 'running' || tasks === 'notable' || tasks === 'all') return tasks;
+  if (!job.finished) return 'running';
+  return job['shards-failed'] > 0 ? 'notable' : 'all';
+};
+
+/** @type {(job: Job) => HTMLElement} */
+const jobTasks = (job) => {
+  const [{ id }, filter, offset] = [job, filterOf(job), offsetOf()];
+  return section(`Job ${id}`, use('jobs', { id, tasks: filter, offset, limit: TASKS_PER_PAGE }),
+    (/** @type {{tasks: Task[], 'next-offset': number | null}} */ { tasks, 'next-offset': next }) => [
+      jobsTable([job]),
+      !job.finished && [command('jobs', job.state === 'paused' ? 'resume' : 'pause', id), command('jobs', 'cancel', id)],
+      h('nav.chips.filters', { 'aria-label': 'Tasks' }, Object.entries(TASK_FILTERS).map(([key, { title }]) =>
+        h('a.chip', { 'href': linkTo('jobs', { id, tasks: key }), 'aria-current': key === filter && 'true' }, title))),
+      table(['Shard', 'Task', '#Size', 'State', 'Detail'], tasks.map((task) => [...moveCells(task),
+        h('span.nowrap', {}, state(task.state), task.state === 'running' && ` ${task.step}`), name(task.detail || task.reason)]),
+      TASK_FILTERS[filter].none),
+      // The offset of a filtered list is a position among all tasks, so only the next page is known.
+      filter === 'all' ? pager(job.shards, TASKS_PER_PAGE) : (offset > 0 || next !== null) && h('nav.pager', { 'aria-label': 'Pages' },
+        h('a', { href: offset > 0 && linkWith({ offset: '' }) }, '← First'),
+        h('a', { href: next !== null && linkTo('jobs', { id, tasks: filter, offset: next }) }, 'Next →')),
+    ]);
+};
+
+/** @type {(all: Job[]) => Child} The job that the address names, or else the oldest one that runs. */
+const chosenJob = (all) => {
+  const { id } = place().query;
+  const active = all.filter((each) => !each.finished).reverse();
+  const job = id ? all.find((each) => String(each.id) === id) : active.find((each) => each.state === 'running') || active[0];
+  if (!job) return id && h('section', {}, 'Job ', name(id), ' does not exist, or has left the history.');
+  return jobTasks(job);
+};
 
 /** @type {(plan: Plan) => Child} */
 const preview = (plan) => [
   h('p', {}, plan['move-count'] === 0 ? 'A rebalance would move nothing.' :
-    [`A rebalance would change ${plural(plan['move-count'], 'shard')} (${bytes(plan.bytes)}). To start it: `,
+    [`A rebalance would change ${plural(plan['move-count'], 'shard')} (${bytes(plan.bytes)}). To start it:`,
       command('rebalance')]),
   plan.warnings.map((warning) => h('p.note', {}, name(warning))),
   table(['Node', 'State', '#Shards', '#Size'], plan.nodes.map((node) => [name(node.tcpAddr), state(node.state),
@@ -75,13 +111,14 @@ const preview = (plan) => [
 
 /** @type {() => Child} */
 export const jobs = () => {
-  const { id, plan } = place().query;
+  const { plan } = place().query;
+  const list = use('jobs');
   // Planning asks every data node, so it runs once per request and is not polled.
   const planned = plan && use('rebalance', { plan }, { every: Infinity, timeout: 35000 });
   return [
-    h('p', {}, h('a.button', { href: linkWith({ plan: (Number(plan) || 0) + 1, id: '', offset: '' }) },
+    h('p', {}, h('a.button', { href: linkTo('jobs', { plan: (Number(plan) || 0) + 1 }) },
       plan ? 'Preview again' : 'Preview a rebalance'), h('span.muted', {}, ' A preview changes nothing.')),
-    h('div', {}, planned ? section('Rebalance preview', planned, preview) : id && jobTasks(id)),
-    section('Jobs', use('jobs'), (data) => jobsTable(data.jobs)),
+    h('div', {}, planned ? section('Rebalance preview', planned, preview) : list.data && chosenJob(list.data.jobs)),
+    section('Jobs', list, (data) => jobsTable(data.jobs)),
   ];
 };

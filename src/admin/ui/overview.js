@@ -1,102 +1,99 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The overview: the health verdict, the meta servers and the data nodes.
+// The overview: the cluster's status, active jobs, data nodes, meta servers and the largest databases.
+import { faults } from './catalog.js';
 import { use } from './data.js';
 import { h } from './dom.js';
 import { jobsTable } from './jobs.js';
-import { ago, bytes, command, commandLine, count, linkTo, name, section, state, table, toneOf } from './parts.js';
+import { ago, bytes, count, linkTo, name, section, span, state, table } from './parts.js';
+import { reasonItem, statusReport, useDataNodes, useHealth, useStatus } from './status.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {{verdict: string, code: string, text: string, do: string}} Reason */
-/** @typedef {{verdict: string, reasons: Reason[]}} Health */
+/** @typedef {import('./status.js').DataNode} DataNode */
 /** @typedef {{httpAddr: string, role: string, state: string, lag: number | null}} MetaNode */
-/**
- * @typedef {{id: number, tcpAddr: string, httpAddr: string, state: string, zone: string,
- *            shards: number, bytes: number, problem: string, 'last-contact': string | null}} DataNode
- */
 
-/**
- * A command in a sentence: the tool, its subcommand, and then flags, addresses and <placeholders>. `influxd-meta recover`
- * gets no Copy button, because it is one step of a longer procedure.
- */
-const ARGUMENT = '(?: (?:-[a-zA-Z][\\w-]*|<[^>]+>|[\\w.[\\]:-]+:\\d+|\\d+))';
-const COMMAND = new RegExp(`\`?(influxd-ctl${ARGUMENT}* (?:jobs \\w+|entropy \\w+|[a-z-]+)${ARGUMENT}*)\`?`);
+const DATABASES_SHOWN = 10;
+const unknown = () => h('span.muted', {}, 'unknown');
 
-/** @type {(text: string) => string} */
-const sentence = (text) => (/^[a-z]+\b(?![-.:])/.test(text) ? text[0].toUpperCase() + text.slice(1) : text);
+/** @type {(value: number, largest: number, text: string) => HTMLElement} Compares rows. It has no track, because it has no limit. */
+const bar = (value, largest, text) => h('div.amount', {}, h('span', {}, text),
+  h('progress.bar', { 'max': largest || 1, value, 'aria-hidden': 'true' }));
 
-/** @type {(reason: Reason) => string} Unreadable shards only degrade the meta server, but users see errors. */
-const severity = (reason) => (reason.code === 'shards-unavailable' ? 'unavailable' : reason.verdict);
+/** @type {(used: number, capacity: number) => HTMLElement} */
+const gauge = (used, capacity) => h('div.amount', {}, h('span', {}, bytes(used)),
+  h('progress.gauge', { 'max': capacity, 'value': used, 'aria-hidden': 'true' }),
+  h('span.muted', {}, `${Math.floor(100 * used / capacity)}% of ${bytes(capacity)}`));
 
-/** @type {(reason: Reason) => HTMLElement} */
-const reasonItem = (reason) => h(`li.reason.${toneOf(severity(reason))}`, {},
-  h('p', {}, state(severity(reason)), ' ', h('strong', {}, name(sentence(reason.text))),
-    reason.code.startsWith('shards-') && [' ', h('a', { href: linkTo('shards') }, 'Shard map')]),
-  h('p.advice', {}, sentence(reason.do).split(COMMAND).map((part, i) => (i % 2 ? commandLine(part) : part)),
-    reason.do.includes('influxd-meta recover') && '. Read "Recover from a lost quorum" in the manual first.'));
-
-/**
- * This server's verdict. A follower does not watch its peers, so the leader's list of them completes it.
- * @type {() => import('./data.js').Source<Health>}
- */
-export const useHealth = () => {
-  const own = use('health');
-  /** @type {Health | undefined} */
-  const health = own.data;
-  const servers = health && use('meta-nodes').data;
-  if (!health || !servers || !servers.leader || health.reasons.some(({ code }) => code === 'peer-down')) return own;
-  /** @type {Reason[]} */
-  const down = servers.nodes.filter((/** @type {MetaNode} */ node) => node.state === 'down').map((/** @type {MetaNode} */ node) => ({
-    verdict: 'degraded', code: 'peer-down', text: `${node.httpAddr} is not responding to the leader`,
-    do: 'start it, or check its Raft port; until then the cluster survives one failure fewer',
-  }));
-  const worst = down.length > 0 && health.verdict === 'ok' ? 'degraded' : health.verdict;
-  return { ...own, data: { verdict: worst, reasons: [...health.reasons, ...down] } };
+/** @type {(time: string | undefined) => Child} */
+const expiry = (time) => {
+  if (!time) return h('span.muted', {}, '–');
+  const seconds = (Date.parse(time) - Date.now()) / 1000;
+  return [h('span.nowrap', {}, time.slice(0, 10)), ' ', seconds > 0 ? h('span.muted.nowrap', {}, `in ${span(seconds)}`) : state('expired')];
 };
 
-/** @type {(health: Health) => Child} */
-const verdict = ({ reasons }) => {
-  if (reasons.length === 0) return h('p.reason.ok', {}, state('ok'), ' This server reports no problem.');
-  const rank = (/** @type {Reason} */ reason) =>
-    (reason.verdict === 'fail' ? 0 : 2) + (reason.code.startsWith('shards-') ? 0 : 1);
-  return h('ul.reasons', {}, [...reasons].sort((a, b) => rank(a) - rank(b)).map(reasonItem));
+/** @type {(nodes: MetaNode[], servers: import('./status.js').Server[], self: string) => Child} */
+const metaTable = (nodes, servers, self) => {
+  const hasCertificates = servers.some((server) => server.certificate_expires);
+  return table(['Server', 'Role', 'State', 'Version', hasCertificates && 'Certificate expires', '#Lag (entries)'], nodes.map((node) => {
+    const server = servers.find((each) => each.http_address === node.httpAddr);
+    return [
+      [name(node.httpAddr), node.httpAddr === self && h('span.muted', {}, ' (this server)')],
+      node.role === 'leader' ? h('strong', {}, 'leader') : node.role,
+      state(node.state),
+      server && server.version ? name(server.version) : unknown(),
+      expiry(server && server.certificate_expires),
+      node.lag === null ? unknown() : count(node.lag),
+    ];
+  }), 'This server belongs to no cluster.');
 };
-
-/** @type {(nodes: MetaNode[], self: string) => Child} */
-const metaTable = (nodes, self) => table(['Server', 'Role', 'State', '#Lag (entries)'], nodes.map((node) => [
-  [name(node.httpAddr), node.httpAddr === self && h('span.muted', {}, ' (this server)')],
-  node.role === 'leader' ? h('strong', {}, 'leader') : node.role,
-  state(node.state),
-  node.lag === null ? h('span.muted', {}, 'unknown') : count(node.lag),
-]), 'This server belongs to no cluster.');
 
 /** @type {(nodes: DataNode[]) => Child} */
 const dataTable = (nodes) => {
-  const largest = Math.max(1, ...nodes.map((node) => node.bytes));
+  const mostShards = Math.max(...nodes.map((node) => node.shards));
+  const mostBytes = Math.max(...nodes.map((node) => node.bytes));
+  // Beside a gauge, a bar on another scale would mislead.
+  const hasGauges = nodes.some((node) => node.capacity);
   /** @type {(node: DataNode) => number} */
-  const rank = (node) => (node.state === 'down' ? 0 : 1);
+  const rank = (node) => (['down', 'refused', 'full'].includes(node.state) ? 0 : 1);
   const rows = [...nodes].sort((a, b) => rank(a) - rank(b)).map((node) => [
     [name(node.tcpAddr), h('div.muted', {}, `id ${node.id}, HTTP `, name(node.httpAddr))],
-    [state(node.state), node.problem && h('div.muted', {}, name(node.problem))],
+    [state(node.state), node.state === 'down' && node['last-contact'] &&
+      h('span.muted', {}, ` last contact ${ago(Date.parse(node['last-contact']))}`),
+    node.problem && h('div.muted.problem', {}, name(node.problem))],
     node.zone ? name(node.zone) : h('span.muted', {}, '–'),
-    node['last-contact'] ? ago(Date.parse(node['last-contact'])) : 'none yet',
-    count(node.shards),
-    [bytes(node.bytes), ' ', h('progress', { 'max': largest, 'value': node.bytes, 'aria-hidden': 'true' })],
+    node.version ? name(node.version) : unknown(),
+    bar(node.shards, mostShards, count(node.shards)),
+    node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : node.bytes, mostBytes, bytes(node.bytes)),
   ]);
-  return table(['Node', 'State', 'Zone', 'Last contact', '#Shards', '#Size'], rows,
-    ['This server knows no data nodes. A member of a cluster adds one with ', command('add-data', 'HOST:8088')]);
+  return table(['Node', 'State', nodes.some((node) => node.zone) && 'Zone', 'Version', 'Shards', 'Size'], rows,
+    ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);
 };
+
+/** @type {(page: {total: number, databases: import('./catalog.js').Database[]}) => Child} */
+const databaseTable = ({ total, databases }) => [
+  table(['Database', 'Size of all replicas'], databases.slice(0, DATABASES_SHOWN).map((database) => [
+    [h('a', { href: linkTo('databases', { search: database.name }) }, name(database.name)), faults(database.policies)],
+    bar(database.bytes, databases[0].bytes, bytes(database.bytes)),
+  ]), 'This server knows no databases yet.'),
+  total > DATABASES_SHOWN && h('p', {}, `The largest ${DATABASES_SHOWN} of `, h('a', { href: linkTo('databases') }, `${count(total)} databases`), '.'),
+];
 
 /** @type {() => Child} */
 export const overview = () => {
-  const status = use('status').data;
+  const [self, status, jobs] = [use('status').data, useStatus(), use('jobs')];
   /** @type {import('./jobs.js').Job[]} */
-  const active = (use('jobs').data || { jobs: [] }).jobs.filter((/** @type {any} */ job) => !job.finished);
+  const active = (jobs.data || { jobs: [] }).jobs.filter((/** @type {any} */ job) => !job.finished);
+  const health = useHealth();
+  // Without a status, for example before it has joined a cluster, this server's own reasons say what to do.
+  const own = status.error && !health.error && health.data ? health.data.reasons : [];
   return [
-    section('Health', useHealth(), verdict),
-    section('Meta servers', use('meta-nodes'), ({ nodes }) => metaTable(nodes, status ? status.httpAddr : '')),
-    section('Data nodes', use('data-nodes'), ({ nodes }) => dataTable(nodes)),
-    active.length > 0 && section('Active jobs', use('jobs'), () => jobsTable(active)),
+    h('div', {}, own.length > 0 && section('This server', health, () => h('ul.reasons', {}, own.map(reasonItem)))),
+    section('Status', status, statusReport),
+    h('div', {}, active.length > 0 && section('Active jobs', jobs, () => jobsTable(active))),
+    section('Data nodes', useDataNodes(), dataTable),
+    section('Meta servers', use('meta-nodes'),
+      ({ nodes }) => metaTable(nodes, status.data ? status.data.servers : [], self ? self.httpAddr : '')),
+    section('Databases', use('databases', { order: 'size' }, { every: 5000 }), databaseTable),
   ];
 };

@@ -31,7 +31,8 @@ export const bytes = (number) => {
 /** @type {(seconds: number) => string} */
 export const span = (seconds) => {
   if (seconds < 120) return `${Math.max(Math.round(seconds), 0)} s`;
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172800 ? `${Math.round(seconds / 3600)} h` : plural(Math.round(seconds / 86400), 'day');
 };
 /** @type {(time: string) => string} An RFC 3339 time in UTC, to the second. */
 export const utc = (time) => time.slice(0, 19).replace('T', ' ');
@@ -43,15 +44,17 @@ export const name = (text) => h(/\S{30}/.test(text) ? 'bdi.long' : 'bdi', {}, te
   (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`));
 
 const MARKS = { ok: '✓', warn: '▲', bad: '✕', busy: '→', idle: '–' };
-/** @type {(tone: Tone, text: string) => HTMLElement} Has a mark and a word, never a colour alone. */
-export const badge = (tone, text) =>
-  h(`span.badge.${tone}`, {}, h('span', { 'aria-hidden': 'true' }, MARKS[tone]), ' ', text);
+/** @type {(tone: Tone, text: string, mark?: string) => HTMLElement} Has a mark and a word, never a colour alone. */
+export const badge = (tone, text, mark = MARKS[tone]) =>
+  h(`span.badge.${tone}`, {}, h('span', { 'aria-hidden': 'true' }, mark), ' ', text);
 
 /** @type {Record<string, Tone>} */
 const TONES = {
   'ok': 'ok', 'up': 'ok', 'healthy': 'ok', 'done': 'ok',
-  'degraded': 'warn', 'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn',
-  'fail': 'bad', 'down': 'bad', 'missing': 'bad', 'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',
+  'warning': 'warn', 'degraded': 'warn', 'incomplete': 'warn', 'full': 'warn',
+  'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn',
+  'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
+  'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',
   'busy': 'busy', 'draining': 'busy', 'running': 'busy',
 };
 /** @type {(word: string) => Tone} */
@@ -72,25 +75,32 @@ const copy = ({ currentTarget: button }) => {
   button.textContent = document.execCommand('copy') ? 'Copied' : 'Selected';
 };
 
-let toolFlags = '';
+let [bindFlag, accessFlags] = ['', ''];
 
 /** @type {(address: string, user: string) => void} Makes every command address this server, as this user. */
 export const aimCommands = (address, user) => {
-  toolFlags = [address && `-bind ${shellWord(address)}`, location.protocol === 'https:' && '-bind-tls',
-    user && `-user ${shellWord(user)}`].filter(Boolean).map((flag) => ` ${flag}`).join('');
+  bindFlag = address && ` -bind ${shellWord(address)}`;
+  accessFlags = (location.protocol === 'https:' ? ' -bind-tls' : '') + (user && ` -user ${shellWord(user)}`);
 };
 
-/** @type {(text: string) => HTMLElement} */
+/** @type {(text: string) => HTMLElement} On a line of its own. A command that names a server keeps it. */
 export const commandLine = (text) => {
-  const line = text.replace(/^influxd-ctl(?! -bind)/, (program) => program + toolFlags);
-  return h('span.command', {}, h('code', {}, line), h('button', { 'onclick': copy, 'aria-label': `Copy ${line}` }, 'Copy'));
+  const line = text.replace(/^influxd-ctl( -bind \S+)?(?= )/, (_, bind) => `influxd-ctl${bind || bindFlag}${accessFlags}`);
+  // Each word is an element, so that a narrow window does not break a flag at its hyphen.
+  const words = line.split(/ (?=\S)/).map((word, i) => [i > 0 && ' ', name(word)]);
+  return h('span.command', {}, h('code', {}, words), h('button', { 'onclick': copy, 'aria-label': `Copy ${line}` }, 'Copy'));
 };
 /** @type {(...words: (string | number)[]) => HTMLElement} */
 export const command = (...words) => commandLine(['influxd-ctl', ...words.map(shellWord)].join(' '));
 
-/** @type {(headings: string[], rows: Child[][], none: Child) => HTMLElement} A "#" aligns a column right. */
-export const table = (headings, rows, none) => {
-  if (rows.length === 0) return h('p.none', {}, none);
+/**
+ * A "#" before a heading aligns its column right. The heading `false` omits its column.
+ * @type {(columns: (string | false)[], cells: Child[][], none: Child) => HTMLElement}
+ */
+export const table = (columns, cells, none) => {
+  if (cells.length === 0) return h('p.none', {}, none);
+  const headings = columns.flatMap((heading) => heading || []);
+  const rows = cells.map((row) => row.filter((_, i) => columns[i]));
   /** @type {(tag: string, column: number) => string} */
   const cell = (tag, column) => (headings[column].startsWith('#') ? `${tag}.number` : tag);
   return h('div.scroll', { tabindex: 0 }, h('table.list', {},

@@ -9,26 +9,38 @@ import {
   badge, bytes, command, count, linkTo, linkWith, name, offsetOf, pager, place, plural, searchBox, section, state, table,
   utc, whyEmpty,
 } from './parts.js';
+import { useDataNodes } from './status.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {import('./overview.js').DataNode} DataNode */
+/** @typedef {import('./status.js').DataNode} DataNode */
 /** @typedef {{database: string, policy: string}} Policy */
-/** @typedef {{shards: number, 'under-replicated': number, unavailable: number, moving: number, bytes: number}} Cell */
+/** @typedef {Record<string, number>} Cell `shards`, `bytes`, and a count for each of FAULTS and ACTIVITIES. */
 /** @typedef {{first: string, last: string, start: string, end: string, groups: number, cells: Record<string, Cell>}} Column */
 /** @typedef {{id: number, tcpAddr: string, copy: string, bytes: number | null}} Owner */
-/** @typedef {{id: number, start: string, end: string, health: string, wanted: number, job: number, owners: Owner[]}} Shard */
+/**
+ * @typedef {{id: number, start: string, end: string, health: string, wanted: number, job: number, owners: Owner[],
+ *            activities: {id: number, tcpAddr: string, activity: string}[]}} Shard
+ */
 
 const SHARDS_PER_PAGE = 10;
 const CHIPS_MAX = 12;
 const COLUMNS_PER_LABEL = 6;
 const NO_CELL = { cell: '', to: '', node: '', offset: '' };
+/** A cell shows the first of each list that applies to one of its shards. */
+const FAULTS = [{ word: 'unavailable', look: 'bad', mark: '✕' }, { word: 'under-replicated', look: 'warn', mark: '▲' }];
+const ACTIVITIES = [
+  { word: 'receiving', look: 'receiving', mark: '↓' },
+  { word: 'sending', look: 'sending', mark: '↑' },
+  { word: 'removing', look: 'removing', mark: '−' },
+  { word: 'queued', look: 'queued', mark: '…' },
+];
 
 /** @type {(databases: import('./catalog.js').Database[], chosen: Policy) => HTMLElement} */
 const picker = (databases, chosen) => h('nav.chips', { 'aria-label': 'Retention policies' },
   databases.flatMap((database) => database.policies.map((policy) => h('a.chip', {
     'href': linkTo('shards', { database: database.name, policy: policy.name, search: place().query.search }),
     'aria-current': database.name === chosen.database && policy.name === chosen.policy && 'true',
-  }, name(database.name), h('span.muted', {}, ' / ', name(policy.name)), faults(policy)))).slice(0, CHIPS_MAX),
+  }, name(database.name), h('span.muted', {}, ' / ', name(policy.name)), faults([policy])))).slice(0, CHIPS_MAX),
   databases.flatMap((database) => database.policies).length > CHIPS_MAX && h('span.muted', {}, 'and more: search to find one'));
 
 /** @type {(event: KeyboardEvent & {target: HTMLElement}) => void} Arrow keys go to the next cell with shards. */
@@ -51,19 +63,16 @@ const moveFocus = (event) => {
 /** @type {(column: Column, position: number, row: {id: number, label: string}, isTabStop: boolean) => HTMLElement} */
 const cellLink = (column, position, row, isTabStop) => {
   const cell = column.cells[row.id];
-  const kinds = [
-    { number: cell.unavailable, word: 'unavailable', look: 'bad', mark: '✕' },
-    { number: cell['under-replicated'], word: 'under-replicated', look: 'warn', mark: '▲' },
-    { number: cell.moving, word: 'moving', look: 'busy', mark: '→' },
-  ].filter((kind) => kind.number > 0);
+  const kinds = [FAULTS, ACTIVITIES].map((list) => list.filter(({ word }) => cell[word] > 0));
+  const shown = kinds.flatMap((list) => list.slice(0, 1));
   const label = [`${row.label}, from ${utc(column.start)}: ${plural(cell.shards, 'shard')}`, bytes(cell.bytes),
-    ...kinds.map((kind) => `${count(kind.number)} ${kind.word}`)].join(', ');
+    ...kinds.flat().map(({ word }) => `${count(cell[word])} ${word}`)].join(', ');
   const { query } = place();
-  return h(`a.cell.${kinds.length > 0 ? kinds[0].look : 'ok'}${cell.moving > 0 ? '.moving' : ''}`, {
+  return h(`a.cell.${shown.length > 0 ? shown[0].look : 'ok'}`, {
     'href': linkWith({ cell: column.first, to: column.last, node: row.id, offset: '' }),
     'title': label, 'aria-label': label, 'tabindex': isTabStop ? 0 : -1, 'data-column': position,
     'aria-current': query.cell === column.first && query.node === String(row.id) && 'true',
-  }, kinds.length > 0 && kinds[0].mark);
+  }, shown.map(({ mark }) => mark).join(''));
 };
 
 /** @type {(columns: Column[], nodes: DataNode[]) => HTMLElement} */
@@ -78,27 +87,46 @@ const grid = (columns, nodes) => {
     h('thead', {}, h('tr', {}, h('th.corner', { scope: 'col' }, 'UTC'), labels)),
     h('tbody', {}, rows.map((row) => {
       const tabStop = columns.findIndex((column) => column.cells[row.id]);
-      return h(row.state === 'down' ? 'tr.down' : 'tr', {}, h('th', { scope: 'row' }, name(row.label), row.state !== 'up' && [' ', state(row.state)]),
+      return h(['down', 'refused'].includes(row.state) ? 'tr.down' : 'tr', {}, h('th', { scope: 'row' }, name(row.label), row.state !== 'up' && [' ', state(row.state)]),
         columns.map((column, i) => h('td', {}, column.cells[row.id] && cellLink(column, i, row, i === tabStop))));
     }))));
 };
 
 const legend = () => h('p.legend', {},
-  [['ok', '', 'healthy'], ['warn', '▲', 'under-replicated'], ['bad', '✕', 'unavailable'], ['busy.moving', '→', 'moving']]
-    .map(([look, mark, word]) => h('span', {}, h(`span.cell.${look}`, { 'aria-hidden': 'true' }, mark), word)),
-  h('span.muted', {}, 'Select a cell to see its shards. Arrow keys move between cells.'));
+  [{ word: 'healthy', look: 'ok', mark: '' }, ...FAULTS, ...ACTIVITIES]
+    .map(({ look, mark, word }) => h('span', {}, h(`span.cell.${look}`, { 'aria-hidden': 'true' }, mark), word)),
+  h('span.muted', {}, 'Select a cell to see its shards.'));
 
 /** @type {(shard: Shard, node: number, nodes: DataNode[]) => Child} What an operator would do next. */
 const nextStep = (shard, node, nodes) => {
   if (shard.job) return command('jobs', 'show', shard.job);
   if (shard.health === 'ownerless') return 'Start the node that holds its files; the leader then assigns it.';
+  if (nodes.some((each) => each.state === 'refused' && shard.owners.some(({ id }) => id === each.id))) {
+    return ['An owner runs, but is refused. The ', h('a', { href: linkTo('overview') }, 'overview'), ' gives the cause.'];
+  }
   if (shard.health === 'unavailable') return 'Start an owner, or check its log for this shard.';
-  if (shard.health === 'under-replicated') return command('heal');
+  if (shard.health === 'under-replicated') {
+    return [shard.owners.some(({ copy }) => copy === 'down') && 'Start the owner. If it is lost:', command('heal')];
+  }
   const source = shard.owners.find((owner) => owner.id === node);
   const [destination] = nodes.filter((each) => each.state === 'up' && !shard.owners.some(({ id }) => id === each.id))
     .sort((a, b) => a.bytes - b.bytes || a.shards - b.shards);
   return [h('div.muted', {}, 'None needed.', source && destination && ' To move it, for example:'),
     source && destination && command('move-shard', source.tcpAddr, destination.tcpAddr, shard.id)];
+};
+
+/** @type {(shard: Shard) => Child} The owners, and the other nodes that its job works on. */
+const copies = ({ owners, activities }) => {
+  /** @type {(id: number) => Child} */
+  const activityOf = (id) => ACTIVITIES.filter(({ word }) => activities.some((each) => each.id === id && each.activity === word))
+    .map(({ word, mark }) => [' ', badge(word === 'queued' ? 'idle' : 'busy', word, mark)]);
+  return [
+    owners.map((owner) => h('div.nowrap', {}, name(owner.tcpAddr),
+      h('span.muted', {}, ` ${owner.bytes === null ? 'not listed' : bytes(owner.bytes)} `),
+      owner.copy !== 'ok' && state(owner.copy), activityOf(owner.id))),
+    activities.filter(({ id }) => !owners.some((owner) => owner.id === id)).map(({ id, tcpAddr }) =>
+      h('div.nowrap', {}, name(tcpAddr), h('span.muted', {}, ' not an owner'), activityOf(id))),
+  ];
 };
 
 /** @type {(policy: Policy, nodes: DataNode[]) => HTMLElement} */
@@ -107,13 +135,12 @@ const cellShards = (policy, nodes) => {
   const source = use('shard-map/cell', { ...policy, first, last, node, offset: offsetOf() });
   return section('Selected shards', source, (/** @type {{total: number, shards: Shard[]}} */ { total, shards }) => [
     first !== last && h('p', {}, h('a', { href: linkWith({ first, last, ...NO_CELL }) }, 'Zoom in to this time range')),
-    table(['Shard', 'Time (UTC)', 'Health', 'Owners', 'Next step'], shards.map((shard) => [
+    table(['Shard', 'Time (UTC)', 'Health', 'Copies', 'Next step'], shards.map((shard) => [
       shard.id,
       [h('div.nowrap', {}, utc(shard.start)), h('div.muted.nowrap', {}, `to ${utc(shard.end)}`)],
       [h('div', {}, state(shard.health)), shard.job > 0 &&
         h('a', { href: linkTo('jobs', { id: shard.job }) }, badge('busy', `job ${shard.job}`))],
-      shard.owners.map((owner) => h('div.nowrap', {}, name(owner.tcpAddr), ' ', owner.copy !== 'ok' && state(owner.copy),
-        h('span.muted', {}, ` ${owner.bytes === null ? 'not listed' : bytes(owner.bytes)}`))),
+      copies(shard),
       nextStep(shard, Number(node), nodes),
     ]), 'This node has no shard in this time range now.'),
     pager(total, SHARDS_PER_PAGE),
@@ -123,8 +150,7 @@ const cellShards = (policy, nodes) => {
 /** @type {(policy: Policy) => Child} */
 const policyMap = (policy) => {
   const { first, last, cell } = place().query;
-  /** @type {DataNode[]} */
-  const nodes = (use('data-nodes').data || { nodes: [] }).nodes;
+  const nodes = useDataNodes().data || [];
   const source = use('shard-map', { ...policy, first, last, columns: innerWidth < 700 ? 12 : 36 });
   return [
     section('Shard map', source, (/** @type {{columns: Column[], groups: number, replication: number}} */ map) => [

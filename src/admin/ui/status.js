@@ -1,0 +1,80 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The cluster's status as the server states it: the verdict, its reasons, and the key figures.
+import { use } from './data.js';
+import { h } from './dom.js';
+import { badge, commandLine, count, linkTo, name, plural, span, state, toneOf } from './parts.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {{verdict: string, code: string, text: string, do: string, commands?: string[]}} Reason */
+/** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
+/** @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number, capacity?: number}} NodeStatus */
+/**
+ * @typedef {{total: number, healthy: number, under_replicated: number, unavailable: number, ownerless: number,
+ *            replicated: number, verified: number, incomplete: number, conflicting: number, verified_percent: number}} Shards
+ */
+/**
+ * @typedef {{verdict: string, reasons: Reason[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
+ *            shards: Shards, verification: string, survives: {servers: number, data_nodes: number},
+ *            last_backup?: {age_seconds: number}}} Status
+ */
+/** @typedef {NodeStatus & {tcpAddr: string, httpAddr: string, zone: string, 'last-contact': string | null}} DataNode */
+
+/** @type {() => import('./data.js').Source<Status>} The window's title shows the verdict, also in a hidden tab. */
+export const useStatus = () => use('cluster-status', { refresh: 'false' }, { whenHidden: true });
+
+/** @type {() => import('./data.js').Source<{reasons: Reason[]}>} Of this server alone, which needs no leader to state it. */
+export const useHealth = () => use('health', {}, { whenHidden: true });
+
+/** @type {() => import('./data.js').Source<DataNode[]>} This server's list, with the states of a current status. */
+export const useDataNodes = () => {
+  const [own, status] = [use('data-nodes'), useStatus()];
+  const stated = new Map((status.data ? status.data.data_nodes : []).map((node) => [node.id, node]));
+  /** @type {(node: DataNode) => DataNode} */
+  const merged = (node) => (status.error ? { ...stated.get(node.id), ...node } : { ...node, problem: '', ...stated.get(node.id) });
+  return { ...own, data: own.data && own.data.nodes.map(merged) };
+};
+
+/** @type {(text: string) => string} */
+export const sentence = (text) => (/^[a-z]+\b(?![-.:])/.test(text) ? text[0].toUpperCase() + text.slice(1) : text);
+
+/** @type {(reason: Reason) => HTMLElement} */
+export const reasonItem = (reason) => h(`li.reason.${toneOf(reason.verdict)}`, {},
+  h('p', {}, state(reason.verdict), ' ', h('strong', {}, name(sentence(reason.text))),
+    /^(shards|replicas)-/.test(reason.code) && [' ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')]),
+  h('p.advice', {}, name(sentence(reason.do))),
+  (reason.commands || []).map(commandLine));
+
+/** @type {(label: string, value: Child, ...details: Child[]) => HTMLElement} */
+const figure = (label, value, ...details) => h('div.figure', {}, h('dt', {}, label), h('dd.value', {}, value), h('dd', {}, details));
+
+/** @type {(tone: import('./parts.js').Tone, number: number, word: string) => Child} */
+const finding = (tone, number, word) => number > 0 && [badge(tone, `${count(number)} ${word}`), ' '];
+
+/** @type {(status: Status) => HTMLElement} */
+const verified = ({ shards, verification }) => {
+  const findings = [finding('warn', shards.incomplete, 'incomplete'), finding('warn', shards.conflicting, 'conflicting')];
+  if (verification === 'off') return figure('Replicas verified', 'off', findings, h('div', {}, '[shards] verify-interval is 0'));
+  if (shards.replicated === 0) return figure('Replicas verified', '–', 'No shard has several owners');
+  return figure('Replicas verified', `${shards.verified_percent}%`, findings,
+    h('div', {}, `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}`));
+};
+
+/** @type {(status: Status) => HTMLElement} */
+const figures = (status) => {
+  const { shards, survives, 'last_backup': backup } = status;
+  return h('dl.figures', {},
+    figure('Healthy shards', `${count(shards.healthy)} of ${count(shards.total)}`, finding('bad', shards.unavailable, 'unavailable'),
+      finding('bad', shards.ownerless, 'ownerless'), finding('warn', shards.under_replicated, 'under-replicated')),
+    verified(status),
+    figure('Survives the loss of', plural(survives.data_nodes, 'data node'), `and ${plural(survives.servers, 'meta server')}`),
+    figure('Last backup', backup ? `${span(backup.age_seconds)} ago` : 'none'));
+};
+
+/** @type {(status: Status) => Child} */
+export const statusReport = (status) => [
+  h('ul.reasons', {}, status.reasons.length > 0 ? status.reasons.map(reasonItem) :
+    h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem.'))),
+  figures(status),
+];
