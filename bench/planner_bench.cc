@@ -25,6 +25,8 @@ struct PlannerCase {
   std::size_t old_nodes;  ///< The others are empty.
   std::size_t zones;      ///< 0: no labels.
   std::size_t replica_n;  ///< Every shard starts with two replicas.
+  std::size_t policies = 1;
+  bool has_capacities = false;  ///< Of 4 and 8 TiB in turn.
 };
 
 /// Sizes from 1 MiB to 2 GiB, evenly spread over the powers of two. One shard in 20 is current.
@@ -34,6 +36,7 @@ placement::Layout PlannerLayout(const PlannerCase& shape) {
   for (std::size_t i = 0; i < kPlannedNodes; ++i) {
     layout.nodes.push_back({NodeId(i + 1), "data" + std::to_string(i) + ":8088",
                             shape.zones == 0 ? "" : std::to_string(i % shape.zones)});
+    if (shape.has_capacities) layout.nodes.back().capacity = (std::uint64_t{4} << 40U) << i % 2;
   }
   for (std::size_t i = 0; i < kPlannedShards; ++i) {
     const std::uint64_t least = std::uint64_t{1} << (20 + random.Below(11));
@@ -42,6 +45,7 @@ placement::Layout PlannerLayout(const PlannerCase& shape) {
     const std::size_t second = (first + 1 + random.Below(shape.old_nodes - 1)) % shape.old_nodes;
     layout.shards.push_back(
         {ShardId(i + 1), shape.replica_n, {{first, bytes}, {second, bytes}}, i % 20 != 0});
+    layout.shards.back().policy = i * shape.policies / kPlannedShards;
   }
   return layout;
 }
@@ -55,8 +59,10 @@ void MeasurePlan(const PlannerCase& shape, Report* report) {
   for (const placement::Usage& node : plan.after) mean += static_cast<double>(node.bytes);
   mean /= kPlannedNodes;
   double furthest = 0;
-  for (const placement::Usage& node : plan.after) {
-    furthest = std::max(furthest, std::abs(static_cast<double>(node.bytes) - mean));
+  for (std::size_t i = 0; i < kPlannedNodes; ++i) {
+    const double share = shape.has_capacities ? static_cast<double>(1 + i % 2) / 1.5 : 1;
+    furthest =
+        std::max(furthest, std::abs(static_cast<double>(plan.after[i].bytes) / share - mean));
   }
   const std::string name = shape.name;
   report->AtMost(name + ": planning", took.count(), 1000, "ms");
@@ -71,7 +77,9 @@ int RunPlannerBench(const RunOptions& /*options*/) {
   for (const PlannerCase& shape :
        {PlannerCase{"10 new nodes", 90, 0, 2}, PlannerCase{"50 new nodes", 50, 0, 2},
         PlannerCase{"50 new nodes, 4 new zones", 50, 4, 2},
-        PlannerCase{"a third replica, 4 new zones", 100, 4, 3}}) {
+        PlannerCase{"a third replica, 4 new zones", 100, 4, 3},
+        PlannerCase{"50 new nodes, 100 policies, 2 capacities", 50, 0, 2, 100, true},
+        PlannerCase{"10 new nodes, 5,000 policies", 90, 0, 2, 5000}}) {
     MeasurePlan(shape, &report);
   }
   return report.Finish();

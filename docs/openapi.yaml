@@ -896,7 +896,7 @@ paths:
   /rebalance:
     post:
       operationId: rebalance
-      summary: Evens out the bytes per node, and restores replication factors and zones. 409 while another one runs.
+      summary: Restores replication factors and zones, spreads each policy, and evens out bytes. 409 while another one runs.
       x-right: rebalance
       requestBody:
         content:
@@ -908,6 +908,8 @@ paths:
                   dry-run: *dry-run
                   request: {type: string, maxLength: 64, description: A repeat with the same value returns the first job.}
                   limit: {type: integer, default: 100, maximum: 10000, description: Of the listed moves and refusals.}
+                db: {type: string, description: Changes only the shards of this database.}
+                max-moves: {type: integer, minimum: 1, description: A warning counts the moves that this leaves out.}
       responses: &plan
         <<: *job-errors
         "200":
@@ -1098,6 +1100,32 @@ paths:
           description: The node's labels after the change.
           headers: *answered
           content: {application/json: {schema: {$ref: "#/components/schemas/NodeLabels"}}}
+  /clear-full:
+    post:
+      operationId: clearFull
+      summary: Lets jobs send copies to a data node again after its disk was full.
+      x-right: rebalance
+      requestBody:
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [node]
+              properties:
+                node: *data-node
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200":
+          description: The node is not marked as full, unless this was a dry run.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [node, dry-run, was-full]
+                properties: {node: {type: integer}, dry-run: {type: boolean}, was-full: {type: boolean}}
+                additionalProperties: false
   /live:
     get:
       operationId: live
@@ -1435,7 +1463,7 @@ components:
             properties:
               id: {type: integer}
               tcpAddr: {type: string}
-              state: {enum: [up, down, draining]}
+              state: {enum: [up, down, draining, full]}
               zone: {type: string}
               shards: {type: integer}
               bytes: {type: integer}

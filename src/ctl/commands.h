@@ -104,6 +104,7 @@ struct CommandFlags {
   std::string data_password_file;
   std::string node_id;
   std::string labels;
+  std::string max_moves;
   bool cancel = false;
   bool all = false;
   std::string since;

@@ -157,6 +157,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       {"add-data", {"a:1"}},
       {"add-meta", {"a:1"}},
       {"backup", {"-strategy", "only-meta", "/nowhere"}},
+      {"clear-full", {"a:1"}},
       {"copy-shard", {"a:1", "b:1", "1"}},
       {"drain", {"a:1"}},
       {"entropy", {"show"}},

@@ -83,7 +83,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
                              [this] { return census_.report(); }, [this] { census_.Hurry(); }}),
       shards_({env.store, rpc_, census_, files_, env.clock, stop_.get_token(),
-               std::min<Duration>(server::kCommandGrace, env.shards.move_grace)}),
+               std::min<Duration>(server::kCommandGrace, env.shards.move_grace),
+               env.shards.capacity_percent}),
       nodes_({env.store, env.member, rpc_, probe_, shards_, calls_, env.clock}),
       held_(
           [this, &store = env.store, &clock = env.clock] {

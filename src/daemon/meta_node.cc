@@ -153,8 +153,8 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       leases(store, config.meta.lease_duration, env.clock),
       data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
                                env.look_up, config.shards, env.random}),
-      shard_operations(
-          {store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock}),
+      shard_operations({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(),
+                        env.clock, config.shards.capacity_percent}),
       healer(config.shards.heal_after,
              {store, membership.member(), data_nodes.census(), shard_operations, env.clock}),
       observer(store, data_nodes.census(), env.pools.own, env.clock),

@@ -38,6 +38,8 @@ constexpr std::string_view kNoDatabase = "almanac/probe";
 constexpr std::string_view kShardNotFoundText = "shard not found";
 constexpr std::string_view kFailedToOpenText = "opening shard previously failed";
 constexpr std::string_view kTypeConflictText = "type conflict";
+constexpr std::string_view kNoSpaceText = "no space left on device";
+constexpr std::string_view kQuotaText = "disk quota exceeded";
 constexpr std::string_view kPartialWriteText = "partial write";
 
 Status Verdict(const std::optional<std::string>& error, const std::string& address) {
@@ -210,6 +212,9 @@ Status Client::Write(const std::string& address, const dn::WriteShardRequest& re
   const auto says = [&](std::string_view text) {
     return answer->message.find(text) != std::string::npos;
   };
+  if (says(kNoSpaceText) || says(kQuotaText)) {
+    return Fail(ErrorCode::kPrecondition, "data node " + address + ": " + answer->message);
+  }
   if (says(kFailedToOpenText)) {
     return Fail(ErrorCode::kInvalid,
                 "data node " + address +

@@ -68,6 +68,7 @@ class Client final : public DataNodeRpc {
   /// As RemoveShard, but it also succeeds if the node has no copy.
   [[nodiscard]] Status EnsureRemoved(const std::string& address, ShardId shard) const;
   /// An empty write, which creates the shard unless it exists. kRejected if it cannot be opened.
+  /// kPrecondition, here and in WriteShard(): the node's disk is full.
   [[nodiscard]] Status CreateShard(const std::string& address, const ShardPath& shard) const;
   /// Writes points from PointEncoder. It never creates the shard: a node without it drops the
   /// points and reports success. kInvalid: a field has another type there. kExhausted: the node

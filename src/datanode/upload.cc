@@ -22,6 +22,16 @@ constexpr std::chrono::hours kIndexingPatience{1};
 constexpr std::size_t kTarBlockBytes = 512;
 /// Each stream that is requested between the upload and its confirmation uses up one marker.
 constexpr int kMarkerCount = 8;
+/// More than a failed upload leaves free.
+constexpr std::size_t kSpaceProbeBytes = 1 << 20;
+/// How long a node may take to fail at writing them. It holds the shard's lock meanwhile.
+constexpr std::chrono::seconds kSpaceProbePatience{1};
+
+std::string UploadRequest(ShardId shard) {
+  std::string request(kUploadRequest);
+  for (int shift = 56; shift >= 0; shift -= 8) request += static_cast<char>(shard.value() >> shift);
+  return request;
+}
 
 std::string DirectoryHeader(const std::string& path) {
   constexpr std::size_t kChecksumAt = 148;
@@ -157,11 +167,8 @@ Status Transfer(const Client& client, const std::string& address, const ShardPat
   const std::stop_callback on_stop(client.stop(), request_end);
   const std::stop_callback on_cut(cut.get_token(), request_end);
 
-  std::string request(kUploadRequest);
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    request += static_cast<char>(shard.id.value() >> shift);
-  }
-  const auto connection = client.With(end.get_token()).Send(address, request + Markers(shard));
+  const auto connection =
+      client.With(end.get_token()).Send(address, UploadRequest(shard.id) + Markers(shard));
   if (!connection) return tl::unexpected(connection.error());
   TarUpload upload(**connection, shard, end.get_token());
   Status sent;
@@ -187,7 +194,32 @@ Status Transfer(const Client& client, const std::string& address, const ShardPat
   return tl::unexpected(closed.error());
 }
 
+/// Sends the start of a file that never ends, and so is never indexed. A node that can store those
+/// bytes waits for the rest; one that cannot closes the connection.
+bool RefusesBytes(const Client& client, const std::string& address, const ShardPath& shard) {
+  const std::string name = tsm::FormatFileName({999'999'999, 1, false});
+  const auto connection =
+      client.Send(address, UploadRequest(shard.id) +
+                               tsm::TarHeader(shard.Directory() + name, 2 * kSpaceProbeBytes));
+  if (!connection) return false;
+  std::array<char, 1> unused{};
+  const auto read =
+      (*connection)->Write(std::string(kSpaceProbeBytes, 'x'), kSpaceProbePatience).and_then([&] {
+        return (*connection)->ReadSome(unused, kSpaceProbePatience);
+      });
+  return read ? *read == 0 : read.error().code == ErrorCode::kUnavailable;
+}
+
 }  // namespace
+
+bool IsOutOfSpace(const Client& client, const std::string& address, const ShardPath& shard) {
+  const Status created = client.CreateShard(address, shard);
+  if (!created) return created.error().code == ErrorCode::kPrecondition;
+  if (!RefusesBytes(client, address, shard)) return false;
+  // A node also closes the connection if it stops, or if the shard is dropped or not open.
+  const auto listed = client.ListShards(address, kSilenceMax);
+  return listed && listed->contains(shard.id) && listed->at(shard.id).error.empty();
+}
 
 Status UploadShard(const Client& client, const std::string& address, const ShardPath& shard,
                    const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard) {

@@ -53,4 +53,9 @@ struct UploadGuard {
                                  const std::function<Status(UploadWriter&)>& send,
                                  const UploadGuard& guard = {});
 
+/// After kPrecondition, and before the copy is removed: whether the node failed for lack of space.
+/// False if that cannot be shown. Takes up to two seconds on a node that has space.
+[[nodiscard]] bool IsOutOfSpace(const Client& client, const std::string& address,
+                                const ShardPath& shard);
+
 }  // namespace almanac::datanode

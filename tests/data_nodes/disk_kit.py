@@ -69,6 +69,18 @@ def fill(node: data_node.DataNode) -> None:
             file.write(bytes(4096))
 
 
+def leave_free(node: data_node.DataNode, size: int) -> None:
+    """Fills the disk up to its last `size` bytes. The fake reads how much its shards may take."""
+    if scenario.REAL:
+        fill(node)
+        path = os.path.join(node.data_dir, "full")
+        os.truncate(path, os.path.getsize(path) - size)
+    else:
+        with open(os.path.join(node.data_dir, "size"), "w", encoding="ascii") as file:
+            file.write(str(sum(shard["size"] for shard in node.shards().values()) + size))
+
+
 def free(node: data_node.DataNode) -> None:
     """A log that has met the full disk stays broken until the node restarts."""
-    os.remove(os.path.join(node.data_dir, "full"))
+    for name in {"full", "size"} & set(os.listdir(node.data_dir)):
+        os.remove(os.path.join(node.data_dir, name))

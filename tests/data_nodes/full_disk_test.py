@@ -46,10 +46,14 @@ class FullDisks(job_kit.JobCase):
         destination = self.add(has_small_disk=True)
         disk_kit.fill(destination)
         (task,) = self.tasks(self.start_move(source, destination), GIVING_UP_SECONDS)
-        self.assertIn(task["result"], ("refused", "node-failed"))
-        self.assertIn(destination.tcp, task["detail"])
+        self.assertEqual(task["result"], "refused")
+        self.assertIn(f"clear-full {destination.tcp}", task["detail"])
         self.assertEqual((self.owners(), destination.shards()), ({source}, {}))
         self.assertEqual(numbers_on(source), list(range(1000)))
+        disk_kit.free(destination)
+        self.assertIn("clear-full", self.cluster.ctl("move-shard", source.tcp, destination.tcp, "1").stderr)
+        self.cluster.must("node-labels", "set", "-nodeid", destination.tcp, "-labels", '{"capacity":"40MiB"}')
+        self.assert_ends(self.start_move(source, destination))
 
     def test_a_full_node_is_drained_from_the_other_replica(self):
         full, other = self.begin(2, SWEEPING, small_disks=1)

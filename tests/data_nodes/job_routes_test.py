@@ -44,6 +44,9 @@ class JobRoutes(unittest.TestCase):
         for path, status, parameters in (
                 ("/rebalance", 400, {"dry_run": "yes"}), ("/rebalance", 400, {"limit": 10001}),
                 ("/rebalance", 400, {"request": "x" * 65}), ("/move-shard", 400, {}),
+                ("/rebalance", 400, {"db": "other"}), ("/rebalance", 400, {"db": ""}),
+                ("/rebalance", 400, {"max_moves": 0}), ("/rebalance", 400, {"max_moves": "-1"}),
+                ("/clear-full", 400, {}), ("/clear-full", 200, {"node": self.source.tcp}),
                 ("/move-shard", 400, {**move, "shard": 999}), ("/move-shard", 400, {**move, "dest": self.source.tcp}),
                 ("/move-shard", 409, {**move, "src": self.empty.tcp, "dest": self.source.tcp}),
                 ("/drain", 400, {"node": 999}), ("/heal", 400, {"node": ""}), ("/heal", 409, {"node": self.source.tcp}),

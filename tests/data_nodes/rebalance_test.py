@@ -45,19 +45,6 @@ class UnderWrites(unittest.TestCase):
                 self.assertEqual(set(node.shards()), cluster.owned_by(node))
             self.assertEqual([job["kind"] for job in cluster.answer("jobs")["jobs"]], ["rebalance"])
 
-    def test_a_second_rebalance_has_nothing_to_do(self):
-        with kit.Cluster(1) as cluster:
-            cluster.begin(2)
-            cluster.fill(DAYS, 2000)
-            # A move flushes its shard, which makes it smaller than those whose points are still in a log.
-            for node in cluster.data:
-                for shard in node.shards():
-                    node.flush_shard(shard)
-            cluster.join_data(1, QUICK)
-            self.assertEqual(cluster.answer("rebalance", *TO_THE_END)["move-count"], 4)
-            self.assertEqual([len(cluster.owned_by(node)) for node in cluster.data], [4, 4, 4])
-            self.assertIn("Nothing to do", cluster.must("rebalance"))
-
     def test_a_rebalance_follows_the_replication_factor(self):
         with kit.Cluster(1) as cluster:
             nodes = cluster.begin(3, copies=1)

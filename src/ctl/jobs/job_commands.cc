@@ -45,8 +45,26 @@ CommandResult RunMoveShard(JobClient& client, const CommandFlags& flags, const A
 
 CommandResult RunRebalance(JobClient& client, const CommandFlags& flags, const Arguments& words) {
   if (auto valid = Expect(words, {}); !valid) return valid;
-  return RunJobRequest(
-      client, flags, {.path = "/rebalance", .nothing_to_do = "Nothing to do: no move would help"});
+  JobRequest request{.path = "/rebalance", .nothing_to_do = "Nothing to do: no move would help"};
+  if (!flags.database.empty()) request.form.emplace_back("db", flags.database);
+  if (!flags.max_moves.empty()) {
+    if (ParseUnsigned(flags.max_moves).value_or(0) == 0) {
+      return JobUsageError("-max-moves must be a number above 0, not \"" + flags.max_moves + "\"");
+    }
+    request.form.emplace_back("max-moves", flags.max_moves);
+  }
+  return RunJobRequest(client, flags, request);
+}
+
+CommandResult RunClearFull(JobClient& client, const CommandFlags& flags, const Arguments& words) {
+  if (auto valid = Expect(words, {"tcpAddr"}); !valid) return valid;
+  JsonReply reply = client.Post("/clear-full", WithDryRun({{"node", words[0]}}, flags));
+  if (!reply) return tl::unexpected(reply.error());
+  client.invocation().SetAnswer(boost::json::serialize(*reply));
+  const char* effect = flags.dry_run ? " would take copies again" : " takes copies again";
+  PrintWrapped(words[0] + ((*reply)["was-full"] == true ? effect : " is not marked as full"),
+               client.invocation().out());
+  return {};
 }
 
 CommandResult RunHeal(JobClient& client, const CommandFlags& flags, const Arguments& words) {
@@ -329,6 +347,11 @@ FlagTable<CommandFlags> JobFlags(FlagTable<CommandFlags> own = {}) {
 
 std::vector<Command> JobCommands() {
   return {
+      {"clear-full",
+       "<tcpAddr>",
+       "send copies to a data node again after its disk was full",
+       {{"dry-run", "", "change nothing", &CommandFlags::dry_run}},
+       WithJobClient<RunClearFull>},
       {"copy-shard-status",
        "",
        "show the shard copies in progress",
@@ -356,7 +379,9 @@ std::vector<Command> JobCommands() {
                   &CommandFlags::labels},
                  {"nodeid", "id", "the data node's id or TCP address", &CommandFlags::node_id}}),
        WithJobClient<RunNodeLabels>},
-      {"rebalance", "", "even out the data nodes, and fix replica counts", JobFlags(),
+      {"rebalance", "", "even out the data nodes, and fix replica counts",
+       JobFlags({{"db", "name", "move only the shards of this database", &CommandFlags::database},
+                 {"max-moves", "count", "plan no more moves than this", &CommandFlags::max_moves}}),
        WithJobClient<RunRebalance>},
       {"strays", "[merge|delete <tcpAddr> [ID...]]",
        "list, merge or delete copies that no query reads", JobFlags(), WithJobClient<RunStrays>},

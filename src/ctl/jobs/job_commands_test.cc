@@ -96,6 +96,8 @@ TEST_F(CtlJobs, MistakenArgumentsSendNothing) {
        std::vector<std::vector<std::string>>{{"move-shard", "a:1", "b:1"},
                                              {"move-shard", "a:1", "b:1", "x"},
                                              {"rebalance", "now"},
+                                             {"rebalance", "-max-moves", "0"},
+                                             {"clear-full"},
                                              {"rebalance", "-wait", "-1s"},
                                              {"drain"},
                                              {"drain", "a:1", "-dryrun"},

@@ -107,7 +107,8 @@ void ShardListing::Fill(const std::map<ShardId, datanode::HeldShard>& listed,
     const Digest version =
         DigestBuilder().Add(held.size_bytes).Add(held.last_modified).Add(held.error).Finish();
     copies.push_back({shard, held.size_bytes, !held.error.empty(),
-                      before == nullptr ? now : before->seen_since, version.value});
+                      before == nullptr ? now : before->seen_since, version.value,
+                      held.state != "cold"});
     bytes += held.size_bytes;
   }
 }

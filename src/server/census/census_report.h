@@ -37,6 +37,7 @@ struct ListedCopy {
   bool has_error = false;     ///< The node lists the shard, but cannot read it.
   Instant seen_since;         ///< Every listing of this node has had the shard since then.
   std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
+  bool is_hot = false;        ///< It has unflushed points or uncompacted files, so it will shrink.
 };
 
 /// One response to ListShards. It omits shards that were never written or failed to open.

@@ -1,145 +1,257 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// Evens out the bytes per node: the fullest node gives the emptiest one its largest shard that
-// fits.
+//
+// Evens out the bytes per share: the fullest node gives the emptiest one a shard, or exchanges one
+// for a smaller shard of the same policy.
 #include <algorithm>
-#include <array>
+#include <cmath>
+#include <iterator>
 #include <optional>
-#include <set>
-#include <utility>
+#include <tuple>
 
-#include "server/placement/board.h"
+#include "server/placement/evening.h"
 
 namespace almanac::server::placement {
 namespace {
 
-/// Balancing starts when two nodes differ by more than 1/20 of the mean, and continues down to
-/// 1/40. The margin keeps a little growth or compaction from causing new moves.
-constexpr std::int64_t kStartDivisor = 20;
-constexpr std::int64_t kStopDivisor = 40;
-/// A move may take a node past the mean by 1/100 of it, which saves many small moves.
-constexpr std::int64_t kOvershootDivisor = 100;
-/// Shards below 1/100 of the mean shard size stay. Together they are at most 1% of the bytes.
-constexpr std::int64_t kTinyDivisor = 100;
+/// Balancing starts when two nodes differ by more than this part of the mean, and continues down to
+/// the second. The margin keeps a little growth or compaction from causing new moves.
+constexpr double kStartGap = 0.10;
+constexpr double kStopGap = 0.025;
+/// A move may take a node past the mean by this part of it, which saves many small moves.
+constexpr double kOvershoot = 0.01;
+/// Shards below this part of the mean shard size stay. Together they are at most 1 % of the bytes.
+constexpr double kTinyShard = 0.01;
+/// An exchange costs two moves, so the shards must differ by this part of the larger one.
+constexpr double kExchangeGainMin = 0.25;
+/// Bounds the search for an exchange: so many large shards, each with so many partners.
+constexpr int kExchangeTriesMax = 16;
 
 enum class Ages : std::uint8_t { kOver, kAll };
 
 class Balancer {
  public:
   Balancer(const std::vector<ShardIndex>& movable, Board* board)
-      : board_(*board), held_(board->layout().nodes.size()) {
-    std::int64_t bytes = 0;
-    std::int64_t replicas = 0;
-    for (NodeIndex node = 0; node < held_.size(); ++node) {
-      if (!board_.layout().nodes[node].takes_shards()) continue;
-      nodes_.push_back(node);
-      bytes += Load(node);
-      replicas += static_cast<std::int64_t>(board_.usage(node).shards);
+      : board_(*board), movable_(movable) {
+    double shares = 0;
+    for (const NodeIndex node : board_.active()) {
+      mean_ += static_cast<double>(board_.mass_on(node).most);
+      least_mean_ += static_cast<double>(board_.mass_on(node).least);
+      shares += board_.share(node);
     }
-    if (replicas == 0) return;
-    mean_ = bytes / static_cast<std::int64_t>(nodes_.size());
-    const std::int64_t tiny = std::max<std::int64_t>(bytes / replicas / kTinyDivisor, 0);
-    for (const ShardIndex shard : movable) {
-      if (board_.size(shard) <= tiny) continue;
-      for (const NodeIndex owner : board_.owners(shard)) {
-        Held(owner, shard).emplace(board_.size(shard), shard);
-      }
-    }
+    if (shares == 0) return;
+    mean_ = std::max(mean_ / shares, 0.0);
+    least_mean_ = std::max(least_mean_ / shares, 0.0);
   }
 
-  void Run(Ages ages) {
-    if (!Sweep(ages, mean_ / kStartDivisor)) return;
-    while (Sweep(ages, mean_ / kStopDivisor)) {
+  bool Run(Ages ages, double start_gap) {
+    if (!Sweep(ages, start_gap)) return false;
+    while (Sweep(ages, kStopGap)) {
     }
+    return true;
   }
 
  private:
-  using BySize = std::set<std::pair<std::int64_t, ShardIndex>>;
-
-  struct Search {
-    std::optional<ShardIndex> shard = {};
-    /// A shard would have fit, but that node owns it. Another node of the zone may take it.
-    bool has_met_owner = false;
+  struct Item {
+    double bytes = 0;
+    ShardIndex shard = 0;
+    std::size_t pool = 0;  ///< Exchanges within a pool change no count. Odd for current shards.
+  };
+  static std::tuple<double, ShardIndex> BySize(const Item& item) {
+    return {item.bytes, item.shard};
+  }
+  static std::tuple<std::size_t, double, ShardIndex> ByPool(const Item& item) {
+    return {item.pool, item.bytes, item.shard};
+  }
+  /// A node's movable replicas, in both orders.
+  struct Holding {
+    std::vector<Item> by_size;
+    std::vector<Item> by_pool;
+  };
+  struct Pair {
+    NodeIndex from;
+    NodeIndex to;
+    double ideal;  ///< The bytes to shift.
+    double most;   ///< Beyond this, a move narrows the gap by less than half.
+    bool takes_current = false;
   };
 
-  [[nodiscard]] std::int64_t Load(NodeIndex node) const { return board_.usage(node).bytes; }
-  [[nodiscard]] BySize& Held(NodeIndex node, ShardIndex shard) {
-    return held_[node][board_.layout().shards[shard].is_over ? 0 : 1];
+  /// Each trade lowers the sum of bytes * bytes / share.
+  bool Sweep(Ages ages, double gap) {
+    return SweepPairs(
+        board_, [&](NodeIndex node) { return board_.load(node); },
+        [&](NodeIndex node) { return board_.load(node) + mean_ * gap; },
+        [&](NodeIndex from, NodeIndex to) { return TradeOnce(from, to, ages); });
   }
 
-  /// Tries every pair of nodes that differ by more than `tolerance`, until it has no move. Returns
-  /// whether anything moved. Each move lowers the sum of the squared loads, so sweeps end.
-  bool Sweep(Ages ages, std::int64_t tolerance) {
-    const auto load = [this](NodeIndex node) { return Load(node); };
-    std::vector<NodeIndex> givers = nodes_;
-    std::vector<std::vector<NodeIndex>> takers(held_.size(), nodes_);
-    bool has_moved = false;
-    while (!givers.empty()) {
-      const NodeIndex from = *std::ranges::max_element(givers, {}, load);
-      std::vector<NodeIndex>& open = takers[from];
-      const NodeIndex to = open.empty() ? from : *std::ranges::min_element(open, {}, load);
-      if (Load(from) - Load(to) <= std::max<std::int64_t>(tolerance, 0)) {
-        std::erase(givers, from);
-        continue;
-      }
-      Search search;
-      Find(held_[from][0], from, to, &search);
-      if (!search.shard && ages == Ages::kAll) Find(held_[from][1], from, to, &search);
-      if (search.shard) {
-        Transfer(*search.shard, from, to);
-        has_moved = true;
-        continue;
-      }
-      // The other nodes of that zone are fuller, so the same search would fail for them.
-      std::erase_if(open, [&](NodeIndex node) {
-        return node == to || (!search.has_met_owner && board_.zone(node) == board_.zone(to));
-      });
+  void FillHoldings() {
+    held_.resize(board_.layout().nodes.size());
+    std::vector<Item> items;
+    items.reserve(movable_.size());
+    double total = 0;
+    for (const ShardIndex at : movable_) {
+      const Shard& shard = board_.layout().shards[at];
+      items.push_back({static_cast<double>(board_.mass(at).most), at,
+                       2 * shard.policy + (shard.is_over ? 0U : 1U)});
+      total += items.back().bytes;
     }
-    return has_moved;
+    tiny_ = items.empty() ? 0 : total / static_cast<double>(items.size()) * kTinyShard;
+    for (const Item& item : items) {
+      for (const NodeIndex owner : board_.owners(item.shard)) {
+        if (!board_.IsPinned(owner, item.shard)) held_[owner].by_size.push_back(item);
+      }
+    }
+    for (Holding& holding : held_) {
+      std::ranges::sort(holding.by_size, {}, [](const Item& item) { return BySize(item); });
+      holding.by_pool = holding.by_size;
+      std::ranges::stable_sort(holding.by_pool, {}, &Item::pool);
+    }
+  }
+
+  /// The bytes whose move would level two nodes that differ by `gap` per share.
+  [[nodiscard]] double Levelling(double gap, NodeIndex from, NodeIndex to) const {
+    return gap / (1 / board_.share(from) + 1 / board_.share(to));
+  }
+
+  [[nodiscard]] double LeastGap(NodeIndex from, NodeIndex to) const {
+    return static_cast<double>(board_.mass_on(from).least) / board_.share(from) -
+           static_cast<double>(board_.mass_on(to).least) / board_.share(to);
+  }
+
+  /// Whether shifting `least` bytes still helps once the write-ahead logs have been flushed.
+  [[nodiscard]] bool HelpsAfterFlush(const Pair& pair, std::int64_t least) const {
+    return least > 0 && static_cast<double>(least) <
+                            2 * Levelling(LeastGap(pair.from, pair.to), pair.from, pair.to);
+  }
+
+  Trade TradeOnce(NodeIndex from, NodeIndex to, Ages ages) {
+    if (LeastGap(from, to) <= least_mean_ * kStopGap) return Trade::kNone;
+    if (held_.empty()) FillHoldings();
+    if (std::ranges::none_of(held_[from].by_size, [&](const Item& item) {
+          return board_.KeepsZones(item.shard, from, to);
+        })) {
+      return Trade::kNoneInZone;
+    }
+    const double level = Levelling(board_.load(from) - board_.load(to), from, to);
+    const double room = std::min((board_.load(from) - mean_) * board_.share(from),
+                                 (mean_ - board_.load(to)) * board_.share(to));
+    Pair pair{from, to, room > 0 ? std::min(level, room + mean_ * kOvershoot) : level, level * 1.5};
+    if (MoveOne(pair) || ExchangeOne(pair)) return Trade::kMade;
+    pair.takes_current = true;
+    return ages == Ages::kAll && (MoveOne(pair) || ExchangeOne(pair)) ? Trade::kMade : Trade::kNone;
+  }
+
+  [[nodiscard]] bool IsCandidate(const Pair& pair, const Item& item) const {
+    return (item.pool % 2 == 1) == pair.takes_current && item.bytes > tiny_;
+  }
+
+  [[nodiscard]] bool CanGo(const Item& item, NodeIndex from, NodeIndex to) {
+    return board_.KeepsZones(item.shard, from, to) && board_.Admits(to, item.shard);
   }
 
   /// The largest shard that takes neither node past the mean; else the smallest that still narrows
   /// their gap by half.
-  void Find(const BySize& shards, NodeIndex from, NodeIndex to, Search* search) const {
-    const auto fits = [&](const BySize::value_type& entry) {
-      if (!board_.KeepsSpread(entry.second, from, to)) return false;
-      if (board_.Owns(to, entry.second)) {
-        search->has_met_owner = true;
+  bool MoveOne(const Pair& pair) {
+    const std::vector<Item>& items = held_[pair.from].by_size;
+    std::optional<std::size_t> uneven_pool;
+    const auto fits = [&](const Item& item) {
+      if (!IsCandidate(pair, item) || item.pool == uneven_pool) return false;
+      if (!board_.counts().KeepsEven(board_.layout().shards[item.shard], pair.from, pair.to)) {
+        uneven_pool = item.pool;
         return false;
       }
-      search->shard = entry.second;
-      return true;
+      return HelpsAfterFlush(pair, board_.mass(item.shard).least) &&
+             CanGo(item, pair.from, pair.to);
     };
-    const std::int64_t gap = Load(from) - Load(to);
-    const std::int64_t room = std::min(Load(from) - mean_, mean_ - Load(to));
-    const std::int64_t ideal =
-        room > 0 ? std::min(gap / 2, room + mean_ / kOvershootDivisor) : gap / 2;
-    const auto split = shards.lower_bound({ideal + 1, 0});
-    if (std::any_of(std::make_reverse_iterator(split), shards.rend(), fits)) return;
-    for (auto at = split; at != shards.end() && at->first <= gap / 4 * 3; ++at) {
-      if (fits(*at)) return;
-    }
+    const auto split = std::ranges::upper_bound(items, pair.ideal, {}, &Item::bytes);
+    const auto end = std::ranges::upper_bound(items, pair.most, {}, &Item::bytes);
+    const auto below = std::find_if(std::make_reverse_iterator(split), items.rend(), fits);
+    const auto found =
+        below != items.rend() ? std::prev(below.base()) : std::find_if(split, end, fits);
+    if (found == end) return false;
+    Transfer(*found, pair.from, pair.to, Motive::kBytes);
+    return true;
   }
 
-  void Transfer(ShardIndex shard, NodeIndex from, NodeIndex to) {
-    Held(to, shard).insert(Held(from, shard).extract({board_.size(shard), shard}));
-    board_.Remove(shard, from);
-    board_.Add(shard, to);
+  /// Makes the exchange that comes closest to the ideal.
+  bool ExchangeOne(const Pair& pair) {
+    const std::vector<Item>& items = held_[pair.from].by_size;
+    auto at = std::ranges::upper_bound(items, pair.most / kExchangeGainMin, {}, &Item::bytes);
+    const Item* best_large = nullptr;
+    const Item* best_small = nullptr;
+    const auto error = [&](const Item& large, const Item& small) {
+      return std::abs(large.bytes - small.bytes - pair.ideal);
+    };
+    for (int tries = 0; at != items.begin() && tries < kExchangeTriesMax;) {
+      const Item& large = *--at;
+      if (!IsCandidate(pair, large) || !CanGo(large, pair.from, pair.to)) continue;
+      ++tries;
+      const Item* small = FindPartner(pair, large);
+      if (small == nullptr) continue;
+      if (best_small == nullptr || error(large, *small) < error(*best_large, *best_small)) {
+        best_large = &large;
+        best_small = small;
+      }
+    }
+    if (best_small == nullptr) return false;
+    const Item returned = *best_small;
+    Transfer(*best_large, pair.from, pair.to, Motive::kBytes);
+    Transfer(returned, pair.to, pair.from, Motive::kExchange);
+    return true;
+  }
+
+  /// The taker's shard that makes the exchange for `large` closest to the ideal, or null.
+  [[nodiscard]] const Item* FindPartner(const Pair& pair, const Item& large) {
+    const std::vector<Item>& items = held_[pair.to].by_pool;
+    const auto is_in_range = [&](const Item& small) {
+      const double gain = large.bytes - small.bytes;
+      return small.pool == large.pool && gain >= large.bytes * kExchangeGainMin &&
+             gain <= pair.most;
+    };
+    const double wanted = large.bytes - std::max(pair.ideal, large.bytes * kExchangeGainMin);
+    auto above = std::ranges::upper_bound(items, ByPool({wanted, kNoNode, large.pool}), {},
+                                          [](const Item& item) { return ByPool(item); });
+    auto below = above;
+    for (int tries = 0; tries < kExchangeTriesMax; ++tries) {
+      const bool has_above = above != items.end() && is_in_range(*above);
+      const bool has_below = below != items.begin() && is_in_range(*std::prev(below));
+      if (!has_above && !has_below) break;
+      const bool goes_up =
+          has_above && (!has_below || above->bytes - wanted < wanted - std::prev(below)->bytes);
+      const Item& small = goes_up ? *above++ : *--below;
+      if (HelpsAfterFlush(pair, board_.mass(large.shard).least - board_.mass(small.shard).least) &&
+          CanGo(small, pair.to, pair.from)) {
+        return &small;
+      }
+    }
+    return nullptr;
+  }
+
+  void Transfer(Item item, NodeIndex from, NodeIndex to, Motive motive) {
+    const auto shift = [&](std::vector<Item>& source, std::vector<Item>& target, auto key) {
+      source.erase(std::ranges::lower_bound(source, key(item), {}, key));
+      target.insert(std::ranges::lower_bound(target, key(item), {}, key), item);
+    };
+    shift(held_[from].by_size, held_[to].by_size, BySize);
+    shift(held_[from].by_pool, held_[to].by_pool, ByPool);
+    board_.Transfer(item.shard, from, to, motive);
   }
 
   Board& board_;
-  std::vector<NodeIndex> nodes_;  ///< Those that take shards.
-  /// The movable replicas of each node: those whose time is over, and the others.
-  std::vector<std::array<BySize, 2>> held_;
-  std::int64_t mean_ = 0;
+  const std::vector<ShardIndex>& movable_;
+  std::vector<Holding> held_;  ///< By node. Filled for the first trade.
+  double mean_ = 0;            ///< Bytes per share.
+  double least_mean_ = 0;
+  double tiny_ = 0;
 };
 
 }  // namespace
 
-void Balance(const std::vector<ShardIndex>& movable, Board* board) {
+bool BalanceBytes(const std::vector<ShardIndex>& movable, bool is_under_way, Board* board) {
   Balancer balancer(movable, board);
-  balancer.Run(Ages::kOver);
-  balancer.Run(Ages::kAll);
+  const bool has_moved = balancer.Run(Ages::kOver, is_under_way ? kStopGap : kStartGap);
+  // Queries can lack the newest points of a shard that moves, so current ones need a wide gap.
+  return balancer.Run(Ages::kAll, kStartGap) || has_moved;
 }
 
 }  // namespace almanac::server::placement

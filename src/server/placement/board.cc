@@ -6,37 +6,59 @@
 #include <map>
 #include <string_view>
 #include <tuple>
-#include <utility>
-
-#include "base/text/quantities.h"
 
 namespace almanac::server::placement {
 namespace {
 
 /// Sizes come from data nodes. With this bound, the sum over millions of shards cannot overflow.
 constexpr std::uint64_t kShardBytesMax = std::uint64_t{1} << 41U;
+/// By default a node flushes a shard's cache at 25 MiB, which bounds its write-ahead log.
+constexpr std::int64_t kLogBytesMax = std::int64_t{64} << 20U;
+/// A flush is assumed to keep at least this fraction of the log's bytes.
+constexpr std::int64_t kFlushDivisor = 32;
 
-std::string BytesText(const Usage& usage) {
-  return FormatBytes(static_cast<std::uint64_t>(std::max<std::int64_t>(usage.bytes, 0)));
+template <typename Predicate>
+std::int64_t LargestReplica(const Shard& shard, const Predicate& counts) {
+  std::uint64_t largest = 0;
+  for (const Replica& replica : shard.owners) {
+    if (counts(replica)) largest = std::max(largest, replica.bytes.value_or(0));
+  }
+  return static_cast<std::int64_t>(std::min(largest, kShardBytesMax));
+}
+
+Mass MassOf(const Shard& shard, std::int64_t size) {
+  if (shard.is_expendable) return {};
+  // The other replicas will shrink to the size of one that is flushed and compacted.
+  const std::int64_t settled = LargestReplica(
+      shard, [](const Replica& replica) { return !replica.is_hot && !replica.is_incomplete; });
+  if (settled > 0) return {settled, settled};
+  const std::int64_t log = std::min(size, kLogBytesMax);
+  return {size, size - log + log / kFlushDivisor};
 }
 
 }  // namespace
 
 Board::Board(const Layout& layout)
-    : layout_(layout), owners_(layout.shards.size()), sizes_(layout.shards.size()) {
+    : layout_(layout),
+      owners_(layout.shards.size()),
+      sizes_(layout.shards.size()),
+      masses_(layout.shards.size()),
+      motives_(layout.shards.size(), Motive::kNone),
+      counts_(layout),
+      room_(layout) {
   std::map<std::string_view, std::size_t> named;
   for (const Node& node : layout.nodes) {
     const std::size_t own = zones_.size();
     zones_.push_back(node.zone.empty() ? own : named.emplace(node.zone, own).first->second);
     usage_.push_back({0, node.pending_bytes});
+    node_masses_.push_back({node.pending_bytes, node.pending_bytes});
   }
-  for (ShardIndex shard = 0; shard < layout.shards.size(); ++shard) {
-    const std::vector<Replica>& replicas = layout.shards[shard].owners;
-    std::uint64_t largest = 0;
-    for (const Replica& replica : replicas) largest = std::max(largest, replica.bytes.value_or(0));
-    sizes_[shard] = static_cast<std::int64_t>(std::min(largest, kShardBytesMax));
-    owners_[shard].reserve(replicas.size());
-    for (const Replica& replica : replicas) Add(shard, replica.node);
+  for (ShardIndex at = 0; at < layout.shards.size(); ++at) {
+    const Shard& shard = layout.shards[at];
+    sizes_[at] = LargestReplica(shard, [](const Replica&) { return true; });
+    masses_[at] = MassOf(shard, sizes_[at]);
+    owners_[at].reserve(shard.owners.size());
+    for (const Replica& replica : shard.owners) Add(at, replica.node);
   }
   initial_usage_ = usage_;
 }
@@ -45,10 +67,20 @@ bool Board::Owns(NodeIndex node, ShardIndex shard) const {
   return std::ranges::find(owners_[shard], node) != owners_[shard].end();
 }
 
+const Replica* Board::Original(NodeIndex node, ShardIndex shard) const {
+  const std::vector<Replica>& replicas = layout_.shards[shard].owners;
+  const auto found = std::ranges::find(replicas, node, &Replica::node);
+  return found == replicas.end() ? nullptr : &*found;
+}
+
 bool Board::Lacks(NodeIndex node, ShardIndex shard) const {
-  return std::ranges::any_of(layout_.shards[shard].owners, [node](const Replica& replica) {
-    return replica.node == node && !replica.bytes;
-  });
+  const Replica* replica = Original(node, shard);
+  return replica != nullptr && !replica->bytes;
+}
+
+bool Board::IsPinned(NodeIndex node, ShardIndex shard) const {
+  const Replica* replica = Original(node, shard);
+  return replica != nullptr && replica->is_pinned;
 }
 
 std::size_t Board::CountInZone(ShardIndex shard, NodeIndex node) const {
@@ -59,124 +91,77 @@ std::size_t Board::CountInZone(ShardIndex shard, NodeIndex node) const {
   return count;
 }
 
-bool Board::KeepsSpread(ShardIndex shard, NodeIndex from, NodeIndex to) const {
+bool Board::KeepsZones(ShardIndex shard, NodeIndex from, NodeIndex to) const {
   return zones_[from] == zones_[to] || CountInZone(shard, to) < CountInZone(shard, from);
 }
 
-NodeIndex Board::BestDestination(ShardIndex shard, NodeIndex leaving) const {
+bool Board::HasRoom(NodeIndex node, ShardIndex shard) const {
+  return room_.Has(node, sizes_[shard]) || Original(node, shard) != nullptr;
+}
+
+bool Board::Admits(NodeIndex node, ShardIndex shard) {
+  if (Owns(node, shard)) return false;
+  if (HasRoom(node, shard)) return true;
+  room_.NoteShortage(node);
+  return false;
+}
+
+NodeIndex Board::BestDestination(ShardIndex shard, NodeIndex leaving) {
   std::vector<std::size_t> staying(zones_.size());  // By zone.
   for (const NodeIndex owner : owners_[shard]) {
     if (owner != leaving && layout_.nodes[owner].takes_shards()) ++staying[zones_[owner]];
   }
+  const Shard& planned = layout_.shards[shard];
+  const int* counts = counts_.Of(planned.policy, planned.is_over ? Tier::kAll : Tier::kCurrent);
+  const auto rank = [&](NodeIndex node) {
+    // Empty shards change neither counts nor bytes, and would all go to one node.
+    return masses_[shard].most == 0
+               ? std::tuple(staying[zones_[node]], static_cast<double>(usage_[node].shards), 0.0)
+               : std::tuple(staying[zones_[node]], counts_.Vacancy(counts[node], node), load(node));
+  };
   NodeIndex best = kNoNode;
-  std::tuple<std::size_t, std::int64_t, std::size_t> best_rank;
-  for (NodeIndex node = 0; node < zones_.size(); ++node) {
-    // Empty shards add no bytes, and would all go to one node.
-    const std::int64_t bytes = sizes_[shard] == 0 ? 0 : usage_[node].bytes;
-    const auto rank = std::tuple(staying[zones_[node]], bytes, usage_[node].shards);
-    const bool is_better = best == kNoNode || rank < best_rank;
-    if (is_better && layout_.nodes[node].takes_shards() && !Owns(node, shard)) {
+  NodeIndex preferred = kNoNode;  // The best of those without room.
+  std::tuple<std::size_t, double, double> best_rank;
+  for (const NodeIndex node : active()) {
+    if (best != kNoNode && staying[zones_[node]] > std::get<0>(best_rank)) continue;
+    const auto own_rank = rank(node);
+    if ((best != kNoNode && own_rank >= best_rank) || Owns(node, shard)) continue;
+    if (HasRoom(node, shard)) {
       best = node;
-      best_rank = rank;
+      best_rank = own_rank;
+    } else if (preferred == kNoNode || own_rank < rank(preferred)) {
+      preferred = node;
     }
+  }
+  if (preferred != kNoNode && (best == kNoNode || rank(preferred) < best_rank)) {
+    room_.NoteShortage(preferred);
   }
   return best;
 }
 
+void Board::Count(ShardIndex shard, NodeIndex node, int sign) {
+  usage_[node].shards += static_cast<std::size_t>(sign);
+  usage_[node].bytes += sign * sizes_[shard];
+  node_masses_[node].most += sign * masses_[shard].most;
+  node_masses_[node].least += sign * masses_[shard].least;
+  if (masses_[shard].most > 0) counts_.Change(layout_.shards[shard], node, sign);
+  if (Original(node, shard) == nullptr) room_.Reserve(node, sign * sizes_[shard]);
+}
+
 void Board::Add(ShardIndex shard, NodeIndex node) {
   owners_[shard].push_back(node);
-  ++usage_[node].shards;
-  usage_[node].bytes += sizes_[shard];
+  Count(shard, node, 1);
 }
 
 void Board::Remove(ShardIndex shard, NodeIndex node) {
   std::erase(owners_[shard], node);
-  --usage_[node].shards;
-  usage_[node].bytes -= sizes_[shard];
+  Count(shard, node, -1);
 }
 
-void Board::WriteTo(Plan* plan) const {
-  for (const bool is_over : {true, false}) {
-    for (ShardIndex shard = 0; shard < owners_.size(); ++shard) {
-      if (layout_.shards[shard].is_over == is_over) AppendMoves(shard, &plan->moves);
-    }
-  }
-  std::ranges::stable_sort(plan->moves, {}, &Move::action);
-  plan->before = initial_usage_;
-  plan->after = usage_;
-}
-
-void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
-  const std::vector<Replica>& replicas = layout_.shards[shard].owners;
-  std::vector<NodeIndex> left;
-  for (const Replica& replica : replicas) {
-    if (!Owns(replica.node, shard)) left.push_back(replica.node);
-  }
-  const auto append = [&](Action action, NodeIndex source, NodeIndex to, NodeIndex replaced) {
-    Move move{action, layout_.shards[shard].id, source, to, replaced};
-    move.bytes = static_cast<std::uint64_t>(sizes_[shard]);
-    move.reason = Explain(shard, move);
-    moves->push_back(std::move(move));
-  };
-  for (const NodeIndex to : owners_[shard]) {
-    if (std::ranges::find(replicas, to, &Replica::node) != replicas.end()) continue;
-    if (left.empty()) {
-      append(Action::kCopy, BestSource(shard), to, kNoNode);
-      continue;
-    }
-    // Staying within a zone keeps the replicas spread between the moves too.
-    const auto paired = std::ranges::min_element(left, {}, [&](NodeIndex from) {
-      return std::pair(layout_.nodes[from].is_up, zones_[from] != zones_[to]);
-    });
-    if (layout_.nodes[*paired].is_up) {
-      append(Action::kMove, *paired, to, kNoNode);
-    } else {
-      append(Action::kReplace, BestSource(shard), to, *paired);
-    }
-    left.erase(paired);
-  }
-  for (const NodeIndex from : left) append(Action::kDrop, from, kNoNode, kNoNode);
-}
-
-NodeIndex Board::BestSource(ShardIndex shard) const {
-  const auto rank = [this](const Replica& replica) {
-    return std::pair(layout_.nodes[replica.node].is_up, replica.bytes);
-  };
-  return std::ranges::max_element(layout_.shards[shard].owners, {}, rank)->node;
-}
-
-std::string Board::Explain(ShardIndex shard, const Move& move) const {
-  std::string reason = ExplainDeparture(shard, move);
-  if (move.destination != kNoNode && CountInZone(shard, move.destination) > 1) {
-    reason += "; zone " + layout_.nodes[move.destination].zone +
-              " holds several replicas, because no other zone can take one";
-  }
-  if (layout_.nodes[move.source].is_up && Lacks(move.source, shard)) {
-    reason += "; " + layout_.nodes[move.source].address +
-              " does not list the shard, which was never written or failed to open";
-  }
-  return reason;
-}
-
-std::string Board::ExplainDeparture(ShardIndex shard, const Move& move) const {
-  const Shard& planned = layout_.shards[shard];
-  const Node& source = layout_.nodes[move.source];
-  if (move.action == Action::kReplace) return layout_.nodes[move.replaced].address + " is down";
-  if (move.action != Action::kCopy && !source.takes_shards()) {
-    return source.address + (source.is_up ? " is draining" : " is down");
-  }
-  if (move.action != Action::kMove) {
-    return "it has " + FormatCount(planned.owners.size(), "replica") + ", and its policy wants " +
-           std::to_string(planned.replica_n);
-  }
-  const auto neighbors = std::ranges::count_if(planned.owners, [&](const Replica& replica) {
-    return zones_[replica.node] == zones_[move.source];
-  });
-  if (static_cast<std::size_t>(neighbors) > CountInZone(shard, move.destination)) {
-    return std::to_string(neighbors) + " replicas share zone " + source.zone;
-  }
-  return "evens out bytes: the source holds " + BytesText(initial_usage_[move.source]) +
-         ", the destination " + BytesText(initial_usage_[move.destination]);
+void Board::Transfer(ShardIndex shard, NodeIndex from, NodeIndex to, Motive motive) {
+  Remove(shard, from);
+  Add(shard, to);
+  motives_[shard] = motive;
 }
 
 }  // namespace almanac::server::placement

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "model/observations.h"
 #include "model/placement.h"
 
 namespace almanac::server::placement {
@@ -35,6 +36,10 @@ std::optional<std::uint64_t> CapacityOf(const model::Cluster& cluster, NodeId no
     if (label.key == kCapacityLabel) return ParseCapacity(label.value);
   }
   return std::nullopt;
+}
+
+bool IsMarkedFull(const model::Cluster& cluster, NodeId node) {
+  return model::ObservationsOf(cluster).Has(node, model::NodeCondition::kFull);
 }
 
 std::string CapacityWarning(const std::string& address, std::string_view value) {

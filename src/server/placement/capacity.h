@@ -23,6 +23,9 @@ inline constexpr std::string_view kCapacityLabel = "capacity";
 /// Nothing without the label, or if its value is no size.
 [[nodiscard]] std::optional<std::uint64_t> CapacityOf(const model::Cluster& cluster, NodeId node);
 
+/// Whether the node has had no space for a copy, and no operator has cleared that mark.
+[[nodiscard]] bool IsMarkedFull(const model::Cluster& cluster, NodeId node);
+
 /// Empty if `value` is a size.
 [[nodiscard]] std::string CapacityWarning(const std::string& address, std::string_view value);
 

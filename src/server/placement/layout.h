@@ -28,6 +28,10 @@ struct Node {
   bool is_up = true;
   bool is_draining = false;
   std::int64_t pending_bytes = 0;  ///< What unfinished jobs will add or remove.
+  bool is_full = false;            ///< It has had no space for a copy, and gets no more.
+  std::optional<std::uint64_t> capacity = {};  ///< As the operator declared it; above 0.
+  std::uint64_t listed_bytes = 0;    ///< Of all its copies, also those outside the layout.
+  std::uint64_t arriving_bytes = 0;  ///< What unfinished jobs will add.
 
   [[nodiscard]] bool takes_shards() const { return is_up && !is_draining; }
 };
@@ -37,6 +41,8 @@ struct Replica {
   /// Nothing: the node does not list the shard, which was never written or failed to open.
   std::optional<std::uint64_t> bytes = {};
   bool is_incomplete = false;  ///< It lacks values that another replica has.
+  bool is_hot = false;         ///< `bytes` may include a write-ahead log and uncompacted files.
+  bool is_pinned = false;      ///< A recent rebalance has placed it, so only a rule moves it again.
 };
 
 struct Shard {
@@ -44,15 +50,18 @@ struct Shard {
   std::size_t replica_n = 1;
   std::vector<Replica> owners;        ///< No node twice.
   bool is_over = false;               ///< Its time has passed, so only late points reach it.
-  bool is_expendable = false;         ///< Losing its last replica is no refusal (`_internal`).
+  bool is_expendable = false;         ///< `_internal`: not balanced, and its loss is no refusal.
   std::uint64_t job = 0;              ///< An unfinished job that works on it; 0: none.
   NodeIndex job_waits_for = kNoNode;  ///< A node that is down, and without which `job` cannot end.
   bool is_uncompared = false;         ///< `heal` could not compare its replicas in time.
+  bool is_excluded = false;           ///< A rebalance counts it, but does not change it.
+  std::size_t policy = 0;             ///< Numbers the retention policies, without large gaps.
 };
 
 struct Layout {
   std::vector<Node> nodes;
   std::vector<Shard> shards;
+  std::uint64_t capacity_percent = 100;  ///< How far a plan may fill a node.
 };
 
 /// In the order of urgency, which is also the order of one shard's moves.

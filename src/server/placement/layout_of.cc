@@ -11,6 +11,7 @@
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
+#include "server/placement/capacity.h"
 
 namespace almanac::server::placement {
 namespace {
@@ -28,7 +29,12 @@ class LayoutBuilder {
       layout_.nodes.push_back({node.id, node.tcp_address, std::string(marks.ZoneOf(node.id)),
                                report == nullptr || report->state != DataNodeState::kDown,
                                marks.MarksOf(node.id).is_draining});
+      Node& added = layout_.nodes.back();
+      added.is_full = IsMarkedFull(cluster, node.id);
+      added.capacity = CapacityOf(cluster, node.id);
+      added.listed_bytes = report == nullptr ? 0 : report->bytes();
     }
+    layout_.capacity_percent = scope.capacity_percent;
     for (const auto& job : model::JobsOf(cluster).jobs) {
       std::vector<NodeIndex> awaited;
       for (NodeIndex at = 0; at < layout_.nodes.size(); ++at) {
@@ -37,6 +43,7 @@ class LayoutBuilder {
       }
       job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
         AddPending(task);
+        if (job->id != scope.ignored_job) AddArriving(task);
         AddStall(cluster, task, awaited);
         return false;
       });
@@ -53,12 +60,18 @@ class LayoutBuilder {
       Shard planned{shard.id, std::max<std::size_t>(policy.replica_n, 1), ReplicasOf(shard)};
       planned.is_over = group.effective_end() <= now_.unix_nanos;
       planned.is_expendable = database.name == kMonitorDatabaseName;
+      planned.is_excluded = !scope_.database.empty() && database.name != scope_.database;
+      planned.policy = policy_;
       const auto busy = busy_.find(shard.id);
       if (busy != busy_.end() && busy->second != scope_.ignored_job) {
         SetJob(busy->second, &planned);
       }
       layout_.shards.push_back(std::move(planned));
     }
+  }
+
+  void EndPolicy() {
+    if (!layout_.shards.empty() && layout_.shards.back().policy == policy_) ++policy_;
   }
 
   [[nodiscard]] Layout Finish() && { return std::move(layout_); }
@@ -74,6 +87,12 @@ class LayoutBuilder {
     if (task.step < model::TaskStep::kAdmit) add(task.destination, 1);
     const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
     if (leaves && task.step < model::TaskStep::kRetire) add(task.source, -1);
+  }
+
+  void AddArriving(const model::ShardTask& task) {
+    const auto at = positions_.find(task.destination);
+    if (at == positions_.end() || task.step >= model::TaskStep::kAdmit) return;
+    layout_.nodes[at->second].arriving_bytes += task.bytes;
   }
 
   /// A task needs the owners and its destination. Only a deletion needs every node, for its handoff
@@ -115,6 +134,7 @@ class LayoutBuilder {
         continue;
       }
       replicas.push_back({at->second, BytesOn(reports_[at->second], shard.id)});
+      replicas.back().is_hot = IsHotOn(reports_[at->second], shard.id);
     }
     return replicas;
   }
@@ -129,6 +149,12 @@ class LayoutBuilder {
     return std::nullopt;
   }
 
+  [[nodiscard]] static bool IsHotOn(const DataNodeReport* node, ShardId shard) {
+    const ListedCopy* copy =
+        node == nullptr || node->listing == nullptr ? nullptr : node->listing->Find(shard);
+    return copy != nullptr && copy->is_hot;
+  }
+
   const WallTime now_;
   const LayoutScope scope_;
   const std::map<ShardId, model::JobId> busy_;
@@ -136,6 +162,7 @@ class LayoutBuilder {
   std::set<ShardId> joined_;  ///< An unfinished task has made a running node their owner.
   std::map<NodeId, NodeIndex> positions_;
   std::vector<const DataNodeReport*> reports_;  ///< By NodeIndex; null for a node just added.
+  std::size_t policy_ = 0;                      ///< The number of the policy that is being added.
   Layout layout_;
 };
 
@@ -149,6 +176,7 @@ Layout LayoutOf(const model::Cluster& cluster, const CensusReport& census, WallT
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
         builder.AddGroup(database, policy, *group);
       });
+      builder.EndPolicy();
     });
   });
   return std::move(builder).Finish();

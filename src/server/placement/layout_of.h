@@ -6,7 +6,9 @@
 // Layer: server/placement. Pure.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <string>
 
 #include "base/clock.h"
 #include "model/cluster.h"
@@ -22,6 +24,8 @@ struct LayoutScope {
   /// Nor does a shard whose job waits for a node that is down, unless cancelling would disown a
   /// running node.
   bool ignores_stalled_jobs = false;
+  std::uint64_t capacity_percent = 100;
+  std::string database = {};  ///< The shards of all others are excluded. Empty: none is.
 };
 
 /// Omits shards that are deleted or expired at `now`, and owners that are no data nodes.

@@ -5,20 +5,30 @@
 //
 // Layer: server/placement. Pure and deterministic. A pass over all shards: for worker threads.
 //
-// A shard counts on each owner with the size of its largest replica. Replicas go only to nodes that
-// are up and not draining, to the zone with the fewest replicas of the shard, and within that to
-// the node with the fewest bytes. A shard on which a job works is never changed.
+// Replicas go only to nodes that are up, not draining, and have room (room.h): to the zone with the
+// fewest replicas of the shard, and within that to the node with the fewest replicas of its policy,
+// and then the fewest bytes. A shard on which a job works is never changed.
 #pragma once
 
+#include <cstddef>
+#include <limits>
 #include <span>
 
 #include "server/placement/layout.h"
 
 namespace almanac::server::placement {
 
+struct RebalanceOptions {
+  std::size_t moves_max = std::numeric_limits<std::size_t>::max();
+  /// The same rebalance has just completed, so uneven bytes may only be sizes that have yet to
+  /// settle. They cause a warning instead of moves.
+  bool is_repeat = false;
+};
+
 /// Empties draining nodes, brings each shard to its replication factor, spreads replicas over the
-/// zones, and evens out the bytes per node. The resulting layout gives an empty plan.
-[[nodiscard]] Plan PlanRebalance(const Layout& layout);
+/// zones and each policy over the nodes, and evens out the bytes. The resulting layout gives an
+/// empty plan, with `is_repeat` whatever its sizes, unless a node was short of room.
+[[nodiscard]] Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options = {});
 
 /// Takes every replica off `node`, which must be draining in `layout`.
 [[nodiscard]] Plan PlanDrain(const Layout& layout, NodeIndex node);
@@ -36,5 +46,8 @@ namespace almanac::server::placement {
 
 /// A repair of each shard that has several owners.
 [[nodiscard]] Plan PlanRepair(const Layout& layout);
+
+/// The same moves, for a job that writes nothing and so needs no room.
+[[nodiscard]] Plan PlanComparison(const Layout& layout);
 
 }  // namespace almanac::server::placement

@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/planted.h"
 #include "model/lookups.h"
+#include "model/observation_commands.h"
+#include "server/placement/capacity.h"
 #include "server/shards/removal_window.h"
 
 namespace almanac::server {
@@ -129,6 +131,13 @@ std::optional<ShardObservation> ShardIo::DownNode(const Request& request, bool a
   return std::nullopt;
 }
 
+void ShardIo::MarkFull(NodeId node, const std::string& cause) {
+  if (placement::IsMarkedFull(*env_.store.cluster(), node)) return;
+  // If this fails, as it does during an upgrade, the limit on unaccepted uploads still applies.
+  static_cast<void>(
+      env_.store.Execute(model::NoteNode{node, model::NodeCondition::kFull, true, cause}));
+}
+
 ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
                                 const std::string& reason) {
   using enum copies::Outcome;
@@ -154,6 +163,9 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
     case kDestinationUnflushed:
       return DownNode(request, true)
           .value_or(Observed(OperationVerdict::kFailed, unflushed(*request.target)));
+    case kNoSpace:
+      MarkFull(request.target->id, reason);
+      return Observed(OperationVerdict::kFailed, reason);
     case kNotAccepted:
     case kRetry:
     case kStopped:
@@ -188,7 +200,8 @@ ShardObservation ShardIo::Upload(const Request& request) {
     return seen;
   }
   if (request.stop.stop_requested() || probes_.KnownDown(target.id)) return seen;
-  if (report.outcome == copies::Outcome::kNotAccepted) {
+  if (report.outcome == copies::Outcome::kNotAccepted ||
+      report.outcome == copies::Outcome::kNoSpace) {
     const std::lock_guard lock(mutex_);
     ++unaccepted_[key];
   }

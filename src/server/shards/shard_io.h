@@ -54,6 +54,8 @@ class ShardIo {
   [[nodiscard]] ShardObservation Fence(const TaskInCluster& at);
   /// The failure that one of the two nodes causes, if it is down. `asks`: even if that is new.
   [[nodiscard]] std::optional<ShardObservation> DownNode(const Request& request, bool asks);
+  /// Stops the copies to that node in every job, and under every later leader.
+  void MarkFull(NodeId node, const std::string& cause);
   [[nodiscard]] ShardObservation Judge(const Request& request, copies::Outcome outcome,
                                        const std::string& reason);
 

@@ -3,6 +3,7 @@
 //
 // Jobs end, and lose nothing, on nodes that are dead, frozen or full.
 #include "model/lookups.h"
+#include "server/placement/capacity.h"
 #include "server/shards/job_test_kit.h"
 #include "server/shards/removal_window.h"
 
@@ -133,11 +134,55 @@ TEST(SickNodes, AJobStopsSendingToANodeThatAcceptsNothing) {
     model::StartJob job;
     for (int i = 0; i < 10; ++i)
       job.tasks.push_back({world.AddShard({kA}, 3), TaskKind::kMove, kA, kB});
-    world.node(kB).is_full = true;
+    world.node(kB).rejects_uploads = true;
     EXPECT_EQ(ResultOf(world, JobId(world.Commit(job).value)), TaskResult::kNodeFailed);
     EXPECT_EQ(world.uploads, 3U);
     EXPECT_TRUE(world.node(kB).copies.empty());
+    EXPECT_FALSE(placement::IsMarkedFull(world.cluster(), kB));
   });
+}
+
+TEST(SickNodes, TheFirstLackOfSpaceStopsEveryJobUntilTheMarkIsCleared) {
+  InWorld([](World& world) {
+    std::vector<ShardId> shards(5);
+    for (ShardId& shard : shards) shard = world.AddShard({kA}, 3);
+    world.node(kB).is_full = true;
+    std::vector<JobId> jobs(shards.size());
+    for (std::size_t i = 0; i < jobs.size(); ++i) jobs[i] = StartMove(world, shards[i]);
+    for (const JobId id : jobs) {
+      EXPECT_EQ(ResultOf(world, id), TaskResult::kRefused);
+      EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("clear-full"));
+    }
+    EXPECT_TRUE(world.node(kB).copies.empty());
+    world.node(kB).is_full = false;
+    EXPECT_EQ(ResultOf(world, StartMove(world, shards[0])), TaskResult::kRefused);
+    EXPECT_EQ(world.uploads, 1U);
+    world.Commit(model::NoteNode{kB, model::NodeCondition::kFull, false});
+    EXPECT_EQ(ResultOf(world, StartMove(world, shards[0])), TaskResult::kDone);
+  });
+}
+
+TEST(SickNodes, ARepairReadsAFullNodeButDoesNotWriteToIt) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    world.node(kB).copies[shard].points = {999};
+    world.Commit(model::NoteNode{kB, model::NodeCondition::kFull, true});
+    EXPECT_EQ(ResultOf(world, StartTask(world, {shard, TaskKind::kRepair})), TaskResult::kRefused);
+    EXPECT_TRUE(world.node(kA).copies[shard].points.contains(999));
+    EXPECT_EQ(world.node(kB).copies[shard].points.size(), 1U);
+  });
+}
+
+TEST(SickNodes, ACopyStopsAtTheConfiguredPartOfTheCapacity) {
+  for (const auto& [held, result] :
+       {std::pair(84U, TaskResult::kDone), std::pair(85U, TaskResult::kRefused)}) {
+    InWorld([held = held, result = result](World& world) {
+      world.AddShard({kB}, held);
+      world.Commit(model::SetNodeLabels{kB, {{"capacity", "100"}}, {}});
+      const model::ShardTask task{world.AddShard({kA}, 1), TaskKind::kMove, kA, kB, NodeId(), 1};
+      EXPECT_EQ(ResultOf(world, StartTask(world, task)), result) << held;
+    });
+  }
 }
 
 TEST(SickNodes, ADeclaredCapacityMustHoldTheShardTwice) {

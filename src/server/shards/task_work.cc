@@ -93,7 +93,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
 
 std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
                                        const std::stop_token& stop) {
-  TaskAction action = NextAction(at, run.memory, config_.move_grace);
+  TaskAction action = NextAction(at, run.memory, config_.move_grace, config_.capacity_percent);
   if (const auto* operation = std::get_if<ShardOperation>(&action)) {
     return Perform(at, run, *operation, stop);
   }

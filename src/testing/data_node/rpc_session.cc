@@ -46,6 +46,9 @@ std::optional<dn::RecordType> KnownType(char byte) {
   return std::nullopt;
 }
 
+/// An upload of up to this size arrives whole, also on a full disk.
+constexpr std::size_t kBufferedUploadBytes = 32 << 10;
+
 std::int64_t LengthIn(std::string_view bytes) {
   std::uint64_t length = 0;
   for (const char byte : bytes) length = length << 8 | static_cast<std::uint8_t>(byte);
@@ -72,7 +75,11 @@ void RpcSession::Advance() {
 
 bool RpcSession::Step() {
   if (upload_) {
-    if (IsWholeTar(buffer_)) EndUpload();
+    // A real node hangs up within a file, as soon as it cannot store it.
+    const bool is_cut = buffer_.size() > kBufferedUploadBytes &&
+                        !node_.store().TakesUpload(*upload_, buffer_.size());
+    if (is_cut) buffer_.resize(kBufferedUploadBytes + 1);
+    if (is_cut || IsWholeTar(buffer_)) EndUpload();
     return false;
   }
   if (buffer_.empty()) return false;

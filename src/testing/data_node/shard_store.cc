@@ -124,6 +124,18 @@ void ShardStore::BeginUpload(ShardId id, Done done) {
   });
 }
 
+bool ShardStore::TakesUpload(ShardId id, std::size_t bytes) {
+  if (overflowed_ != ShardId() || IsFile(files_, JoinPath(settings_.data_directory, "full"))) {
+    return false;
+  }
+  const auto size = ParseUnsigned(ContentOf(files_, JoinPath(settings_.data_directory, "size")));
+  if (!size) return true;
+  std::uint64_t needed = bytes;
+  for (const auto& entry : shards_) needed += entry.second.Size();
+  if (needed > *size) overflowed_ = id;
+  return needed <= *size;
+}
+
 Status ShardStore::EndUpload(ShardId id, std::string_view tar) {
   const auto shard = shards_.find(id);
   Status restored = shard == shards_.end() ? Status() : shard->second.Restore(tar);
@@ -143,6 +155,7 @@ void ShardStore::Remove(ShardId id, Done done) {
 void ShardStore::RemoveNow(ShardId id, const Done& done) {
   const auto removed = shards_.extract(id);
   if (removed.empty()) return done({});
+  if (overflowed_ == id) overflowed_ = ShardId();
   const std::string database = removed.mapped().place().database;
   std::set<std::string> doomed = removed.mapped().index().series();
   RemoveFilesIn(files_, DirectoryOf(removed.mapped().place()));

@@ -49,6 +49,10 @@ class ShardStore {
   void Create(const ShardPlace& place, Done done);
   /// Locks the shard until EndUpload(); kNotFound if the node has none.
   void BeginUpload(ShardId id, Done done);
+  /// Whether the disk has space for an upload of that size. The file `size` in the data directory
+  /// limits the bytes of all shards. An upload that does not fit fills the disk until its shard is
+  /// removed.
+  [[nodiscard]] bool TakesUpload(ShardId id, std::size_t bytes);
   [[nodiscard]] Status EndUpload(ShardId id, std::string_view tar);
   /// Takes time for each series that no other shard of the database has. Shards that begin to use
   /// such a series meanwhile lose it from their index.
@@ -72,6 +76,7 @@ class ShardStore {
   std::map<ShardId, StoredShard> shards_;
   std::map<ShardId, Instant> uploads_;  ///< When each began.
   bool is_locked_ = false;
+  ShardId overflowed_;  ///< The remains of its upload fill the disk.
   std::vector<std::pair<std::function<bool()>, Task>> waiting_;
 };
 

@@ -105,7 +105,7 @@ struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
       : census({store, announcements, nodes,
                 [this](const std::string& address) { return nodes.Ping(address); }, clock}),
-        moves({store, nodes, census, nodes, clock, {}, Duration::zero(), Duration::zero()}) {}
+        moves({store, nodes, census, nodes, clock, {}, Duration::zero(), 100, Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.
   PlayedDataNodes nodes;

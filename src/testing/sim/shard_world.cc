@@ -327,7 +327,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   Pause(100);
   if (!source->is_up || !target->is_up) return {kRetry, "connection reset"};
   report.has_created = !target->copies.contains(shard);
-  if (!Store(*target, shard, lacking)) return {kRetry, "no space left on device"};
+  if (!Store(*target, shard, lacking)) return {kNoSpace, "no space left on device"};
   report.written = lacking.size();
   return report;
 }
@@ -351,7 +351,8 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   most_copies_into_one_node = std::max(most_copies_into_one_node, ++target->incoming_copies);
   Wait(upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
   --target->incoming_copies;
-  if (target->is_full) return {kNotAccepted, "the node did not take the files in"};
+  if (target->is_full) return {kNoSpace, "no space left on device"};
+  if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in"};
   const bool is_whole = source->is_up && target->is_up && !stop.stop_requested();
   if (!is_whole) std::erase_if(files.points, [](auto point) { return point % 2 == 1; });
   target->copies[shard] = {.points = files.points, .version = ++last_number_};

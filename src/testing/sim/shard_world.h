@@ -38,6 +38,7 @@ struct SimDataNode {
   bool is_up = true;
   bool is_frozen = false;  ///< While it is not up, calls time out instead of failing.
   bool is_full = false;
+  bool rejects_uploads = false;  ///< For another reason.
   bool hides_queues = false;
   unsigned incoming_copies = 0;
   std::optional<Instant> returned_at;              ///< From a crash.

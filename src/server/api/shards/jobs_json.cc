@@ -124,7 +124,7 @@ boost::json::array UsageJson(const PlannedJob& planned) {
   boost::json::array out;
   for (std::size_t i = 0; i < planned.nodes.size(); ++i) {
     const placement::Node& node = planned.nodes[i];
-    const char* state_if_up = node.is_draining ? "draining" : "up";
+    const char* state_if_up = node.is_draining ? "draining" : node.is_full ? "full" : "up";
     out.push_back(boost::json::object{
         {"id", node.id.value()},
         {"tcpAddr", node.address},

@@ -1,13 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Routes that decide where shards go: /move-shard, /rebalance, /drain, /heal, /entropy/compare,
-// /entropy/repair, /node-labels.
+// /entropy/repair, /node-labels, /clear-full.
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "base/numbers.h"
 #include "http/json.h"
+#include "model/events/event.h"
+#include "model/lookups.h"
+#include "model/observation_commands.h"
 #include "model/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
@@ -60,6 +63,18 @@ boost::json::object LabelsAfter(const model::Cluster& cluster, const model::SetN
   return out;
 }
 
+/// Clears the mark of a full disk, if the node has it, and then responds with `body`.
+void UnmarkFull(const CallPtr& call, NodeId node, const std::string& body) {
+  store::Store& store = call->context().store;
+  if (!placement::IsMarkedFull(*store.view()->cluster, node)) return call->Json(body);
+  store.ExecuteOwn(model::NoteNode{node, model::NodeCondition::kFull, false}, call->origin(),
+                   [call, body](const Result<store::Executed>& done) {
+                     if (!done) return FailJobRequest(call, done.error());
+                     if (!done->outcome.ok()) return call->Fail(409, done->outcome.error);
+                     call->Json(body);
+                   });
+}
+
 }  // namespace
 
 void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order) {
@@ -90,7 +105,27 @@ void MoveShard(const CallPtr& call) {
 
 void Rebalance(const CallPtr& call) {
   JobParameters parameters(call);
-  SubmitOrder(call, &parameters, {model::JobKind::kRebalance});
+  ShardOrder order{model::JobKind::kRebalance};
+  order.database = call->Parameter("db");
+  if (parameters.Has("db") &&
+      model::FindDatabase(*call->context().store.view()->cluster, order.database) == nullptr) {
+    parameters.Reject("database \"" + model::EventText(order.database) + "\" does not exist");
+  }
+  if (parameters.Has("max-moves")) order.moves_max = parameters.Number("max-moves");
+  if (order.moves_max == 0U) parameters.Reject("'max-moves' must be at least 1");
+  SubmitOrder(call, &parameters, std::move(order));
+}
+
+void ClearFull(const CallPtr& call) {
+  JobParameters parameters(call);
+  const NodeId node = parameters.Node("node");
+  const bool is_dry_run = parameters.Flag("dry-run");
+  if (!parameters.Accept()) return;
+  const bool was_full = placement::IsMarkedFull(*call->context().store.view()->cluster, node);
+  const std::string body = boost::json::serialize(
+      boost::json::object{{"node", node.value()}, {"dry-run", is_dry_run}, {"was-full", was_full}});
+  if (is_dry_run) return call->Json(body);
+  UnmarkFull(call, node, body);
 }
 
 void Drain(const CallPtr& call) {
@@ -164,11 +199,17 @@ void ChangeNodeLabels(const CallPtr& call) {
   }
   const std::string body = boost::json::serialize(reply);
   if (is_dry_run) return call->Json(body);
-  store.ExecuteOwn(*change, call->origin(), [call, body](const Result<store::Executed>& done) {
+  // With a declared capacity, plans know when to stop.
+  const bool declares = std::ranges::any_of(change->set, [](const model::NodeLabel& label) {
+    return label.key == placement::kCapacityLabel && placement::ParseCapacity(label.value);
+  });
+  const auto on_changed = [call, body, node, declares](const Result<store::Executed>& done) {
     if (!done) return FailJobRequest(call, done.error());
     if (!done->outcome.ok()) return call->Fail(409, done->outcome.error);
-    call->Json(body);
-  });
+    if (!declares) return call->Json(body);
+    OnDataWorker(call, [call, node, body] { UnmarkFull(call, node, body); });
+  };
+  store.ExecuteOwn(*change, call->origin(), on_changed);
 }
 
 }  // namespace almanac::server::routes

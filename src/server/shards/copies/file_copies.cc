@@ -211,6 +211,13 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
   if (step) step = CreateUpcoming(operation.client, pair, options.upcoming);
   if (step) step = relay.Run();
   if (step) return {Outcome::kDone, "", relay.bytes()};
+  if (step.error().outcome == Outcome::kNotAccepted &&
+      datanode::IsOutOfSpace(operation.client, pair.destination, operation.path())) {
+    return {Outcome::kNoSpace,
+            "data node " + pair.destination + " has no space for shard " +
+                std::to_string(pair.shard.id.value()),
+            relay.bytes()};
+  }
   const std::lock_guard lock(mutex_);
   if (step.error().outcome == Outcome::kRetry) created_.erase(pair.destination);
   return {step.error().outcome, step.error().reason, relay.bytes()};

@@ -435,6 +435,8 @@ TEST_F(FileCopiesTest, RejectedWritesHaveTheirOwnOutcomes) {
   EXPECT_EQ(Merge({.missing_max = 5}).outcome, Outcome::kNeedsUpload);
   d_.write_error = "partial write: field type conflict";
   EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
+  d_.write_error = "engine: error writing WAL entry: write _00001.wal: no space left on device";
+  EXPECT_EQ(Merge({}).outcome, Outcome::kNoSpace);
   d_.write_error = "engine: cache-max-memory-size exceeded";
   EXPECT_EQ(Merge({}).outcome, Outcome::kRetry);
 }
@@ -442,7 +444,10 @@ TEST_F(FileCopiesTest, RejectedWritesHaveTheirOwnOutcomes) {
 TEST_F(FileCopiesTest, AnUploadThatIsNotReopenedFails) {
   Fill(s_, Integers("m#!~#v", 0, 5));
   d_.is_full = true;
-  EXPECT_EQ(Upload().outcome, Outcome::kNotAccepted);
+  EXPECT_EQ(Upload().outcome, Outcome::kNotAccepted) << "it can still store bytes";
+  d_.copy = nullptr;
+  d_.has_space = false;
+  EXPECT_EQ(Upload().outcome, Outcome::kNoSpace);
 }
 
 TEST_F(FileCopiesTest, AnUploadIsCutWhenItStallsTheNodesWrites) {

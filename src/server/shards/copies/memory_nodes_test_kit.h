@@ -128,6 +128,7 @@ struct MemoryCopy {
 struct MemoryNode {
   std::unique_ptr<MemoryCopy> copy;
   bool is_full = false;       ///< It cannot flush, and does not reopen an uploaded shard.
+  bool has_space = true;      ///< Otherwise it hangs up on an upload that is unfinished.
   bool is_locked = false;     ///< Requests that need the lock of writes time out.
   bool knows_fields = false;  ///< Its response to every MapType request.
   std::string write_error{};
@@ -169,6 +170,10 @@ class MemoryNodes final : public datanode::Dialer {
         const std::lock_guard lock(nodes_.mutex_);
         if (node_.is_locked && request_.starts_with("\x02\x07")) {
           return Fail(ErrorCode::kTimeout, "timed out");
+        }
+        if (request_.starts_with("\x03\x07") && !request_.ends_with(tsm::TarEndMark())) {
+          if (node_.has_space) return Fail(ErrorCode::kTimeout, "timed out");
+          return std::size_t{0};
         }
         response_ = Respond(node_, std::exchange(request_, {}));
       }

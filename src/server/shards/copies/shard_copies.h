@@ -54,8 +54,9 @@ enum class Outcome : std::uint8_t {
   kNeedsUpload,
   /// Upload: the source has tombstones, which an upload would drop.
   kTombstones,
-  /// Upload: the destination received the files, but did not take them in, as on a full disk.
+  /// Upload: the destination received the files, but did not take them in, for an unknown reason.
   kNotAccepted,
+  kNoSpace,  ///< The destination's disk is full.
   /// A node was unreachable or stalled, a stream was cut, or an upload was cut to let the
   /// destination's writes continue. Repeating is safe.
   kRetry,
@@ -112,7 +113,6 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
-  std::string destination_http{};  ///< For /debug/vars.
 };
 
 struct UploadReport {

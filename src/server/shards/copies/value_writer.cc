@@ -20,6 +20,7 @@ tl::unexpected<Failure> WriteFailure(const Error& error) {
   if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
   if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
   if (error.code == ErrorCode::kExhausted) outcome = Outcome::kNeedsUpload;
+  if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNoSpace;
   return tl::unexpected(Failure{outcome, error.message});
 }
 

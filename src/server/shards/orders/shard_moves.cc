@@ -90,7 +90,8 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     if (!report) return tl::unexpected(report.error());
     // The rules of a move: the reference's way to move a shard begins with this copy.
     const placement::Layout layout =
-        placement::LayoutOf(*view->cluster, **report, env_.clock.WallNow(), {shard});
+        placement::LayoutOf(*view->cluster, **report, env_.clock.WallNow(),
+                            {.only_shard = shard, .capacity_percent = env_.capacity_percent});
     const placement::Plan checked =
         placement::PlanMove(layout, shard, placement::IndexOf(layout, plan.source),
                             placement::IndexOf(layout, plan.destination));

@@ -49,6 +49,7 @@ struct ShardMovesEnvironment {
   const Clock& clock;
   std::stop_token stop;
   Duration grace = kCommandGrace;
+  std::uint64_t capacity_percent = 100;
   /// How long remove-data waits for hinted handoff before it refuses.
   Duration handoff_patience = std::chrono::seconds(10);
 };

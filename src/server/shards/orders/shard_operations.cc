@@ -10,10 +10,12 @@
 #include "base/log.h"
 #include "base/os/await.h"
 #include "base/text/quantities.h"
+#include "model/events/event.h"
 #include "server/census/census.h"
 #include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
+#include "server/placement/recent_rebalances.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/orders/stray_tasks.h"
 #include "server/shards/verify/verifier.h"
@@ -29,6 +31,7 @@ constexpr std::size_t kQueuedOrdersMax = 16;
 /// How long a heal may take to cancel the tasks in its way. It leaves out the shards that remain.
 constexpr std::chrono::seconds kTakeoverPatience{15};
 constexpr std::chrono::milliseconds kTakeoverPollInterval{100};
+constexpr std::size_t kDescribedNameBytesMax = 200;
 
 const model::ShardJob* FindRequested(const model::Cluster& cluster, const ShardOrder& order) {
   if (order.request_id.empty()) return nullptr;
@@ -50,7 +53,12 @@ std::string DescriptionOf(const ShardOrder& order) {
     add("of " + FormatCount(order.compared.size(), "shard"));
   } else if (order.nodes.size() == 1) {
     add("of node " + std::to_string(order.nodes.front().value()));
+  } else if (!order.database.empty()) {
+    // A job cuts a long description, and repeated requests are compared with it.
+    const std::string name = model::EventText(order.database);
+    add(name.size() <= kDescribedNameBytesMax ? "of database " + name : "of one database");
   }
+  if (order.moves_max) add("(at most " + FormatCount(*order.moves_max, "move") + ")");
   return text;
 }
 
@@ -65,7 +73,26 @@ Status CheckNoRebalance(const model::Cluster& cluster) {
   return {};
 }
 
-Result<placement::Plan> PlanOrder(const ShardOrder& order, placement::Layout* layout) {
+/// Whether `job` has done all that `order` asks for: it had the same scope, and was not cut.
+bool HasFulfilled(const model::ShardJob& job, const ShardOrder& order, std::size_t moves_max) {
+  return job.state == model::JobState::kDone && job.progress().cancelled == 0 &&
+         job.tasks.size() < moves_max && job.description == DescriptionOf(order);
+}
+
+placement::Plan PlanRebalanceOrder(const ShardOrder& order, const model::Cluster& cluster,
+                                   WallTime now, placement::Layout* layout) {
+  const auto recent = placement::RecentRebalances(cluster, now);
+  placement::PinPlacedReplicas(recent, layout);
+  placement::RebalanceOptions options;
+  if (order.moves_max) options.moves_max = *order.moves_max;
+  options.is_repeat = std::ranges::any_of(recent, [&](const model::ShardJob* job) {
+    return HasFulfilled(*job, order, std::min(options.moves_max, model::kTasksPerJobMax));
+  });
+  return placement::PlanRebalance(*layout, options);
+}
+
+Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster& cluster,
+                                  WallTime now, placement::Layout* layout) {
   std::vector<placement::NodeIndex> nodes;
   for (const NodeId id : order.nodes) {
     nodes.push_back(placement::IndexOf(*layout, id));
@@ -78,7 +105,7 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, placement::Layout* la
                   layout->nodes[nodes.back()].address + " is up; to move its shards, run `drain`");
     }
   }
-  if (order.kind == JobKind::kRebalance) return placement::PlanRebalance(*layout);
+  if (order.kind == JobKind::kRebalance) return PlanRebalanceOrder(order, cluster, now, layout);
   if (order.kind == JobKind::kHeal) {
     return nodes.empty() ? placement::PlanHeal(*layout) : placement::PlanHeal(*layout, nodes);
   }
@@ -93,7 +120,8 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, placement::Layout* la
     return Fail(ErrorCode::kPrecondition,
                 "shard " + std::to_string(order.shard->value()) + " has expired or was deleted");
   }
-  placement::Plan plan = placement::PlanRepair(*layout);
+  placement::Plan plan = order.kind == JobKind::kCompare ? placement::PlanComparison(*layout)
+                                                         : placement::PlanRepair(*layout);
   const auto is_left_out = [&order](const auto& item) {
     return !order.compared.empty() && !order.compared.contains(item.shard);
   };
@@ -269,13 +297,15 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   const auto census = env_.census.Refresh();
   if (!census) return tl::unexpected(census.error());
   auto cluster = env_.store.view()->cluster;
-  placement::Layout layout = placement::LayoutOf(
-      *cluster, **census, env_.clock.WallNow(),
-      {order.shard, earlier == nullptr ? model::JobId() : earlier->id, ignores_stalled_jobs});
+  const WallTime now = env_.clock.WallNow();
+  placement::Layout layout =
+      placement::LayoutOf(*cluster, **census, now,
+                          {order.shard, earlier == nullptr ? model::JobId() : earlier->id,
+                           ignores_stalled_jobs, env_.capacity_percent, order.database});
   if (order.kind == JobKind::kHeal && order.nodes.empty() && earlier == nullptr) {
     env_.verifier.MarkFlaws(*cluster, **census, &layout);
   }
-  auto plan = order.strays ? placement::Plan() : PlanOrder(order, &layout);
+  auto plan = order.strays ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
   if (!plan) return tl::unexpected(plan.error());
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -42,6 +43,8 @@ struct ShardOrder {
   std::set<ShardId> compared = {};  ///< Restricts kCompare; unknown shards are left out.
   /// If set, kRepair merges and kRemove deletes these stray copies on `nodes[0]`; none means all.
   std::optional<std::vector<ShardId>> strays = {};
+  std::string database = {};                  ///< Restricts kRebalance; empty: all.
+  std::optional<std::size_t> moves_max = {};  ///< Restricts kRebalance.
 };
 
 struct PlannedJob {
@@ -64,6 +67,7 @@ struct ShardOperationsEnvironment {
   JobDriver& driver;
   Verifier& verifier;
   const Clock& clock;
+  std::uint64_t capacity_percent;
 };
 
 /// Thread-safe. Plans on one thread of its own, so each plan sees the job of the one before.

@@ -7,6 +7,7 @@
 #include "base/text/quantities.h"
 #include "model/copy_records.h"
 #include "server/placement/capacity.h"
+#include "server/placement/room.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
@@ -104,13 +105,13 @@ bool StepReplay::DropEarlierAttempt() {
 
 bool StepReplay::Fits(std::uint64_t node_bytes) {
   const auto capacity = placement::CapacityOf(cluster_, task_.destination);
-  // A compaction needs the shard's size a second time.
-  const std::uint64_t needed = 2 * task_.bytes;
-  if (!capacity || node_bytes + needed <= *capacity) return true;
-  GiveUp(TaskResult::kRefused, Address(task_.destination) + " holds " + FormatBytes(node_bytes) +
-                                   " of its capacity of " + FormatBytes(*capacity) +
-                                   ", and the shard needs " + FormatBytes(needed) +
-                                   "; free space there, or choose another node");
+  if (!capacity ||
+      placement::FitsCapacity(*capacity, capacity_percent_, node_bytes, task_.bytes, task_.bytes)) {
+    return true;
+  }
+  GiveUp(TaskResult::kRefused,
+         placement::NoCapacityText(Address(task_.destination), *capacity, capacity_percent_,
+                                   node_bytes, task_.bytes));
   return false;
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/placement/capacity.h"
+#include "server/placement/room.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
@@ -24,23 +26,29 @@ void StepReplay::MergeOwners() {
   std::uint64_t missing = 0;
   std::uint64_t differing = 0;
   bool is_any_listed = owners.size() < 2;
+  NodeId starved;  // Lacks values, and has no space for them.
   for (const NodeId to : owners) {
+    const bool writes = repairs && !placement::IsMarkedFull(cluster_, to);
     // Refills go by rising id, so that each owner gets at most one.
     const Purpose purpose =
-        may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
+        writes && may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
     for (const NodeId from : owners) {
       if (from == to) continue;
       const ShardObservation* pass =
-          Ask({Kind::kMerge, from, to, repairs ? Mode::kAddMissing : Mode::kCompare, purpose},
+          Ask({Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare, purpose},
               {Verdict::kUnlisted, Verdict::kNeedsUpload});
       if (pass == nullptr) return;
       if (pass->verdict == Verdict::kNeedsUpload) {
         return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
       }
       is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
+      if (repairs && !writes && pass->merge.missing > 0) starved = to;
       missing += pass->merge.missing;
       differing = std::max(differing, pass->merge.differing);
     }
+  }
+  if (starved != NodeId()) {
+    return GiveUp(TaskResult::kRefused, placement::FullText(Address(starved)));
   }
   if (repairs && missing > 0 && memory_.rounds < kRepairRoundsMax) {
     action_ = TaskRetry{};

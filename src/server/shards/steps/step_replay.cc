@@ -9,6 +9,8 @@
 
 #include "model/copy_records.h"
 #include "server/census/census_report.h"
+#include "server/placement/capacity.h"
+#include "server/placement/room.h"
 
 namespace almanac::server {
 namespace {
@@ -28,8 +30,9 @@ Duration NodePatience(Duration move_grace) {
   return std::max<Duration>(LongGrace(move_grace), kNodePatienceMin);
 }
 
-TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duration move_grace) {
-  return StepReplay(at, memory, move_grace).Run();
+TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
+                      std::uint64_t capacity_percent) {
+  return StepReplay(at, memory, move_grace, capacity_percent).Run();
 }
 
 const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id) {
@@ -38,13 +41,15 @@ const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id) {
   return found == nodes.end() ? nullptr : &*found;
 }
 
-StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace)
+StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
+                       std::uint64_t capacity_percent)
     : cluster_(at.cluster),
       job_(at.job),
       position_(at.position),
       task_(at.task()),
       memory_(memory),
       move_grace_(move_grace),
+      capacity_percent_(capacity_percent),
       shard_(model::FindShard(cluster_, task_.shard)) {
   if (!IsShardLive()) return;
   for (const model::ShardOwner& owner : *shard_.owners) {
@@ -107,6 +112,8 @@ bool StepReplay::FindObstacle() {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " does not own the shard");
   } else if (fills && Owns(task_.destination)) {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " already owns the shard");
+  } else if (fills && placement::IsMarkedFull(cluster_, task_.destination)) {
+    GiveUp(TaskResult::kRefused, placement::FullText(Address(task_.destination)));
   } else if (IsAdmitted() && !Owns(task_.destination)) {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " no longer owns the shard");
   } else if (IsRetiring() && Owns(task_.source)) {

@@ -20,7 +20,8 @@ namespace almanac::server {
 
 class StepReplay {
  public:
-  StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace);
+  StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
+             std::uint64_t capacity_percent);
   [[nodiscard]] TaskAction Run() &&;
 
  private:
@@ -137,6 +138,7 @@ class StepReplay {
   const model::ShardTask& task_;
   const StepMemory& memory_;
   const Duration move_grace_;
+  const std::uint64_t capacity_percent_;
   const model::ShardView shard_;
   Nodes owners_;          ///< Those that are data nodes; empty if the shard is gone.
   std::size_t next_ = 0;  ///< The first observation that the replay has not used.
