@@ -66,12 +66,14 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
 
 TEST_F(ListQueuesTest, FindsTheQueuesOfEachCopy) {
   const HandoffQueues queues = List();
+  EXPECT_EQ(queues.state, State::kListed);
+  EXPECT_EQ(queues.queues, (std::set{std::pair(NodeId(5), ShardId(9))}));
 }
 
 TEST_F(ListQueuesTest, NeverTakesAnotherOrAnIncompleteDocumentForNoQueues) {
   for (std::size_t length = 0; length < kDebugVars.size() - 1; ++length) {
     body_ = kDebugVars.substr(0, length);
-    ASSERT_NE(List().state, HandoffQueues::State::kListed) << body_;
+    ASSERT_NE(List().state, State::kListed) << body_;
   }
   body_ = "{\n}\n";
   EXPECT_EQ(List().state, State::kHidden);
