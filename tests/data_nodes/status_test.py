@@ -74,9 +74,9 @@ class Status(unittest.TestCase):
                 server.headers = access_kit.bearer()
                 server.start()
                 # Nothing makes the server ask the nodes here.
-                pc.wait_for("the server has heard of both", lambda: all(
-                    (node["state"], node["bytes"] > 0) == ("refused", True)
-                    for node in server.get_json("/data-nodes")["nodes"]), 30, 0.2)
+                pc.wait_for("the server has heard of both", lambda: [
+                    (node["state"], node["bytes"] > 0)
+                    for node in server.get_json("/data-nodes")["nodes"]] == [("refused", True)] * 2, 30, 0.2)
                 self.assertEqual(codes(server.get_json("/health")), {"token-refused"})
                 found = status(cluster)
             self.assertEqual((found["verdict"], codes(found)), ("warning", {"token-refused"}))

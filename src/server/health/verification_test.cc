@@ -36,6 +36,17 @@ bool IsAllVerified(World& world) {
   return status.verdict == Severity::kOk && status.verified_percent == 100;
 }
 
+ShardId AddReplicated(World& world, const std::vector<NodeId>& owners, unsigned points) {
+  const ShardId shard = world.AddShard(owners, points);
+  world.Commit(model::UpdateRetentionPolicy{"db" + std::to_string(shard.value()),
+                                            "rp",
+                                            {},
+                                            {},
+                                            static_cast<std::uint32_t>(owners.size()),
+                                            {}});
+  return shard;
+}
+
 ShardTally TallyOf(World& world) { return *world.TakeCensus()->shards; }
 
 void WriteFor(World& world, ShardId shard, Duration time, Duration between = milliseconds(500)) {
@@ -53,8 +64,8 @@ void Hollow(World& world, NodeId node, ShardId shard, std::size_t kept) {
 
 TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
   InWorld([](World& world) {
-    for (int i = 0; i < 10; ++i) world.AddShard({kA, kB, kC}, 5);
-    world.AddShard({kA}, 5);
+    for (int i = 0; i < 10; ++i) AddReplicated(world, {kA, kB, kC}, 5);
+    AddReplicated(world, {kA}, 5);
     world.Verify(false);
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
     world.RunFor(seconds(30));
@@ -72,7 +83,7 @@ TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
 TEST(Verification, AShardThatTakesWritesIsSeldomFlushed) {
   for (const Duration between : {Duration(seconds(2)), Duration(minutes(1))}) {
     InWorld([&](World& world) {
-      const ShardId shard = world.AddShard({kA, kB}, 1000);
+      const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
       world.Verify(false);
       WriteFor(world, shard, minutes(20), between);
       const std::uint64_t early = world.comparisons;
@@ -88,7 +99,7 @@ TEST(Verification, AShardThatTakesWritesIsSeldomFlushed) {
 TEST(Verification, FindsAHollowReplicaUnderWritesWithinAMinute) {
   for (const std::size_t kept : {0U, 400U}) {
     InWorld([&](World& world) {
-      const ShardId shard = world.AddShard({kA, kB}, 1000);
+      const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
       world.Verify(false);
       WriteFor(world, shard, minutes(2));
       Hollow(world, kB, shard, kept);
@@ -107,7 +118,7 @@ TEST(Verification, FindsAHollowReplicaUnderWritesWithinAMinute) {
 
 TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
   InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB}, 1000);
+    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
@@ -125,7 +136,7 @@ TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
 
 TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
   InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB}, 10);
+    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.Verify(false);
     world.RunFor(seconds(30));
     ASSERT_TRUE(IsAllVerified(world));
@@ -136,7 +147,7 @@ TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
 
 TEST(Verification, NamesEachIncompleteReplicaOfThree) {
   InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB, kC}, 10);
+    const ShardId shard = AddReplicated(world, {kA, kB, kC}, 10);
     Hollow(world, kA, shard, 9);
     Hollow(world, kB, shard, 9);
     world.Verify(false);
@@ -147,7 +158,7 @@ TEST(Verification, NamesEachIncompleteReplicaOfThree) {
 
 TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
   InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB}, 10);
+    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.unmergeable.insert(shard);
     world.Verify(true);
     world.RunFor(seconds(40));
@@ -161,8 +172,8 @@ TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
 
 TEST(Verification, HealComparesFirstEvenWithoutVerification) {
   InWorld([](World& world) {
-    world.AddShard({kA, kB, kC}, 10);
-    const ShardId hollow = world.AddShard({kA, kB, kC}, 10);
+    AddReplicated(world, {kA, kB, kC}, 10);
+    const ShardId hollow = AddReplicated(world, {kA, kB, kC}, 10);
     Hollow(world, kC, hollow, 9);
     const auto census = world.TakeCensus();
     placement::Layout layout = placement::LayoutOf(world.cluster(), *census, WallTime{}, {});
@@ -205,8 +216,8 @@ TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
   for (std::uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     testing::sim::InShardWorld(seed, 3, [&](World& world) {
-      const std::vector<ShardId> shards = {world.AddShard({kA, kB}, 20),
-                                           world.AddShard({kA, kB, kC}, 20)};
+      const std::vector<ShardId> shards = {AddReplicated(world, {kA, kB}, 20),
+                                           AddReplicated(world, {kA, kB, kC}, 20)};
       const bool repairs = seed % 4 != 0;
       world.Verify(repairs);
       world.lost_outcome_chance = 0.05;
