@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """influxd-ctl status through outages, a refused token and an incomplete replica."""
+import dataclasses
 import json
 import unittest
 from unittest import mock
@@ -81,6 +82,22 @@ class Status(unittest.TestCase):
                 found = status(cluster)
             self.assertEqual((found["verdict"], codes(found)), ("warning", {"token-refused"}))
             self.assertIn("token", found["data_nodes"][0]["problem"])
+
+    def test_a_node_that_starts_with_a_wrong_token_is_told_from_a_dead_one(self):
+        with access_kit.formed(scenario.Cluster(1, access_kit.SETTINGS)) as cluster:
+            refused, dead = cluster.join_data(2, data_node.Settings(meta_secret=access_kit.INTERNAL))
+            cluster.create_database("db", 1)
+            refused.write("db", data_node.points(20, START), consistency="all")
+            refused.kill()
+            refused.settings = dataclasses.replace(refused.settings, meta_secret="wrong")
+            refused.start(wait=False)
+            found = wait_status(cluster, "it is refused", lambda found: "token-refused" in codes(found))
+            if scenario.REAL:  # It serves nothing before it has the metadata.
+                self.assertEqual(codes(found), {"token-refused", "shards-unavailable"})
+                self.assertIn(f"running but refused: {refused.tcp}", found["reasons"][0]["text"])
+            self.assertNotIn("backup", str(found["reasons"]))
+            dead.kill()
+            self.assertEqual([node["state"] for node in status(cluster)["data_nodes"]], ["refused", "down"])
 
     def test_heal_refills_an_emptied_node_that_has_taken_writes(self):
         with kit.Cluster(1, QUICK) as cluster:

@@ -16,6 +16,10 @@ Announcement RefusalMark(std::string_view tcp_address) {
   return mark;
 }
 
+Announcement RefusedPollMark(std::string_view tcp_address) {
+  return RefusalMark("poll/" + std::string(tcp_address));
+}
+
 SecretUse SecretUseOf(std::string_view tcp_address, const std::vector<Announcement>& live) {
   const Announcement mark = RefusalMark(tcp_address);
   const auto heard = std::ranges::find(live, tcp_address, &Announcement::tcp_address);

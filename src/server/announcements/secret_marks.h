@@ -22,6 +22,10 @@ inline constexpr std::string_view kPreviousSecretStatus = "previous-secret";
 /// not count as heard.
 [[nodiscard]] Announcement RefusalMark(std::string_view tcp_address);
 
+/// The record that a poll from this node's host was refused. A node that starts with a wrong token
+/// only polls, and a poll does not name its sender.
+[[nodiscard]] Announcement RefusedPollMark(std::string_view tcp_address);
+
 enum class SecretUse { kUnremarkable, kPrevious, kRefused };
 
 /// By the node's latest announcement. `live` is AnnouncementTable::All().

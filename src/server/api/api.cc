@@ -193,7 +193,9 @@ void Api::Handle(std::shared_ptr<http::Exchange> exchange) {
 
 void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> principal) const {
   if (!principal) {
-    if (route.handle == routes::Announce) routes::NoteRefusedAnnouncement(call, principal.error());
+    if (route.handle == routes::Announce || route.handle == routes::Snapshot) {
+      routes::NoteRefusedNode(call, principal.error());
+    }
     call->Fail(principal.error());
     return;
   }

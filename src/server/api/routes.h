@@ -33,8 +33,8 @@ void ShardMapCellShards(const CallPtr& call);
 
 // routes_announce.cc
 void Announce(const CallPtr& call);
-/// Records for /health that a node's announcement failed authentication. Does not answer the call.
-void NoteRefusedAnnouncement(const CallPtr& call, const Error& refusal);
+/// Records that a node's announcement or poll failed authentication. Does not answer the call.
+void NoteRefusedNode(const CallPtr& call, const Error& refusal);
 
 // routes_backup.cc
 void GetBackupExtras(const CallPtr& call);

@@ -129,7 +129,8 @@ void Census::AskNodes(Scope scope) {
     }
     current[node.id] = contact;
     const bool is_known = contact->last_contact || env_.announcements.Find(node.tcp_address) ||
-                          env_.announcements.Find(RefusalMark(node.tcp_address).tcp_address);
+                          env_.announcements.Find(RefusalMark(node.tcp_address).tcp_address) ||
+                          env_.announcements.Find(RefusedPollMark(node.tcp_address).tcp_address);
     if (scope == Scope::kDue && !is_known) continue;
     if (!contact->is_pinging) {
       contact->is_pinging =
@@ -158,6 +159,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   const auto previous = contact->listing;
   contact->is_pinging = false;
   contact->has_responded = pinged.has_value();
+  contact->has_hung = !pinged && pinged.error().code == ErrorCode::kTimeout;
   if (pinged) {
     contact->last_contact = env_.clock.WallNow();
     if (was_down) contact->returned_at = listing->asked_at;
@@ -197,6 +199,10 @@ DataNodeReport Census::Describe(const model::Node& node) {
   if (!contact.has_responded.value_or(!env_.announcements.IsSilent(node.tcp_address))) {
     out.state = DataNodeState::kDown;
     if (out.problem.empty()) out.problem = "no announcement within announcement-expiration";
+    // A starting node accepts connections, but serves none before it has the metadata.
+    out.is_refused =
+        contact.has_hung && env_.announcements.Find(RefusedPollMark(node.tcp_address).tcp_address);
+    if (out.is_refused) out.problem = "it cannot start, because its cluster token is refused";
     contact.down_since = contact.down_since.value_or(now);
   } else {
     if (now - contact.listing_since.value_or(now) >= kBusyAfter) out.state = DataNodeState::kBusy;
@@ -238,7 +244,9 @@ void Census::Publish() {
     if (owned != next.shards->owned.end()) node.shard_count = owned->second;
     const model::NodeMarks& marks = model::PlacementOf(*next.cluster).MarksOf(node.node.id);
     node.is_draining = marks.is_draining;
-    node.is_refused = SecretUseOf(node.node.tcp_address, announced) == SecretUse::kRefused;
+    if (node.state != DataNodeState::kDown) {
+      node.is_refused = SecretUseOf(node.node.tcp_address, announced) == SecretUse::kRefused;
+    }
     node.is_full =
         model::ObservationsOf(*next.cluster).Has(node.node.id, model::NodeCondition::kFull);
     for (const model::NodeLabel& label : marks.labels) node.labels[label.key] = label.value;

@@ -71,6 +71,7 @@ class Census {
     bool is_pinging = false;
     std::optional<Instant> listing_since;  ///< Set while ListShards is outstanding.
     std::optional<bool> has_responded;     ///< To the last ping; nothing before the first.
+    bool has_hung = false;                 ///< The last ping timed out.
     std::string problem;
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;

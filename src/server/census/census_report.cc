@@ -119,8 +119,8 @@ const ListedCopy* ShardListing::Find(ShardId shard) const {
 }
 
 std::string_view DataNodeReport::state_name() const {
-  if (state == DataNodeState::kDown) return "down";
   if (is_refused) return "refused";
+  if (state == DataNodeState::kDown) return "down";
   if (is_full) return "full";
   if (state == DataNodeState::kBusy) return "busy";
   return is_draining ? "draining" : "up";

@@ -63,7 +63,7 @@ struct DataNodeReport {
   model::Node node;
   DataNodeState state = DataNodeState::kUp;
   bool is_draining = false;
-  bool is_refused = false;  ///< Its last announcement had no valid cluster token.
+  bool is_refused = false;  ///< It runs with a wrong cluster token; kDown if it started so.
   bool is_full = false;     ///< It had no space for a copy.
   std::map<std::string, std::string> labels;
   std::optional<WallTime> last_contact;  ///< Nothing: none since this server started.
@@ -75,7 +75,7 @@ struct DataNodeReport {
   std::vector<UnownedCopy> unowned;             ///< Of `listing`.
 
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
-  /// "down", "refused", "full", "busy", "draining" or "up": the first that applies.
+  /// "refused", "down", "full", "busy", "draining" or "up": the first that applies.
   [[nodiscard]] std::string_view state_name() const;
 };
 

@@ -54,13 +54,13 @@ void AddDataNodes(const CensusReport& census, std::vector<HealthReason>* out) {
   for (const DataNodeReport& node : census.nodes) {
     const std::string name = "data node " + node.node.tcp_address;
     const std::string word = ShellWord(node.node.tcp_address);
-    if (node.state == DataNodeState::kDown) {
+    if (node.state == DataNodeState::kDown && !node.is_refused) {
       add({Verdict::kDegraded,
            "data-node-down",
            name + " is down: " + node.problem,
            "start it; only if it is lost permanently, restore its replicas and remove it",
            {"influxd-ctl heal " + word, "influxd-ctl remove-data -force " + word}});
-    } else if (!node.problem.empty()) {
+    } else if (node.state != DataNodeState::kDown && !node.problem.empty()) {
       add({Verdict::kDegraded, "data-node-unlisted", name + " responds, but " + node.problem,
            "check its log"});
     }

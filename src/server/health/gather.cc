@@ -47,7 +47,8 @@ void GatherSecretUse(const HealthSources& sources, const model::Cluster& cluster
     for (const model::Node& node : *nodes) {
       const SecretUse use = SecretUseOf(node.tcp_address, live);
       if (use == SecretUse::kPrevious) facts->nodes_on_previous_secret.push_back(node.http_address);
-      if (use == SecretUse::kRefused) {
+      const DataNodeReport* report = facts->census->Find(node.id);
+      if (use == SecretUse::kRefused || (report != nullptr && report->is_refused)) {
         facts->refused_nodes.push_back(node.http_address);
         std::erase(facts->silent_nodes, node.http_address);
       }
@@ -86,8 +87,8 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.is_directory_gone = sources.is_directory_gone();
   facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
-  GatherSecretUse(sources, *view->cluster, &facts);
   facts.census = sources.census.report();
+  GatherSecretUse(sources, *view->cluster, &facts);
   facts.idle_restores = IdleRestores(*view->cluster, sources.clock.WallNow());
   return facts;
 }

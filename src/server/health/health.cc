@@ -168,7 +168,7 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
   }
   if (!facts.refused_nodes.empty()) {
     out->push_back({Verdict::kDegraded, "token-refused",
-                    "the cluster token is missing or refused in announcements from " +
+                    "these nodes run, but their cluster token is missing or refused: " +
                         Join(facts.refused_nodes),
                     "give these nodes the servers' internal-shared-secret (on a data node: "
                     "meta-auth-enabled and meta-internal-shared-secret), and check their clocks"});

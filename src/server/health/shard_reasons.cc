@@ -11,14 +11,17 @@ namespace {
 
 constexpr std::size_t kDownNodesNamed = 5;
 
-/// "; down: a:8088, b:8088", or nothing.
-std::string DownNodesText(const CensusReport& report) {
+/// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
+std::string DownNodesText(const CensusReport& report, bool are_refused) {
   std::string text;
   std::size_t count = 0;
   for (const DataNodeReport& node : report.nodes) {
-    if (node.state != DataNodeState::kDown || node.shard_count == 0) continue;
-    if (++count <= kDownNodesNamed)
-      text += (count == 1 ? "; down: " : ", ") + node.node.tcp_address;
+    if (node.state != DataNodeState::kDown || node.shard_count == 0 ||
+        node.is_refused != are_refused) {
+      continue;
+    }
+    if (++count == 1) text = are_refused ? "; running but refused: " : "; down: ";
+    if (count <= kDownNodesNamed) text += (count == 1 ? "" : ", ") + node.node.tcp_address;
   }
   if (count > kDownNodesNamed) text += " and " + std::to_string(count - kDownNodesNamed) + " more";
   return text;
@@ -40,10 +43,14 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
                        {"influxd-ctl show-shards -m"}});
     if (command != nullptr) reasons.back().commands.emplace_back(command);
   };
-  const std::string down = DownNodesText(report);
+  const std::string refused = DownNodesText(report, true);
+  const std::string down = DownNodesText(report, false) + refused;
+  const char* fix_tokens = "correct the cluster token of the nodes that are refused";
   add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
-      "start the owners, or check their logs for shards that failed to open; if the files are "
-      "lost, restore the points from a backup");
+      !refused.empty() ? fix_tokens
+                       : "start the owners, or check their logs for shards that failed to open; if "
+                         "the files are "
+                         "lost, restore the points from a backup");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -58,9 +65,10 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   for (HealthReason& reason : reasons) reason.hides_points = true;
   add(tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + down,
-      down.empty() ? "restore the replicas"
-                   : "start the data nodes that are down; if they are lost, restore the replicas",
-      "influxd-ctl heal");
+      !refused.empty() ? fix_tokens
+      : down.empty()   ? "restore the replicas"
+                     : "start the data nodes that are down; if they are lost, restore the replicas",
+      refused.empty() ? "influxd-ctl heal" : nullptr);
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
       "merge the replicas; this also brings back points whose deletion one replica missed",
       "influxd-ctl heal");

@@ -11,6 +11,7 @@
 #include "server/announcements/secret_marks.h"
 #include "server/api/access/access_table.h"
 #include "server/api/routes.h"
+#include "server/failover/data_node_requests.h"
 
 namespace almanac::server::routes {
 
@@ -70,18 +71,26 @@ void Announce(const CallPtr& call) {
   call->Empty(204);
 }
 
-void NoteRefusedAnnouncement(const CallPtr& call, const Error& refusal) {
+void NoteRefusedNode(const CallPtr& call, const Error& refusal) {
   // Bounds the work for an unauthenticated caller; the gossip of 200 nodes fits.
   constexpr std::size_t kRefusedBodyBytesMax = 64 * limits::kKiB;
   // kInvalid: the token is wrong, and there is no admin user yet.
   const bool is_credential =
       refusal.code == ErrorCode::kUnauthenticated || refusal.code == ErrorCode::kInvalid;
   if (!is_credential || call->request().body.size() > kRefusedBodyBytesMax) return;
+  const auto view = call->context().store.view();
+  const model::PublicState& state = view->cluster->public_state();
+  if (call->request().method == "GET") {
+    if (!IsDataNode(call->request())) return;
+    for (const std::string& node : call->context().reads.departed.DataNodesAt(
+             call->request().remote_address, *state.data_nodes)) {
+      static_cast<void>(call->context().observed.announcements.Hear(RefusedPollMark(node)));
+    }
+    return;
+  }
   const auto request = ParseAnnounceRequest(call->request().body);
   if (!request) return;
   const std::string& address = request->own.tcp_address;
-  const auto view = call->context().store.view();
-  const model::PublicState& state = view->cluster->public_state();
   const auto is_sender = [&](const model::Node& node) { return node.tcp_address == address; };
   if (std::ranges::any_of(state.data_nodes->nodes, is_sender) ||
       std::ranges::any_of(state.meta_nodes->nodes, is_sender)) {
