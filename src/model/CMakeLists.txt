@@ -20,6 +20,7 @@ almanac_library(model
 almanac_test(model_structures_test OPTIMIZED
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
+almanac_test(model_event_history_test OPTIMIZED SOURCES events/event_history_test.cc DEPS almanac_model)
 almanac_test(model_rules_test
   SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc
   DEPS almanac_model)

@@ -60,7 +60,7 @@ class Entry {
   }
 
  private:
-  Applied Close(Draft draft, Outcome outcome, MetaIndex index) {
+  Applied Close(Draft&& draft, Outcome outcome, MetaIndex index) {
     draft.internal.cluster_time = cluster_time_;
     draft.internal.sessions = std::move(sessions_);
     return Applied{

@@ -47,6 +47,10 @@ Digest StateDigest(const Event& event) {
 
 std::string EventText(std::string_view text) {
   constexpr std::size_t kEndingBytes = 24;  // "...#" and 20 digits.
+  const auto is_plain = [](char byte) { return byte >= ' ' && byte <= '~' && byte != '\\'; };
+  if (text.size() <= kEventTextBytesMax && std::ranges::all_of(text, is_plain)) {
+    return std::string(text);
+  }
   std::string out;
   std::size_t cut = 0;
   for (std::string_view rest = text; !rest.empty();) {

@@ -20,6 +20,9 @@ namespace almanac::model {
 
 /// About 3 MB with ordinary names, and 17 MB at most.
 inline constexpr std::size_t kEventsMax = 10'000;
+/// Dropped events are freed together once there are this many. Freeing one copies a path of the
+/// tree, which would cost more than the rest of a command.
+inline constexpr std::size_t kDroppedEventsMax = 64;
 
 struct EventFilter {
   std::uint64_t after = 0;  ///< Only higher ids.
@@ -40,15 +43,25 @@ class EventHistory {
 
   [[nodiscard]] std::uint64_t last_id() const { return last_id_; }
   [[nodiscard]] std::size_t size() const { return size_; }
+  /// The events in memory: size(), and fewer than kDroppedEventsMax dropped ones.
+  [[nodiscard]] std::size_t held() const;
+  /// Does not depend on which dropped events are still in memory.
   [[nodiscard]] Digest digest() const;
 
  private:
-  struct Lane;  ///< The events of one action; never empty.
+  struct Sequence;
+  /// The events of one action.
+  struct Lane {
+    std::shared_ptr<const Sequence> held;
+    std::size_t size = 0;  ///< The last `size` of `held` belong to the history; never 0.
+  };
   void DropOne();
+  void FreeDropped();
 
-  std::vector<std::shared_ptr<const Lane>> lanes_;  ///< By action.
+  std::vector<Lane> lanes_;  ///< By action.
   std::uint64_t last_id_ = 0;
   std::size_t size_ = 0;
+  std::size_t dropped_ = 0;  ///< Since the last FreeDropped().
 };
 
 struct PrivateState;

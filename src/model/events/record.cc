@@ -52,15 +52,15 @@ void RecordEvents(const Cluster& before, Draft& after, const Command& command,
   Origin origin = entry.origin.value_or(Origin{OriginKind::kUnknown, "", ""});
   origin.name = EventText(origin.name);
   origin.address = EventText(origin.address);
-  EventHistory history = EventsOf(after.internal);
+  auto history = std::make_shared<EventHistory>(EventsOf(after.internal));
   for (Event& event : events) {
-    event.id = history.last_id() + 1;
+    event.id = history->last_id() + 1;
     event.time = entry.wall_now.unix_nanos;
     event.index = after.state.index;
     event.origin = origin;
-    history.Append(std::move(event));
+    history->Append(std::move(event));
   }
-  after.internal.events = std::make_shared<const EventHistory>(std::move(history));
+  after.internal.events = std::move(history);
 }
 
 }  // namespace almanac::model
