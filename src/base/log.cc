@@ -147,7 +147,9 @@ void AppendPair(std::string& out, const Field& field) {
 std::string Line(Level level, std::string_view message, std::initializer_list<Field> fields) {
   static constexpr const char* kNames[] = {"debug", "info", "warn", "error"};
   const bool json = g_format == Format::kJson;
-  std::string out = json ? "\"lvl\":\"" : "lvl=";
+  std::string out;
+  out.reserve(256);  // Most lines fit.
+  out += json ? "\"lvl\":\"" : "lvl=";
   out += kNames[static_cast<int>(level)];
   out += json ? "\",\"msg\":" : " msg=";
   AppendValue(out, message, json);
@@ -227,7 +229,7 @@ bool Enabled(Level level) { return Logger().should_log(ToSpdlog(level)); }
 
 void Write(Level level, std::string_view message, std::initializer_list<Field> fields) {
   if (!Enabled(level) || GiveToSink(level, message, fields)) return;
-  Logger().log(ToSpdlog(level), "{}", Line(level, message, fields));
+  Logger().log(ToSpdlog(level), spdlog::string_view_t(Line(level, message, fields)));
 }
 
 }  // namespace almanac::log

@@ -51,11 +51,11 @@ class LineQueue {
     writer_.emplace("log", [this] { Run(); });
   }
 
-  void Add(std::string_view text) {
-    std::string line(text);
+  void Add(std::string_view text, std::uint64_t count) {
+    Lines lines{std::string(text), count};
     {
       const std::lock_guard lock(mutex_);
-      lines_.push_back(std::move(line));
+      lines_.push_back(std::move(lines));
       bytes_ += text.size();
       DropOldest(kQueuedBytesMax);
     }
@@ -73,12 +73,18 @@ class LineQueue {
   [[nodiscard]] std::uint64_t dropped() const { return dropped_.load(); }
 
  private:
+  /// One line, or several of at most PIPE_BUF bytes together.
+  struct Lines {
+    std::string text;
+    std::uint64_t count = 0;
+  };
+
   /// Always keeps the newest line.
   void DropOldest(std::size_t bytes_max) {
     while (bytes_ > bytes_max && lines_.size() > 1) {
-      bytes_ -= lines_.front().size();
+      bytes_ -= lines_.front().text.size();
+      dropped_ += lines_.front().count;
       lines_.pop_front();
-      ++dropped_;
     }
   }
 
@@ -91,11 +97,12 @@ class LineQueue {
     has_lines_.wait(lock, [this] { return !lines_.empty(); });
     is_writing_ = true;
     std::uint64_t count = 0;
-    while (!lines_.empty() && (count == 0 || batch.size() + lines_.front().size() <= PIPE_BUF)) {
-      batch += lines_.front();
-      bytes_ -= lines_.front().size();
+    while (!lines_.empty() &&
+           (count == 0 || batch.size() + lines_.front().text.size() <= PIPE_BUF)) {
+      batch += lines_.front().text;
+      bytes_ -= lines_.front().text.size();
+      count += lines_.front().count;
       lines_.pop_front();
-      ++count;
     }
     return count;
   }
@@ -121,15 +128,17 @@ class LineQueue {
   std::mutex mutex_;
   std::condition_variable has_lines_;
   std::condition_variable drained_;
-  std::deque<std::string> lines_;  ///< Guarded by mutex_.
-  std::size_t bytes_ = 0;          ///< Guarded by mutex_.
-  bool is_writing_ = false;        ///< Guarded by mutex_.
+  std::deque<Lines> lines_;  ///< Guarded by mutex_.
+  std::size_t bytes_ = 0;    ///< Guarded by mutex_.
+  bool is_writing_ = false;  ///< Guarded by mutex_.
   std::atomic<std::uint64_t> dropped_{0};
   std::optional<Thread> writer_;
 };
 
 /// Null until StartQueue(). Never destroyed: its thread may be blocked in a write at exit.
 std::atomic<LineQueue*> g_queue{nullptr};
+
+thread_local LineBatch* t_batch = nullptr;
 
 }  // namespace
 
@@ -139,16 +148,35 @@ void StartQueue() {
   g_queue.store(&queue);
 }
 
+LineBatch::LineBatch() { t_batch = this; }
+
+LineBatch::~LineBatch() {
+  Submit();
+  t_batch = nullptr;
+}
+
+void LineBatch::Submit() {
+  if (lines_ == 0) return;
+  g_queue.load()->Add(text_, std::exchange(lines_, 0));
+  text_.clear();
+}
+
 void WriteToStderr(std::string_view text) {
-  if (LineQueue* queue = g_queue.load()) {
-    queue->Add(text);
-    return;
+  LineQueue* queue = g_queue.load();
+  if (queue == nullptr) {
+    (void)std::fwrite(text.data(), 1, text.size(), stderr);
+    (void)std::fflush(stderr);
+  } else if (t_batch == nullptr) {
+    queue->Add(text, 1);
+  } else {
+    if (t_batch->text_.size() + text.size() > PIPE_BUF) t_batch->Submit();
+    t_batch->text_ += text;
+    ++t_batch->lines_;
   }
-  (void)std::fwrite(text.data(), 1, text.size(), stderr);
-  (void)std::fflush(stderr);
 }
 
 void FlushQueue() {
+  if (t_batch != nullptr) t_batch->Submit();
   if (LineQueue* queue = g_queue.load()) queue->Flush();
 }
 

@@ -28,6 +28,24 @@ namespace {
   FloodAndFailACheck();
 }
 
+[[noreturn]] void WriteBatchesAndFailACheckInOne() {
+  StartQueue();
+  {
+    const LineBatch batch;
+    for (const char letter : {'a', 'b', 'c'}) WriteToStderr(std::string(1500, letter) + "\n");
+  }
+  WriteToStderr("between\n");
+  const LineBatch batch;
+  WriteToStderr("inside\n");
+  PANIC("the last words");
+}
+
+TEST(LogQueueDeathTest, BatchesKeepTheOrderAndTheLastWords) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(WriteBatchesAndFailACheckInOne(), ::testing::KilledBySignal(SIGABRT),
+              "^a+\nb+\nc+\nbetween\ninside\n.*the last words");
+}
+
 TEST(LogQueueDeathTest, AFailedCheckIsWrittenAfterAFlood) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(FloodAndFailACheck(), ::testing::KilledBySignal(SIGABRT), "the last words");

@@ -28,13 +28,12 @@ bool SortsGroups(const model::Cluster& cluster, std::string_view bytes) {
 
 bool IsQuick(const model::Cluster& cluster, std::string_view payload) {
   if (payload.size() > kQuickCommandBytesMax) return false;
-  const auto entry = wire::DecodeEntry(payload);
-  if (!entry) return true;
-  const auto type = wire::DecodeCommandType(entry->command, wire::Source::kLog);
+  const std::string_view command = wire::PeekCommand(payload);
+  const auto type = wire::DecodeCommandType(command, wire::Source::kLog);
   if (!type) return true;
   switch (*type) {
     case model::CreateShardGroup::kType:
-      return !SortsGroups(cluster, entry->command);
+      return !SortsGroups(cluster, command);
     case model::CreateDatabase::kType:  // Users with cluster-wide grants receive privileges on it.
       return cluster.public_state().users.size() <= kQuickStepsMax;
     case model::AcquireLease::kType:

@@ -6,11 +6,17 @@
 // Layer: store.
 #pragma once
 
+#include <memory>
+#include <span>
+
+#include "consensus/state_machine.h"
 #include "model/cluster.h"
 
 namespace almanac::store {
 
-/// One info line for each event that `after` has gained since `before`.
-void LogNewEvents(const model::Cluster& before, const model::Cluster& after);
+/// One info line for each event of `batch`, except for replayed entries. `states` has the state
+/// after each entry.
+void LogNewEvents(const model::Cluster& before, std::span<const consensus::CommittedEntry> batch,
+                  std::span<const std::shared_ptr<const model::Cluster>> states);
 
 }  // namespace almanac::store

@@ -328,8 +328,8 @@ Store::AppliedBatch Store::Compute(const std::shared_ptr<const model::Cluster>& 
 void Store::Commit(AppliedBatch applied, std::span<const consensus::CommittedEntry> batch) {
   batch_first_ = batch.front().index;
   batch_outcomes_ = std::move(applied.outcomes);
+  LogNewEvents(*applied_cluster_, batch, applied.states);
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    if (!batch[i].is_replayed) LogNewEvents(*applied_cluster_, *applied.states[i]);
     if (applied.was_long) reclaimer_.RetireTracked();
     applied_cluster_ = reclaimer_.Track(std::move(applied.states[i]));
     for (StoreObserver* observer : observers_) observer->OnApplied(applied_cluster_);

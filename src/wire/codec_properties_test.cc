@@ -117,6 +117,7 @@ TEST(CodecProperties, AnyBytesAreAnErrorOrEncodeBack) {
     RC_ASSERT(CheckCommand(bytes) == "");
     RC_ASSERT(CheckData(bytes) == "");
     (void)DecodeEntry(bytes);
+    (void)PeekCommand(bytes);
     (void)DecodeSnapshot(bytes);
     (void)DecodeCommandId(bytes);
   }));

@@ -147,4 +147,13 @@ Result<DecodedEntry> DecodeEntry(std::string_view bytes) {
   return entry;
 }
 
+std::string_view PeekCommand(std::string_view entry) {
+  FieldReader reader(entry);
+  std::string_view command;
+  for (Field field; reader.Next(&field);) {
+    if (field.number == kCommand && field.type == WireType::kBytes) command = field.bytes;
+  }
+  return command;
+}
+
 }  // namespace almanac::wire

@@ -31,4 +31,7 @@ struct DecodedEntry {
 /// written.
 [[nodiscard]] Result<DecodedEntry> DecodeEntry(std::string_view bytes);
 
+/// The command of an entry, without decoding or checking the other fields. Empty if there is none.
+[[nodiscard]] std::string_view PeekCommand(std::string_view entry);
+
 }  // namespace almanac::wire

@@ -52,6 +52,7 @@ TEST(EntryCodec, WhatGoesInComesOut) {
       const auto entry = DecodeEntry(bytes);
       ASSERT_TRUE(entry) << entry.error().message;
       EXPECT_EQ(entry->command, command);
+      EXPECT_EQ(PeekCommand(bytes), command);
       ExpectEqual(entry->context, context);
     }
   }
