@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace almanac::bench {
 
@@ -29,5 +30,8 @@ struct RunOptions {
 [[nodiscard]] int RunRestartBench(const RunOptions& options);
 [[nodiscard]] int RunIdleBench(const RunOptions& options);
 [[nodiscard]] int RunMemoryBench(const RunOptions& options);
+/// One window of writes to a running server, for bench/compare. `arguments`: "meta" or "etcd", the
+/// port, the connections and the milliseconds. Prints the acknowledged writes and their seconds.
+[[nodiscard]] int RunWriteWindow(const std::vector<std::string>& arguments);
 
 }  // namespace almanac::bench

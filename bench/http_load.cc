@@ -18,7 +18,7 @@ namespace almanac::bench {
 namespace {
 
 constexpr std::chrono::seconds kConnectTimeout{5};
-constexpr std::chrono::seconds kDrainTimeout{15};
+constexpr std::chrono::seconds kDrainTimeout{60};
 
 double Millis(Duration d) { return std::chrono::duration<double, std::milli>(d).count(); }
 
@@ -51,6 +51,7 @@ class HttpLoad {
     std::unique_ptr<RawConnection> raw;
     std::string unread;  ///< Of an answer that came in several pieces.
     Instant asked;
+    std::uint32_t requests = 0;
   };
 
   Status Open() {
@@ -71,7 +72,7 @@ class HttpLoad {
   }
 
   bool Ask(Connection& connection) {
-    const std::string_view request = plan_.request(asked_++);
+    const std::string_view request = plan_.request(asked_++, connection.requests++);
     connection.asked = now_;
     ++outstanding_;
     return WriteSome(connection.raw->fd(), std::span(&request, 1)).bytes == request.size();
@@ -98,14 +99,14 @@ class HttpLoad {
     if (got.kind != IoOutcome::Kind::kMoved) return false;
     std::string_view bytes(buffer_.data(), got.bytes);
     if (!connection.unread.empty()) bytes = connection.unread.append(bytes);
-    const auto head = ParseHead(bytes);
-    if (!head || bytes.size() < head->head_bytes + head->body_bytes) {
+    const std::optional<int> status = plan_.status_of(bytes);
+    if (!status) {
       if (connection.unread.empty()) connection.unread = bytes;
       return true;
     }
     connection.unread.clear();
     --outstanding_;
-    if (head->status == 200) {
+    if (*status == 200) {
       ++result_.all;
       if (has_begun_ && !has_ended_) latencies_.push_back(now_ - connection.asked);
     } else {
@@ -143,6 +144,12 @@ class HttpLoad {
 };
 
 }  // namespace
+
+std::optional<int> HttpStatusOf(std::string_view bytes) {
+  const auto head = ParseHead(bytes);
+  if (!head || bytes.size() < head->head_bytes + head->body_bytes) return std::nullopt;
+  return head->status;
+}
 
 Result<HttpLoadResult> RunHttpLoad(const HttpLoadPlan& plan, const Clock& clock) {
   return HttpLoad(plan, clock).Run();

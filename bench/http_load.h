@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "base/clock.h"
@@ -15,13 +16,19 @@
 
 namespace almanac::bench {
 
+/// For HTTP/1.1 with a Content-Length.
+[[nodiscard]] std::optional<int> HttpStatusOf(std::string_view bytes);
+
 struct HttpLoadPlan {
   std::uint16_t port = 0;
   unsigned connections = 1;
   Duration warm_up{};
   Duration window{};
-  /// The bytes of the n-th request; valid until the next call.
-  std::function<std::string_view(std::uint64_t n)> request;
+  /// The bytes of the n-th request, before which its connection has sent `earlier` others. Valid
+  /// until the next call.
+  std::function<std::string_view(std::uint64_t n, std::uint32_t earlier)> request;
+  /// The status of the response in `bytes`; nothing while it is incomplete.
+  std::function<std::optional<int>(std::string_view bytes)> status_of = HttpStatusOf;
   /// Asked at the end of the window: whether it is to last a second longer.
   std::function<bool()> goes_on = [] { return false; };
   /// Called at the ends of the window.

@@ -76,6 +76,7 @@ int main(int argc, char** argv) {
   if (name == "engine-member" && arguments.size() == 1) {
     return almanac::bench::RunEngineMember(arguments.front());
   }
+  if (name == "window") return almanac::bench::RunWriteWindow(arguments);
   for (const Named& benchmark : kBenchmarks) {
     if (name == benchmark.name) return Run(benchmark, arguments);
   }

@@ -61,7 +61,11 @@ def set_data(meta_nodes: list[tuple[int, str, str]], data_nodes: list[str], grou
         parts.append(nested(6, nested(1, b"user%d" % number) + nested(2, b"h" * 60) + integer(3, 0) + privilege))
     parts += [node(10, node_id, address, address) for node_id, address in zip(ids, data_nodes)]
     parts += [node(11, *meta) for meta in meta_nodes]
-    return integer(1, SET_DATA) + nested(100 + SET_DATA, nested(1, b"".join(parts)))
+    return set_data_command(b"".join(parts))
+
+
+def set_data_command(data: bytes) -> bytes:
+    return integer(1, SET_DATA) + nested(100 + SET_DATA, nested(1, data))
 
 
 def is_accepted(response: bytes) -> bool:

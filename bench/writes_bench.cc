@@ -20,7 +20,6 @@
 #include "bench/http_load.h"
 #include "bench/loads.h"
 #include "bench/local_group.h"
-#include "bench/relay_rate.h"
 #include "bench/report.h"
 #include "testing/temporary_directory.h"
 
@@ -57,7 +56,6 @@ double Percent(double part, double whole) { return whole > 0 ? 100 * part / whol
 struct Floors {
   DiskRates disk;  ///< Of three writers.
   double pings = 0;
-  double relayed = 0;  ///< With one connection only.
 };
 
 struct Case {
@@ -113,16 +111,6 @@ double ShareOfDisk(const std::vector<Row>& rows, double DiskRates::* rate) {
     synced += row.floors.disk.*rate * row.result.seconds;
   }
   return Percent(made, synced);
-}
-
-double BareShareOfDisk(const std::vector<Row>& rows) {
-  double relayed = 0;
-  double synced = 0;
-  for (const Row& row : rows) {
-    relayed += row.floors.relayed;
-    if (row.floors.relayed > 0) synced += row.floors.disk.growing;
-  }
-  return Percent(relayed, synced);
 }
 
 class WritesBench {
@@ -193,17 +181,17 @@ class WritesBench {
     NewGroups new_groups(static_cast<std::uint64_t>(what.groups));
     std::vector<Row> rows;
     do {
-      const auto floors = MeasureFloors(*pings, /*relays=*/what.connections == 1);
-      if (!floors) return tl::unexpected(floors.error());
+      const auto disk = MeasureDiskRates(directory_.path(), kServers, seconds(1), clock_);
+      if (!disk) return tl::unexpected(disk.error());
       HttpLoadPlan plan;
       plan.window = what.connections > 1 ? seconds(options_.seconds) : kRound;
       plan.warm_up = milliseconds(700);
-      plan.request = [&](std::uint64_t n) {
+      plan.request = [&](std::uint64_t n, std::uint32_t) {
         return what.load == "admin" ? toggles_.Next(n) : new_groups.Next();
       };
       auto row = Measure(**group, what, std::move(plan));
       if (!row) return tl::unexpected(row.error());
-      row->floors = *floors;
+      row->floors = Floors{*disk, *pings};
       Print(what, *row);
       rows.push_back(std::move(*row));
     } while (what.connections == 1 && rows.size() < kRoundsInTurn);
@@ -219,18 +207,10 @@ class WritesBench {
     plan.connections = connections;
     plan.warm_up = milliseconds(300);
     plan.window = milliseconds(1500);
-    plan.request = [](std::uint64_t) -> std::string_view { return ping; };
+    plan.request = [](std::uint64_t, std::uint32_t) -> std::string_view { return ping; };
     const auto pings = RunHttpLoad(plan, clock_);
     if (!pings) return tl::unexpected(pings.error());
     return pings->per_second;
-  }
-
-  Result<Floors> MeasureFloors(double pings, bool relays) {
-    const auto relayed = relays ? MeasureRelayRate(directory_.path(), seconds(1), clock_) : 0.0;
-    if (!relayed) return tl::unexpected(relayed.error());
-    const auto disk = MeasureDiskRates(directory_.path(), kServers, seconds(1), clock_);
-    if (!disk) return tl::unexpected(disk.error());
-    return Floors{*disk, pings, *relayed};
   }
 
   /// `plan` has the requests, the warm-up and the window.
@@ -308,8 +288,6 @@ class WritesBench {
                      ShareOfDisk(rows, &DiskRates::growing), "%");
       report_.Figure(name + ": the same beside preallocated files",
                      ShareOfDisk(rows, &DiskRates::in_place), "%");
-      report_.Figure(name + ": the same share of three bare processes that pass on and write",
-                     BareShareOfDisk(rows), "%");
     } else if (what.connections == kMostConnections && what.load == "admin") {
       report_.AtLeast(name + ": writes/s", RateOf(rows),
                       std::min(kRateGoal, kPingShareGoal * MeanPings(rows)), "/s");
