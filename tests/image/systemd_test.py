@@ -85,6 +85,10 @@ class Units(unittest.TestCase):
         self.assertEqual(priorities(host, "influxd-meta", "Reloaded the certificate"), {INFO})
         self.assertEqual(priorities(host, "influxd-meta", "no-such-key"), {WARNING})
         self.assertNotRegex(host.shell("journalctl --output cat --identifier influxd-meta"), r"(?m)^<\d>")
+        # systemd skips protections that the machine lacks, and the other tests would then prove nothing about them.
+        process = f"/proc/{unit_state(host)['MainPID']}"
+        self.assertRegex(host.shell(f"cat {process}/status"), r"CapBnd:\s+0+\n")
+        self.assertRegex(host.shell(f"cat {process}/mountinfo"), r" /etc ro,")
         # A busy port may become free, so it is retried, as a crash is.
         host.shell("systemctl stop influxd-meta")
         self.assertEqual(unit_state(host)["Result"], "success")
