@@ -34,12 +34,15 @@ std::string UploadRequest(ShardId shard) {
 }
 
 std::string DirectoryHeader(const std::string& path) {
+  constexpr std::size_t kModeAt = 100;
   constexpr std::size_t kChecksumAt = 148;
   constexpr std::size_t kChecksumBytes = 8;
   constexpr std::size_t kTypeAt = 156;
   std::string header = tsm::TarHeader(path, 0);
   const std::size_t block = header.size() - kTarBlockBytes;
   header[block + kTypeAt] = '5';
+  // The node applies this mode, and unless it is root, must be able to enter the directory.
+  header.replace(block + kModeAt, 7, "0000700");
   header.replace(block + kChecksumAt, kChecksumBytes, kChecksumBytes, ' ');
   unsigned sum = 0;
   for (const char byte : std::string_view(header).substr(block)) {
