@@ -16,6 +16,7 @@ MembershipParts::MembershipParts(const server::MemberOptions& self,
                   env.probe, &readmission_}),
       joiner_(self.join, {env.store, member_, admission_, env.peers, env.pool, env.clock,
                           env.random, env.resolve}),
+      service_survey_({member_, env.client, env.scheme, env.resolve, env.pool, env.clock}),
       removals_({actions_, env.store, member_, env.peers, env.pool, env.clock, env.random}),
       retirement_({env.store, member_, env.peers, env.pool, env.clock}) {
   env.replicas.SetPeerCheck([this](RaftId peer) { return member_.CheckPeer(peer); });
@@ -34,6 +35,7 @@ MembershipParts::~MembershipParts() {
 void MembershipParts::Tick() {
   member_.Tick();
   joiner_.Tick();
+  service_survey_.Tick();
   readmission_.Tick();
   removals_.Tick();
   retirement_.Tick();

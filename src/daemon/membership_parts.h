@@ -12,6 +12,7 @@
 #include "daemon/replicas.h"
 #include "server/membership/join/admission.h"
 #include "server/membership/join/joiner.h"
+#include "server/membership/join/service_survey.h"
 #include "server/membership/member.h"
 #include "server/membership/membership_actions.h"
 #include "server/membership/remove/removal.h"
@@ -31,6 +32,8 @@ struct MembershipEnvironment {
   Random& random;
   server::ResolveHost resolve;
   server::ProbeHost probe;
+  http::Sender& client;  ///< Adds no credential.
+  std::string scheme;
 };
 
 /// Thread-safe once made.
@@ -61,6 +64,7 @@ class MembershipParts {
   server::Readmission readmission_;
   server::Admission admission_;
   server::Joiner joiner_;
+  server::ServiceSurvey service_survey_;
   server::Removals removals_;
   server::Retirement retirement_;
 };

@@ -147,7 +147,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                     [this] { return AddressesIn(*store.view()->cluster); }),
       membership(MemberOf(options, config.meta),
                  {store, env.replicas, env.directory, env.node_file, peers, env.pools.own,
-                  env.clock, env.random, env.resolve, env.probe}),
+                  env.clock, env.random, env.resolve, env.probe, env.peers, options.scheme}),
       upgrade({store, membership.member(), membership.actions(), peers, env.pools.own, env.clock}),
       reads({store, membership.member(), peers, env.pools.questions, env.clock}, env.loops),
       leases(store, config.meta.lease_duration, env.clock),

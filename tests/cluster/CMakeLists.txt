@@ -39,6 +39,8 @@ add_test(NAME cluster_rollout_30_test
                  -- Rollouts.test_without_a_join_list)
 set_tests_properties(cluster_rollout_30_test PROPERTIES LABELS "cluster;long" TIMEOUT 900
                      ENVIRONMENT ALMANAC_ROLLOUTS=30)
+almanac_cluster_test(stale_dns_test 400)
+set_tests_properties(cluster_stale_dns_test PROPERTIES LABELS "cluster;long" SKIP_RETURN_CODE 77)
 almanac_cluster_test(address_test 180)
 almanac_cluster_test(recover_test 240)
 almanac_cluster_test(import_test 120)

@@ -122,7 +122,11 @@ Status Member::CheckMayBootstrap() const {
 Status Member::CheckMayBootstrapLocked() const {
   if (identity_.state != NodeState::kNew) return {};
   const Standing heard = calls_.standing(clock_.Now());
-  if (heard == Standing::kCalled) return Fail(ErrorCode::kPrecondition, std::string(kCalledText));
+  const bool is_in_service_of_cluster =
+      options_.join.empty() && join_list_ == JoinList::kHasCluster;
+  if (heard == Standing::kCalled || is_in_service_of_cluster) {
+    return Fail(ErrorCode::kPrecondition, std::string(kCalledText));
+  }
   if (heard == Standing::kSettled) return {};
   return Fail(ErrorCode::kPrecondition,
               "this server has just started with an empty directory and is waiting to see whether "
