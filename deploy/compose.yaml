@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three meta servers on one Docker host. They form a cluster by themselves. See docs/containers.md.
+# Three meta servers and two data nodes on one Docker host. They form a cluster by themselves. See docs/containers.md.
 name: almanac
 
 x-environment: &environment
@@ -19,20 +19,49 @@ x-environment: &environment
   # For `docker compose exec meta-1 influxd-ctl -auth-type jwt ...`.
   INFLUXD_CTL_SECRET: ${ALMANAC_SECRET:?}
 
-x-meta: &meta
+x-container: &container
   image: ${ALMANAC_IMAGE:-almanac-meta}
-  entrypoint: [/usr/bin/influxd-meta, run, -config, /dev/null]
   restart: unless-stopped
-  stop_grace_period: 15s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+x-meta: &meta
+  <<: *container
+  entrypoint: [/usr/bin/influxd-meta, run, -config, /dev/null]
+  stop_grace_period: 15s
   healthcheck:
     test: [CMD, /usr/bin/influxd-ctl, -auth-type, jwt, health]
     interval: 5s
     timeout: 5s
     retries: 3
     start_period: 30s
+
+x-data-environment: &data-environment
+  INFLUXDB_REPORTING_DISABLED: "true"
+  INFLUXDB_META_DIR: /var/lib/influxdb/meta
+  INFLUXDB_DATA_DIR: /var/lib/influxdb/data
+  INFLUXDB_DATA_WAL_DIR: /var/lib/influxdb/wal
+  INFLUXDB_HINTED_HANDOFF_DIR: /var/lib/influxdb/hh
+  INFLUXDB_META_META_AUTH_ENABLED: "true"
+  INFLUXDB_META_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?}
+  INFLUXDB_HTTP_AUTH_ENABLED: "true"
+  INFLUXDB_HTTP_PPROF_ENABLED: "false"
+  NO_PROXY: "*"
+
+# The reference's image runs as root, which owns its volume.
+x-data: &data
+  <<: *container
+  image: ${ALMANAC_DATA_IMAGE:-docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data}
+  entrypoint: [/usr/bin/influxd, run, -config, /dev/null]
+  stop_grace_period: 60s
+  tmpfs: [/tmp]
+  healthcheck:
+    test: [CMD, curl, --fail, --silent, "http://localhost:8086/ping"]
+    interval: 5s
+    timeout: 5s
+    retries: 3
+    start_period: 10m
 
 services:
   meta-1:
@@ -53,8 +82,47 @@ services:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-3
     volumes: ["meta-3:/var/lib/influxdb/meta"]
+  data-1:
+    <<: *data
+    environment:
+      <<: *data-environment
+      INFLUXDB_HOSTNAME: data-1
+    ports: ["127.0.0.1:8086:8086"]
+    volumes: ["data-1:/var/lib/influxdb"]
+  data-2:
+    <<: *data
+    environment:
+      <<: *data-environment
+      INFLUXDB_HOSTNAME: data-2
+    ports: ["127.0.0.1:8186:8086"]
+    volumes: ["data-2:/var/lib/influxdb"]
+  # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
+  setup:
+    <<: *container
+    entrypoint: [/bin/bash, /run/setup.sh, all, "data-1:8088", "data-2:8088"]
+    environment:
+      INFLUXD_CTL_BIND: meta-1:8091,meta-2:8091,meta-3:8091
+      INFLUXD_CTL_AUTH_TYPE: jwt
+      INFLUXD_CTL_SECRET: ${ALMANAC_SECRET:?}
+      ADMIN_USER: admin
+      ADMIN_PASSWORD: ${ALMANAC_ADMIN_PASSWORD:?set it to the password for the user admin}
+      NO_PROXY: "*"
+    volumes: ["./helm/almanac/files/setup.sh:/run/setup.sh:ro,z"]
+    tmpfs: ["/tmp:mode=1777"]
+    depends_on:
+      meta-1: &healthy {condition: service_healthy}
+      meta-2: *healthy
+      meta-3: *healthy
+      data-1: *healthy
+      data-2: *healthy
+    healthcheck:
+      test: [CMD, test, -f, /tmp/done]
+      interval: 2s
+      start_period: 2m
 
 volumes:
   meta-1:
   meta-2:
   meta-3:
+  data-1:
+  data-2:

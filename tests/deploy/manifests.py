@@ -36,6 +36,8 @@ def compose_containers(variables):
     project = load("compose.yaml")[0]
     containers = []
     for name, service in project["services"].items():
+        if not name.startswith("meta-"):   # compose_test.py runs the whole file.
+            continue
         (volume, path), = (entry.split(":") for entry in service["volumes"])
         assert volume == name and volume in project["volumes"], "each server needs a volume of its own"
         kind, *probe = service["healthcheck"]["test"]

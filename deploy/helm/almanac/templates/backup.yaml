@@ -1,0 +1,51 @@
+{{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- if .Values.backup.enabled }}
+{{- $labels := include "almanac.labels" (list . "backup") }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{ $labels }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  {{- include "almanac.claim" .Values.backup | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{ $labels }}
+spec:
+  schedule: {{ .Values.backup.schedule | quote }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # A backup with doubts exits with 3 and fails the Job. A repetition would prune older backups.
+      backoffLimit: 0
+      # The next run resumes a backup that this limit has ended.
+      activeDeadlineSeconds: 82800
+      template:
+        metadata:
+          labels: {{ $labels }}
+        spec:
+          {{- include "almanac.pod" (list . .Values.meta) | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              {{- include "almanac.toolContainer" . | nindent 14 }}
+                - {name: TMPDIR, value: /backups}
+              command:
+                - /usr/bin/influxd-ctl
+                - backup
+                - -keep={{ int .Values.backup.keep }}
+                {{- if .Values.tls.secretName }}
+                - -data-tls
+                {{- end }}
+                - /backups/cluster
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                {{- include "almanac.tlsMount" . | nindent 16 }}
+          volumes:
+            - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}
+            {{- include "almanac.tlsVolume" . | nindent 12 }}
+{{- end }}

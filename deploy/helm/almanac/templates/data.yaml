@@ -1,0 +1,115 @@
+{{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- $host := print "$(POD_NAME)." .Release.Name "-data.$(POD_NAMESPACE).svc" }}
+{{- $env := dict
+  "HOME" "/var/lib/influxdb"
+  "NO_PROXY" "*"
+  "INFLUXDB_HOSTNAME" $host
+  "INFLUXDB_REPORTING_DISABLED" "true"
+  "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
+  "INFLUXDB_DATA_DIR" "/var/lib/influxdb/data"
+  "INFLUXDB_DATA_WAL_DIR" "/var/lib/influxdb/wal"
+  "INFLUXDB_HINTED_HANDOFF_DIR" "/var/lib/influxdb/hh"
+  "INFLUXDB_META_META_AUTH_ENABLED" "true"
+  "INFLUXDB_HTTP_AUTH_ENABLED" "true"
+  "INFLUXDB_HTTP_PPROF_ENABLED" "false" }}
+{{- if .Values.tls.secretName }}
+{{- $env = merge $env (dict "SSL_CERT_FILE" "/run/tls/ca.crt" "INFLUXDB_META_META_TLS_ENABLED" "true") }}
+{{- range list "INFLUXDB_HTTP_HTTPS_" "INFLUXDB_COORDINATOR_HTTPS_" }}
+{{- $env = merge $env (dict
+  (print . "ENABLED") "true" (print . "CERTIFICATE") "/run/tls/tls.crt" (print . "PRIVATE_KEY") "/run/tls/tls.key") }}
+{{- end }}
+{{- end }}
+{{- include "almanac.statefulSet" (list . "data") }}
+      terminationGracePeriodSeconds: 60
+      {{- if .Values.zones.enabled }}
+      serviceAccountName: {{ .Release.Name }}-data
+      # Only this container gets a token for the Kubernetes API. The data node's image has curl.
+      initContainers:
+        - name: zone
+          {{- include "almanac.container" .Values.data | nindent 10 }}
+          command: [/bin/bash, /run/setup/setup.sh, zone]
+          env:
+            - {name: ZONE_LABEL, value: {{ .Values.zones.nodeLabel | quote }}}
+            - {name: NO_PROXY, value: "*"}
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          volumeMounts:
+            - {name: setup, mountPath: /run/setup, readOnly: true}
+            - {name: api, mountPath: /run/api, readOnly: true}
+            - {name: zone, mountPath: /run/zone}
+      {{- end }}
+      containers:
+        - name: data
+          {{- include "almanac.container" .Values.data | nindent 10 }}
+          command: [/usr/bin/influxd, run, -config, /dev/null]
+          env:
+            {{- include "almanac.podNames" . | nindent 12 }}
+            {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
+            {{- include "almanac.env" (list $env .Values.data.env) | trim | nindent 12 }}
+          ports:
+            - {name: http, containerPort: 8086}
+            - {name: cluster, containerPort: 8088}
+          # No liveness probe: a node responds only once it has loaded all shards and reached a meta server.
+          readinessProbe:
+            {{ include "almanac.httpGet" (list . "/ping") }}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.data.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/influxdb}
+            - {name: tmp, mountPath: /tmp}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
+        # Adds the data node to the cluster. The pod is ready only while the node is a member.
+        - name: join
+          {{- include "almanac.toolContainer" . | nindent 10 }}
+            {{- include "almanac.podNames" . | nindent 12 }}
+            - {name: NODE_ADDRESS, value: "{{ $host }}:8088"}
+          command: [/bin/bash, /run/setup/setup.sh, join]
+          readinessProbe:
+            exec: {command: [/bin/bash, /run/setup/setup.sh, joined]}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/influxdb}
+            - {name: setup, mountPath: /run/setup, readOnly: true}
+            {{- if .Values.zones.enabled }}
+            - {name: zone, mountPath: /run/zone, readOnly: true}
+            {{- end }}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
+        {{- include "almanac.tlsVolume" . | nindent 8 }}
+        {{- if .Values.zones.enabled }}
+        - {name: zone, emptyDir: {}}
+        - name: api
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt}
+{{- $role := print "almanac:" .Release.Namespace ":" .Release.Name }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .Release.Name }}-data
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $role }}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $role }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role | quote }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ .Release.Name }}-data, namespace: {{ .Release.Namespace | quote }}}
+        {{- end }}

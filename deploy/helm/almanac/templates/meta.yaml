@@ -1,0 +1,60 @@
+{{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- $env := dict
+  "INFLUXDB_HOSTNAME" (print "$(POD_NAME)." .Release.Name "-meta.$(POD_NAMESPACE).svc")
+  "INFLUXDB_META_JOIN" (print .Release.Name "-meta.$(POD_NAMESPACE).svc:8091")
+  "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
+  "INFLUXDB_META_AUTH_ENABLED" "true"
+  "INFLUXDB_META_NEW_USER_RIGHTS" "none"
+  "INFLUXDB_META_ALLOW_INSECURE" (empty .Values.tls.secretName) }}
+{{- if .Values.tls.secretName }}
+{{- $env = merge $env (dict
+  "INFLUXDB_META_HTTPS_ENABLED" "true"
+  "INFLUXDB_META_HTTPS_CERTIFICATE" "/run/tls/tls.crt"
+  "INFLUXDB_META_HTTPS_PRIVATE_KEY" "/run/tls/tls.key"
+  "INFLUXDB_META_DATA_USE_TLS" "true") }}
+{{- end }}
+{{- if .Values.zones.enabled }}
+{{- $_ := set $env "INFLUXDB_SHARDS_ZONE_LABEL" "zone" }}
+{{- end }}
+{{- include "almanac.statefulSet" (list . "meta") }}
+      terminationGracePeriodSeconds: 15
+      containers:
+        - name: meta
+          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          command: [/usr/bin/influxd-meta, run, -config, /dev/null]
+          env:
+            {{- include "almanac.podNames" . | nindent 12 }}
+            {{- include "almanac.toolEnv" . | nindent 12 }}
+            {{- include "almanac.fromSecret" (list . "INFLUXDB_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
+            # Present only while the secret is being changed.
+            - name: INFLUXDB_META_PREVIOUS_SHARED_SECRETS
+              valueFrom:
+                secretKeyRef: {name: {{ include "almanac.secret" . }}, key: previous-shared-secrets, optional: true}
+            {{- include "almanac.env" (list $env .Values.meta.env) | trim | nindent 12 }}
+          ports:
+            - {name: http, containerPort: 8091}
+            - {name: raft, containerPort: 8089}
+          readinessProbe:
+            {{ include "almanac.httpGet" (list . "/ready") }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # Allows five minutes to load a large state.
+          startupProbe:
+            {{ include "almanac.httpGet" (list . "/live") }}
+            periodSeconds: 2
+            failureThreshold: 150
+          # Not /ready or /ping: both fail without a quorum, and a restart does not help then.
+          livenessProbe:
+            {{ include "almanac.httpGet" (list . "/live") }}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources: {{ toJson .Values.meta.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/influxdb/meta}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
+      {{- with include "almanac.tlsVolume" . }}
+      volumes:
+        {{- . | nindent 8 }}
+      {{- end }}

@@ -1,0 +1,66 @@
+{{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
+{{- fail "the release's name becomes part of host names: use at most 40 characters of a-z, 0-9 and -, and begin with a letter" }}
+{{- end }}
+{{- $labels := include "almanac.labels" (list . "setup") }}
+{{- if not .Values.existingSecret }}
+{{- $stored := dig "data" dict (lookup "v1" "Secret" .Release.Namespace (print .Release.Name "-secrets")) }}
+{{- $generated := dict "metrics-user" (b64enc "prometheus") }}
+{{- range list "internal-shared-secret" "admin-password" "metrics-password" }}
+{{- $_ := set $generated . (get $stored . | default (randAlphaNum 48 | b64enc)) }}
+{{- end }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "almanac.secret" . }}
+  labels: {{ $labels }}
+  # The volumes outlive the release, and hold users with these passwords.
+  annotations: {helm.sh/resource-policy: keep}
+data: {{ toJson $generated }}
+{{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-setup
+  labels: {{ $labels }}
+data:
+  setup.sh: |
+    {{- .Files.Get "files/setup.sh" | nindent 4 }}
+---
+# Not a hook: `helm install --wait` runs hooks once the data nodes are ready, and they wait for the admin.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-setup-{{ .Release.Revision }}
+  labels: {{ $labels }}
+spec:
+  template:
+    metadata:
+      labels: {{ $labels }}
+    spec:
+      {{- include "almanac.pod" (list . .Values.meta) | nindent 6 }}
+      restartPolicy: OnFailure
+      containers:
+        - name: users
+          {{- include "almanac.toolContainer" . | nindent 10 }}
+            - {name: ADMIN_USER, value: {{ .Values.adminUser | quote }}}
+            {{- include "almanac.fromSecret" (list . "ADMIN_PASSWORD" "admin-password") | nindent 12 }}
+            {{- if .Values.serviceMonitor.enabled }}
+            {{- include "almanac.fromSecret" (list . "METRICS_USER" "metrics-user") | nindent 12 }}
+            {{- include "almanac.fromSecret" (list . "METRICS_PASSWORD" "metrics-password") | nindent 12 }}
+            {{- end }}
+          command: [/bin/bash, /run/setup/setup.sh, users]
+          volumeMounts:
+            - {name: setup, mountPath: /run/setup, readOnly: true}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
+            {{- if .Values.backup.enabled }}
+            # Most storage classes bind a claim at its first use, and `helm --wait` waits for that.
+            - {name: backups, mountPath: /backups}
+            {{- end }}
+      volumes:
+        - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
+        {{- include "almanac.tlsVolume" . | nindent 8 }}
+        {{- if .Values.backup.enabled }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}
+        {{- end }}

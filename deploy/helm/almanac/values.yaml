@@ -1,0 +1,74 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# See docs/kubernetes.md.
+
+imagePullSecrets: []
+
+# A Secret with the keys internal-shared-secret and admin-password, and for the ServiceMonitor metrics-user and
+# metrics-password. Empty: the chart generates one. Set it if your tool only renders the chart, as Argo CD does.
+existingSecret: ""
+
+# The first admin. It is created only while the cluster has no admin.
+adminUser: admin
+
+meta:
+  # Almanac has no public image. Build it, and push it to your registry.
+  image: almanac-meta:0.2.0
+  replicas: 3
+  storage: 2Gi
+  # Empty: the cluster's default class.
+  storageClass: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+  # Further settings, such as INFLUXDB_SHARDS_HEAL_AFTER: 1h.
+  env: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+data:
+  image: docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data
+  # Before you lower it, drain and remove the last data node.
+  replicas: 2
+  storage: 20Gi
+  storageClass: ""
+  resources:
+    requests: {cpu: 500m, memory: 1Gi}
+  # Further settings, such as INFLUXDB_DATA_INDEX_VERSION: tsi1.
+  env: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  # Of the Service that takes writes and queries.
+  serviceType: ClusterIP
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. It turns on TLS on every port.
+  secretName: ""
+
+zones:
+  # Spreads the pods, and the replicas of each shard, over the zones. Adds a ClusterRole that can get nodes.
+  enabled: false
+  nodeLabel: topology.kubernetes.io/zone
+
+backup:
+  enabled: false
+  schedule: 0 2 * * *
+  keep: 7
+  storage: 50Gi
+  storageClass: ""
+
+# Both need the Prometheus Operator. Their labels must match the selectors of your Prometheus.
+serviceMonitor:
+  enabled: false
+  labels: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+
+networkPolicy:
+  # Port 8088 of a data node has no authentication. Only this policy keeps other pods away from it.
+  enabled: true
+  # The peers that may reach ports 8086 and 8091, which need a password. Empty: all.
+  clients: []

@@ -1,0 +1,81 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of the chart and of the Compose file share: tools, a data node's image, and requests to data nodes."""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+import urllib.parse
+from pathlib import Path
+
+TESTS = Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TESTS / folder) for folder in ("cluster", "chaos", "image", "mission")]
+
+import harness  # noqa: E402,F401
+import data_node  # noqa: E402
+import podman  # noqa: E402
+import process_cluster as pc  # noqa: E402
+from auth_test import basic  # noqa: E402
+
+DEPLOY = TESTS.parent / "deploy"
+#: Where scripts/setup installs the tools that Debian 12 lacks.
+TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "almanac-kubernetes/bin"
+
+
+def tool(name):
+    path = shutil.which(name, path=f"{TOOLS}:{os.environ['PATH']}")
+    if not path:
+        raise unittest.SkipTest(f"needs {name}: install micromamba and run scripts/setup test-all, or put it on PATH")
+    return path
+
+
+def run(*command, **options):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False, **options)
+    if done.returncode != 0:
+        raise pc.ClusterError(f"{command} exited with {done.returncode}: {done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def wrap_data_node(engine, tag):
+    """Stands in for the reference's public image: root, with bash, curl, /usr/bin/influxd and an empty volume."""
+    program = data_node.real_program()
+    if not program:
+        raise unittest.SkipTest(f"needs {data_node.VARIABLE}")
+    with tempfile.TemporaryDirectory() as context:
+        shutil.copy(program.path, context + "/influxd")
+        shutil.copy(tool("curl"), context)
+        Path(context, "Containerfile").write_text(f"""FROM scratch
+            COPY --from={podman.IMAGE} / /
+            COPY influxd curl /usr/bin/
+            RUN rm -r /var/lib/influxdb /usr/bin/influxd-* /etc/influxdb/*
+            VOLUME /var/lib/influxdb
+            """)
+        engine.call("build", "--network=host", "--pull=never", "--layers=false", *podman.LIMITS, "-t", tag, context)
+
+
+class Client:
+    """Of a data node's HTTP API."""
+
+    def __init__(self, address, user=None, password=None):
+        self.address, self.headers = address, basic(user, password) if user else {}
+
+    def post(self, path, body=None, **parameters):
+        return pc.request(self.address, "POST", path + "?" + urllib.parse.urlencode(parameters), body, self.headers, 30)
+
+    def query(self, text):
+        status, _, body = self.post("/query", db="db", q=text)
+        if status != 200 or b'"error"' in body:
+            raise ValueError(f"{text}: {status} {body}")
+        return json.loads(body)["results"][0]
+
+    def write_points(self):
+        """Creates a database, and writes 100 points to all replicas."""
+        pc.wait_for("the database is created", lambda: self.query("CREATE DATABASE db WITH REPLICATION 2"), 60)
+        lines = "\n".join(f"m v={n} {n}" for n in range(100))
+        pc.wait_for("the write succeeds", lambda: self.post("/write", lines, db="db", consistency="all")[0] == 204, 60)
+
+    def count(self):
+        return self.query("SELECT count(v) FROM m")["series"][0]["values"][0][1]
