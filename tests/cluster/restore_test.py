@@ -112,6 +112,25 @@ class Restore(unittest.TestCase):
             for key in ("Databases", "DataNodes"):
                 self.assertEqual(state(cluster)[key], before[key])
 
+    def test_a_node_that_was_added_again_keeps_its_new_id(self):
+        with harness.Cluster(1) as cluster:
+            populate(cluster)
+            (old,) = state(cluster)["DataNodes"]
+            add_group(cluster, 70)
+            backup = back_up(cluster)
+            other = add_data_node(cluster)
+            execute(cluster, "CopyShardOwner", ID=1, NodeID=other)
+            execute(cluster, "DeleteDataNode", ID=old["ID"])
+            execute(cluster, "CreateDataNode", HTTPAddr=old["Addr"], TCPAddr=old["TCPAddr"])
+            nodes = state(cluster)["DataNodes"]
+            new = nodes[-1]["ID"]
+            execute(cluster, "CopyShardOwner", ID=1, NodeID=new)
+            self.assertEqual(cluster.ctl(*RESTORE, "-y", backup).returncode, 0)
+            after = state(cluster)
+            self.assertEqual(after["DataNodes"], nodes)
+            groups = after["Databases"][0]["RetentionPolicies"][0]["ShardGroups"]
+            self.assertEqual([group["Shards"][0]["Owners"] for group in groups], [[other, new], [new]])
+
     def test_owners_are_kept_only_for_the_same_shard_of_the_same_cluster(self):
         def shift_group(changed):
             group = changed["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][0]
