@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <set>
-#include <string_view>
 #include <utility>
 
+#include "base/text/shell_word.h"
 #include "model/copy_records.h"
 #include "model/lookups.h"
 #include "model/restores.h"
@@ -26,20 +26,10 @@ bool IsUnowned(const model::Cluster& cluster, ShardId id, NodeId node, WallTime 
          IsKept(*shard.database, *shard.policy, *shard.group, now);
 }
 
-/// An address is a user's text, and the commands are pasted into a shell.
-std::string AsShellWord(const std::string& text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-";
-  if (!text.empty() && text.find_first_not_of(kPlain) == std::string::npos) return text;
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return word + "'";
-}
-
 /// Without shards, the command takes every stray of the node.
 std::string StraysCommand(const std::string& verb, const std::string& address,
                           const std::vector<ShardId>& shards) {
-  std::string command = "influxd-ctl strays " + verb + " " + AsShellWord(address);
+  std::string command = "influxd-ctl strays " + verb + " " + ShellWord(address);
   for (std::size_t i = 0; i < shards.size() && i < kShardsPerCommand; ++i) {
     command += " " + std::to_string(shards[i].value());
   }

@@ -205,17 +205,6 @@ std::string_view Name(Verdict verdict) {
   return "";
 }
 
-std::string ShellWord(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-/";
-  if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos) {
-    return std::string(text);
-  }
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
-  return word + "'";
-}
-
 std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
   if (!facts.has_started) {
     return HealthReason{Verdict::kDegraded, "starting", "the server is starting", "wait"};

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text/shell_word.h"
 #include "consensus/types.h"
 #include "server/membership/member.h"
 
@@ -93,9 +94,6 @@ struct Health {
 [[nodiscard]] std::optional<HealthReason> WhyNotReady(const HealthFacts& facts);
 
 [[nodiscard]] Health Assess(const HealthFacts& facts);
-
-/// The text as one word of a shell command.
-[[nodiscard]] std::string ShellWord(std::string_view text);
 
 /// {"verdict":"ok","ready":true,"reasons":[{"verdict":..,"code":..,"text":..,"do":..,
 /// "commands":[..]}]}; without the reasons for callers who have not said who they are.
