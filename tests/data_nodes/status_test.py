@@ -92,9 +92,8 @@ class Status(unittest.TestCase):
             refused.settings = dataclasses.replace(refused.settings, meta_secret="wrong")
             refused.start(wait=False)
             found = wait_status(cluster, "it is refused", lambda found: "token-refused" in codes(found))
-            if scenario.REAL:  # It serves nothing before it has the metadata.
-                self.assertEqual(codes(found), {"token-refused", "shards-unavailable"})
-                self.assertIn(f"running but refused: {refused.tcp}", found["reasons"][0]["text"])
+            self.assertEqual(codes(found), {"token-refused", "shards-unavailable"})
+            self.assertIn(f"running but refused: {refused.tcp}", found["reasons"][0]["text"])
             self.assertNotIn("backup", str(found["reasons"]))
             dead.kill()
             self.assertEqual([node["state"] for node in status(cluster)["data_nodes"]], ["refused", "down"])
