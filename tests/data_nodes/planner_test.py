@@ -68,19 +68,18 @@ class Plans(unittest.TestCase):
     def test_uneven_bytes_wait_after_a_rebalance_until_the_cluster_changes(self):
         with kit.Cluster(1) as cluster:
             (first,) = cluster.begin(1, copies=1)
-            backfill(first, 4)
+            backfill(first, 5)
             flush(cluster)
             cluster.join_data(1, QUICK)
             cluster.must("rebalance", *TO_THE_END)
             for shard in cluster.owned_by(first):
                 first.write(DATABASE, bulk(shard - 1), consistency="all")
             flush(cluster)
-            before = cluster.shards(DATABASE)
             held = cluster.answer("rebalance", "-dry-run")
             self.assertEqual((held["move-count"], len(held["warnings"])), (0, 1), held)
             cluster.must("node-labels", "set", "-nodeid", first.tcp, "-labels", '{"rack":"1"}')
-            self.assertEqual(cluster.answer("rebalance", *TO_THE_END)["move-count"], 2)
-            self.assertEqual((counts(cluster), cluster.shards(DATABASE) == before), ([2, 2], False))
+            self.assertEqual(cluster.answer("rebalance", *TO_THE_END)["move-count"], 1)
+            self.assertEqual(counts(cluster), [2, 3])
 
     def test_a_database_is_rebalanced_a_few_moves_at_a_time(self):
         with kit.Cluster(1) as cluster:

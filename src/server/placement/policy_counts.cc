@@ -38,8 +38,8 @@ bool PolicyCounts::KeepsEven(const int* counts, NodeIndex from, NodeIndex to) co
     return counts[node] + (node == to ? 1 : 0) - (node == from ? 1 : 0);
   };
   const auto becomes_uneven = [&](NodeIndex giver, NodeIndex taker) {
-    return Surplus(after(giver), giver) > Vacancy(after(taker), taker) * kSpreadMargin &&
-           Surplus(counts[giver], giver) <= Vacancy(counts[taker], taker) * kSpreadMargin;
+    return Surplus(after(giver), giver) > Vacancy(after(taker), taker, kSpreadMargin) &&
+           Surplus(counts[giver], giver) <= Vacancy(counts[taker], taker, kSpreadMargin);
   };
   if (becomes_uneven(to, from)) return false;  // The usual case, without the pass below.
   return std::ranges::none_of(active_, [&](NodeIndex node) {

@@ -7,6 +7,7 @@
 // Layer: server/placement. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -40,8 +41,9 @@ class PolicyCounts {
   [[nodiscard]] double Surplus(int count, NodeIndex node) const {
     return count < 2 ? 0 : (count - kSlack) / shares_[node];
   }
-  [[nodiscard]] double Vacancy(int count, NodeIndex node) const {
-    return (count + kSlack) / shares_[node];
+  /// The counts must also differ by the factor `margin`.
+  [[nodiscard]] double Vacancy(int count, NodeIndex node, double margin = 1) const {
+    return std::max(count + kSlack, count * margin - kSlack) / shares_[node];
   }
 
   /// Whether that move makes no two nodes uneven that were even.

@@ -42,7 +42,7 @@ class Spreader {
     const PolicyCounts& all = board_.counts();
     return SweepPairs(
         board_, [&](NodeIndex node) { return all.Surplus(counts_[node], node); },
-        [&](NodeIndex node) { return all.Vacancy(counts_[node], node) * margin; },
+        [&](NodeIndex node) { return all.Vacancy(counts_[node], node, margin); },
         [this](NodeIndex from, NodeIndex to) { return MoveOne(from, to); });
   }
 
