@@ -103,6 +103,12 @@ class Console(unittest.TestCase):
                 page.wait_text(".verdict", "ok")
                 page.wait("fresh data", lambda: not page.texts(".stale") and "down" not in str(page.texts(META)))
 
+    def test_a_server_without_a_cluster_says_how_to_form_one(self):
+        with with_consoles(1) as cluster, self.shown(cluster.nodes[0].start()) as page:
+            page.wait_text(".banner", "No cluster yet")
+            page.wait_text(".verdict", "unknown")
+            page.wait_text('[aria-label="This server"]', "add-meta")
+
     def test_a_rebalance_and_a_stopped_data_node(self):
         with with_consoles() as cluster:
             for node in cluster.nodes:  # One move takes minutes, and the others stay queued.

@@ -42,8 +42,9 @@ export const sentence = (text) => (/^[a-z]+\b(?![-.:])/.test(text) ? text[0].toU
 /** @type {(reason: Reason) => HTMLElement} */
 export const reasonItem = (reason) => h(`li.reason.${toneOf(reason.verdict)}`, {},
   h('p', {}, state(reason.verdict), ' ', h('strong', {}, name(sentence(reason.text))),
-    /^(shards|replicas)-/.test(reason.code) && [' ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')]),
-  h('p.advice', {}, name(sentence(reason.do))),
+    /^(shards-|replicas-incomplete)/.test(reason.code) && [' ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')]),
+  h('p.advice', {}, name(sentence(reason.do)),
+    ['no-leader', 'left-behind'].includes(reason.code) && '. Read "Recover from a lost quorum" in the manual before you recover.'),
   (reason.commands || []).map(commandLine));
 
 /** @type {(label: string, value: Child, ...details: Child[]) => HTMLElement} */
