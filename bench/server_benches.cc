@@ -47,7 +47,7 @@ Result<HttpLoadResult> Load(
   plan.port = group.port(*leader);
   plan.connections = 256;
   plan.window = window;
-  plan.request = [&](std::uint64_t n) { return toggles.Next(n); };
+  plan.request = [&](std::uint64_t n, std::uint32_t) { return toggles.Next(n); };
   plan.goes_on = goes_on;
   return RunHttpLoad(plan, clock);
 }
