@@ -6,7 +6,7 @@ almanac_library(server_membership
           join/join_list.cc join/readmission.cc join/readmission_plan.cc join/service_survey.cc
           membership_actions.cc peer/membership_json.cc join/reachability.cc join/readdress.cc remove/removal.cc remove/removal_job.cc remove/retirement.cc
   DEPS almanac_store almanac_http_client almanac_server_auth
-  PRIVATE_DEPS almanac_http_json)
+  PRIVATE_DEPS almanac_http_identify almanac_http_json)
 almanac_test(peer_api_test SOURCES peer/http_peer_api_test.cc
   DEPS almanac_server_membership almanac_http_server)
 almanac_test(admission_test SOURCES join/admission_test.cc peer/asking_test.cc catch_up_test.cc join/joiner_test.cc
