@@ -1473,7 +1473,7 @@ components:
       additionalProperties: false
     Job:
       type: object
-      required: [id, kind, description, state, created, finished, shards, shards-done, shards-failed, shards-cancelled, bytes, bytes-done, seconds-left, waiting]
+      required: [id, kind, description, state, created, finished, shards, shards-done, shards-failed, shards-cancelled, shards-running, percent, bytes, bytes-done, seconds-left, waiting]
       properties:
         id: {type: integer}
         kind: {enum: [move, rebalance, drain, heal, repair, compare, copy, remove, sweep]}
@@ -1485,6 +1485,8 @@ components:
         shards-done: {type: integer}
         shards-failed: {type: integer}
         shards-cancelled: {type: integer}
+        shards-running: {type: integer, description: The tasks that have begun and not finished.}
+        percent: {type: integer, description: "0 to 100. A running task counts by its step; 100 only when every task has finished."}
         bytes: {type: integer}
         bytes-done: {type: integer}
         seconds-left: {type: [integer, "null"], description: An estimate; null until a task has finished.}
@@ -1882,7 +1884,7 @@ components:
         jobs:
           type: array
           description: Those that have not ended.
-          items: {required: [id, name, state, shards_done, shards_total]}
+          items: {required: [id, name, state, shards_done, shards_running, percent, shards_total]}
         survives:
           description: How many more may fail without loss of the quorum, or of a shard's last complete replica.
           required: [servers, data_nodes]

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "model/shard_jobs.h"
 #include "server/census/census_report.h"
@@ -25,6 +26,11 @@ void ForEachOwnedShard(const model::Database& database, NodeId node, model::Unix
   });
 }
 
+std::string NextSecondText(model::UnixNanos time) {
+  constexpr model::UnixNanos kSecond = 1'000'000'000;
+  return FormatGoTime(WallTime{ClampedSum(time, kSecond) / kSecond * kSecond});
+}
+
 }  // namespace
 
 copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard) {
@@ -43,12 +49,16 @@ std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId
   const model::UnixNanos first = ClampedSum(now.unix_nanos, -margin.count());
   const model::UnixNanos last = ClampedSum(now.unix_nanos, margin.count());
   std::string why;
+  model::UnixNanos latest = first;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (!is_at_risk(database)) return;
     ForEachOwnedShard(database, node, first, last,
                       [&](const auto&, const model::ShardGroup& group, const model::Shard& next) {
-                        if (group.start_time < first) return;
-                        why = "shard " + std::to_string(next.id.value()) + " starts around now";
+                        if (group.start_time < latest) return;
+                        latest = group.start_time;
+                        why = "shard " + std::to_string(next.id.value()) +
+                              " starts around now; that risk ends at " +
+                              NextSecondText(ClampedSum(latest, margin.count()));
                       });
   });
   for (const auto& job : model::JobsOf(cluster).jobs) {

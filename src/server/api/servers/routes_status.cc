@@ -16,6 +16,7 @@
 #include "server/api/routes.h"
 #include "server/census/census.h"
 #include "server/placement/capacity.h"
+#include "server/shards/job_advance.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server::routes {
@@ -97,10 +98,13 @@ boost::json::array StatusJobsJson(const model::Cluster& cluster) {
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (model::HasEnded(job->state)) continue;
+    const JobAdvance advance = AdvanceOf(*job);
     out.push_back(boost::json::object{{"id", job->id.value()},
                                       {"name", job->description},
                                       {"state", std::string(model::Name(job->state))},
                                       {"shards_done", job->progress().finished},
+                                      {"shards_running", advance.running},
+                                      {"percent", advance.percent},
                                       {"shards_total", job->tasks.size()}});
   }
   return out;

@@ -7,6 +7,7 @@
 
 #include "base/go/go_time.h"
 #include "model/lookups.h"
+#include "server/shards/job_advance.h"
 
 namespace almanac::server {
 namespace {
@@ -174,6 +175,7 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
 boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
                             WallTime now) {
   const model::JobProgress& progress = job.progress();
+  const JobAdvance advance = AdvanceOf(job);
   boost::json::object out = {
       {"id", job.id.value()},
       {"kind", model::Name(job.kind)},
@@ -185,6 +187,8 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"shards-done", progress.finished - progress.failed - progress.cancelled},
       {"shards-failed", progress.failed},
       {"shards-cancelled", progress.cancelled},
+      {"shards-running", advance.running},
+      {"percent", advance.percent},
       {"bytes", progress.bytes},
       {"bytes-done", BytesDone(job)},
       {"seconds-left", SecondsLeft(job, now)},

@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/job_advance.h"
+
+#include <algorithm>
+
+namespace almanac::server {
+namespace {
+
+/// The part of a task, in percent, that is done when it reaches `step`. The steps that undo a copy
+/// rank above those that they can follow, so that a job's percentage does not fall.
+double PercentAt(model::TaskStep step) {
+  using model::TaskStep;
+  switch (step) {
+    case TaskStep::kQueued:
+    case TaskStep::kClear:
+    case TaskStep::kCopy:
+    case TaskStep::kMerge:
+      return 0;
+    case TaskStep::kAdmit:
+      return 50;
+    case TaskStep::kCatchUp:
+      return 60;
+    case TaskStep::kRetire:
+    case TaskStep::kDiscard:
+    case TaskStep::kWithdraw:
+      return 80;
+    case TaskStep::kDelete:
+      return 95;
+    case TaskStep::kFinished:
+      break;
+  }
+  return 100;
+}
+
+}  // namespace
+
+JobAdvance AdvanceOf(const model::ShardJob& job) {
+  const model::JobProgress& progress = job.progress();
+  if (progress.unfinished == 0) return {.running = 0, .percent = 100};
+  const auto real = [](auto number) { return static_cast<double>(number); };
+  JobAdvance advance;
+  double tasks = 100 * real(progress.finished);
+  double bytes = 100 * real(progress.finished_bytes);
+  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    if (task.step != model::TaskStep::kQueued) ++advance.running;
+    tasks += PercentAt(task.step);
+    bytes += PercentAt(task.step) * real(task.bytes);
+    return false;
+  });
+  // A task costs time by its size, and a fixed time for its waits, so both shares count equally.
+  double percent = tasks / real(job.tasks.size());
+  if (progress.bytes > 0) percent = (percent + bytes / real(progress.bytes)) / 2;
+  advance.percent = static_cast<std::uint64_t>(std::min(percent, 99.0));
+  return advance;
+}
+
+}  // namespace almanac::server

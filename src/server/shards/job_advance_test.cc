@@ -1,0 +1,45 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/job_advance.h"
+
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+namespace almanac::server {
+namespace {
+
+using model::TaskStep;
+
+JobAdvance AdvanceAt(const std::vector<std::pair<TaskStep, std::uint64_t>>& steps) {
+  std::vector<model::Ref<model::ShardTask>> tasks;
+  tasks.reserve(steps.size());
+  for (const auto& [step, bytes] : steps) {
+    tasks.emplace_back(model::ShardTask{.bytes = bytes, .step = step});
+  }
+  return AdvanceOf({.tasks = model::ShardTasks::FromVector(std::move(tasks))});
+}
+
+TEST(JobAdvance, CountsTasksThatAreUnderWay) {
+  EXPECT_EQ(AdvanceAt({{TaskStep::kQueued, 5}}).running, 0U);
+  const JobAdvance advance = AdvanceAt({{TaskStep::kQueued, 100}, {TaskStep::kCatchUp, 300}});
+  EXPECT_EQ(advance.running, 1U);
+  EXPECT_EQ(advance.percent, (30U + 45U) / 2);
+}
+
+TEST(JobAdvance, RisesWithEachStepAndEndsAtAHundred) {
+  for (const std::uint64_t bytes : {0UL, 1UL << 50U}) {
+    std::uint64_t before = 0;
+    for (const TaskStep step :
+         {TaskStep::kAdmit, TaskStep::kCatchUp, TaskStep::kRetire, TaskStep::kDelete}) {
+      const std::uint64_t percent = AdvanceAt({{step, bytes}}).percent;
+      EXPECT_GT(percent, std::exchange(before, percent));
+      EXPECT_LT(percent, 100U);
+    }
+    EXPECT_EQ(AdvanceAt({{TaskStep::kFinished, bytes}}).percent, 100U);
+  }
+}
+
+}  // namespace
+}  // namespace almanac::server
