@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl, also called influxd_ctl: the operator's tool.
 #include <array>
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <sys/ioctl.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -17,6 +19,7 @@
 #include "base/journal.h"
 #include "base/log.h"
 #include "base/os/posix_file_system.h"
+#include "ctl/output/live_line.h"
 #include "ctl/output/terminal_text.h"
 #include "ctl/prompt_input.h"
 #include "ctl/run.h"
@@ -64,6 +67,51 @@ void SetEcho(bool is_on) {
   ::tcsetattr(STDIN_FILENO, TCSANOW, &mode);
 }
 
+bool CanRedraw() {
+  const std::string type = Variable("TERM");
+  return ::isatty(STDERR_FILENO) != 0 && !type.empty() && type != "dumb";
+}
+
+/// 0 for a background job, which must not draw over the shell's prompt.
+std::size_t TerminalColumns() {
+  constexpr std::size_t kUsualColumns = 80;
+  const pid_t foreground = ::tcgetpgrp(STDERR_FILENO);
+  if (foreground > 0 && foreground != ::getpgrp()) return 0;
+  winsize size{};
+  const bool is_known = ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
+  return is_known ? size.ws_col : kUsualColumns;
+}
+
+/// While it lives, a signal that ends the program erases the line first.
+class EraseOnSignal {
+ public:
+  explicit EraseOnSignal(const almanac::ctl::LiveLine* line) {
+    if (line == nullptr) return;
+    Line() = line;
+    for (const int signal : {SIGINT, SIGTERM}) {
+      if (std::signal(signal, Handle) == SIG_IGN) std::signal(signal, SIG_IGN);
+    }
+  }
+  ~EraseOnSignal() { Line() = nullptr; }
+  EraseOnSignal(const EraseOnSignal&) = delete;
+  EraseOnSignal& operator=(const EraseOnSignal&) = delete;
+
+ private:
+  static std::atomic<const almanac::ctl::LiveLine*>& Line() {
+    static constinit std::atomic<const almanac::ctl::LiveLine*> line{nullptr};
+    return line;
+  }
+
+  static void Handle(int signal) {
+    constexpr std::string_view kErase = almanac::ctl::LiveLine::kErase;
+    if (const almanac::ctl::LiveLine* line = Line(); line != nullptr && line->is_drawn()) {
+      [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kErase.data(), kErase.size());
+    }
+    std::signal(signal, SIG_DFL);
+    std::raise(signal);
+  }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -72,8 +120,12 @@ int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
   MarkErrorsForJournal();
   almanac::ctl::PromptInput in(STDIN_FILENO);
-  almanac::ctl::TerminalText out(std::cout, ::isatty(STDOUT_FILENO) != 0);
-  almanac::ctl::TerminalText err(std::cerr);
+  almanac::ctl::LiveLine last_line(std::cerr, TerminalColumns);
+  almanac::ctl::LiveLine* const live_line = CanRedraw() ? &last_line : nullptr;
+  const EraseOnSignal erase_on_signal(live_line);
+  const bool is_out_terminal = ::isatty(STDOUT_FILENO) != 0;
+  almanac::ctl::TerminalText out(std::cout, is_out_terminal, live_line);
+  almanac::ctl::TerminalText err(std::cerr, /*by_line=*/false, live_line);
   err << std::unitbuf;
   err.tie(&out);
   const almanac::SystemClock clock;
@@ -96,6 +148,8 @@ int main(int argc, char** argv) {
       .version = almanac::apps::kVersion,
       .build = std::string("git: ") + almanac::apps::kBranch + " " + almanac::apps::kCommit +
                ", build: C++20 " + almanac::apps::kPlatform,
+      .live_line = live_line,
+      .is_out_terminal = is_out_terminal,
   };
   return almanac::ctl::Run(std::vector<std::string>(argv + (argc > 0 ? 1 : 0), argv + argc),
                            environment);

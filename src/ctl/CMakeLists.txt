@@ -15,12 +15,13 @@ almanac_library(ctl
           restore/review.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
+          jobs/shard_change.cc output/live_line.cc progress_report.cc status/command.cc status/screen.cc
           backup/comparison.cc backup/nodes.cc backup/options.cc backup/plan.cc backup/report.cc backup/run.cc backup/transfers.cc
   DEPS almanac_backup_files almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
-          shard_reader_test.cc
+          shard_reader_test.cc progress_report_test.cc status/command_test.cc
           jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc backup/plan_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)
 almanac_test(restore_selection_test SOURCES restore/selection_test.cc DEPS almanac_ctl almanac_model almanac_wire)

@@ -10,6 +10,7 @@
 #include "ctl/commands/access.h"
 #include "ctl/jobs/job_commands.h"
 #include "ctl/restore/command.h"
+#include "ctl/status/command.h"
 
 namespace almanac::ctl {
 namespace {
@@ -24,9 +25,10 @@ const FlagSpec<CommandFlags> kWaitFlag = {
     "wait", "duration", "wait this long for every reachable meta node to apply the change",
     &CommandFlags::wait};
 
-constexpr std::array kOurCommands = {
-    "user",   "role", "backup",          "check-config", "completion", "config", "health", "leases",
-    "manual", "raft", "transfer-leader", "watch",        "restore",    "events", "version"};
+constexpr std::array kOurCommands = {"user",       "role",   "backup",          "check-config",
+                                     "completion", "config", "health",          "leases",
+                                     "manual",     "raft",   "transfer-leader", "watch",
+                                     "restore",    "events", "version",         "status"};
 
 constexpr std::array kLocalCommands = {"check-config", "completion", "config",
                                        "manual",       "token",      "version"};
@@ -119,7 +121,7 @@ std::vector<Command> MakeCommands() {
       {"show",
        "",
        "show the nodes of the cluster",
-       {{"v", "", "also show each data node's state, last contact, shards, bytes and labels",
+       {{"v", "", "also show each data node's state, last contact, shards, size and labels",
          &CommandFlags::verbose}},
        Show},
       {"show-shards",
@@ -134,6 +136,7 @@ std::vector<Command> MakeCommands() {
         {"node", "id|host:port", "only the shards that this data node owns",
          &CommandFlags::shards_node}},
        ShowShards},
+      StatusCommand(),
       {"token",
        "",
        "print a token signed with -secret (with -auth-type jwt)",

@@ -50,6 +50,7 @@ using CommandResult = tl::expected<void, CommandError>;
                                                        const std::string& address,
                                                        http::Service wanted);
 /// POSTs a change that may copy or merge shards of any size, and waits until it is done.
+/// Standard error says what a long one waits for.
 [[nodiscard]] Answer PostShardChange(Invocation& invocation, const std::string& server,
                                      std::string path, FormFields form);
 /// Failed() for POST /remove-data. If the node was removed nevertheless, the error says so.

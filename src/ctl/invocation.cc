@@ -11,6 +11,7 @@
 #include "base/go/go_duration.h"
 #include "base/journal.h"
 #include "base/os/await.h"
+#include "base/os/thread.h"
 #include "base/text/base64.h"
 #include "credentials/saved_credential.h"
 #include "credentials/token.h"
@@ -54,6 +55,29 @@ Result<http::ClientResponse> FetchStreamed(http::Client& client, http::ClientReq
   auto response = http::Fetch(client, std::move(request));
   const std::lock_guard lock(gate->mutex);
   gate->is_open = false;
+  return response;
+}
+
+Result<http::ClientResponse> FetchAttended(http::Client& client, http::ClientRequest request,
+                                           const Clock& clock,
+                                           const std::function<void()>& meanwhile) {
+  constexpr std::chrono::seconds kMeanwhilePause{1};
+  std::mutex mutex;
+  Condition arrived;
+  bool has_arrived = false;
+  Result<http::ClientResponse> response;
+  Thread fetch("request", [&] {
+    response = http::Fetch(client, std::move(request));
+    const std::lock_guard lock(mutex);
+    has_arrived = true;
+    arrived.NotifyAll();
+  });
+  const auto await = [&] {
+    std::unique_lock lock(mutex);
+    return arrived.WaitUntil(lock, clock.Now() + kMeanwhilePause, [&] { return has_arrived; });
+  };
+  while (!await()) meanwhile();
+  fetch.Join();
   return response;
 }
 
@@ -111,6 +135,9 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question,
   request.max_response_bytes = question.max_response_bytes;
   request.changes_something = question.changes_something;
   if (question.on_body) return FetchStreamed(client_, std::move(request), question.on_body);
+  if (question.meanwhile) {
+    return FetchAttended(client_, std::move(request), environment_.clock, question.meanwhile);
+  }
   return http::Fetch(client_, std::move(request));
 }
 
@@ -187,7 +214,8 @@ tl::expected<http::ClientResponse, Refusal> Invocation::Send(const Question& que
   };
   // A probe of another member reports that member's state instead of waiting for it.
   const bool is_aside = question.is_probe && question.address != flags_.bind;
-  if (!is_starting() || is_aside || has_waited_in_vain_) return response;
+  if (!is_starting() || is_aside || !question.waits_for_start || has_waited_in_vain_)
+    return response;
   const Duration limit = has_timeout ? flags_.timeout : Duration(kRequestPatience);
   err() << PrintableText(response.error().message) << "; retrying for up to "
         << FormatGoDuration(limit) << "\n";
@@ -280,6 +308,15 @@ void Invocation::Extend(const JsonObject& fields) {
 std::string Invocation::Repeat(std::string_view command) const {
   return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + Given(kUserFlags) + " " +
          std::string(command);
+}
+
+std::string Invocation::Connected(const std::string& line) const {
+  const auto has = [&line](std::string_view part) { return line.find(part) != std::string::npos; };
+  // In a pipeline, or after "--", the flags would not reach the tool as flags.
+  if (!line.starts_with("influxd-ctl ") || has(" | ") || has(" && ") || has(" -- ")) return line;
+  const bool names_caller = has(" -auth-type ") || has(" -user ") || has(" -secret");
+  return line + (has(" -bind ") ? "" : Given(kPlaceFlags)) + Given(kTlsFlags) +
+         (names_caller ? "" : Given(kUserFlags));
 }
 
 std::string Invocation::Given(std::span<const std::string_view> names) const {

@@ -29,6 +29,8 @@
 
 namespace almanac::ctl {
 
+class LiveLine;
+
 struct GlobalFlags {
   /// A comma-separated list until ChooseServer() has run; commands see one address.
   std::string bind = "localhost:8091";
@@ -81,6 +83,9 @@ struct Environment {
   void (*set_echo)(bool is_on) = nullptr;
   std::string version = {};  ///< "1.8.11-almanac0.1.0"
   std::string build = {};    ///< The commit and the platform.
+  /// The last line of the terminal behind `err`; null: there is none that can be redrawn.
+  LiveLine* live_line = nullptr;
+  bool is_out_terminal = false;
 
   [[nodiscard]] std::optional<std::string> Variable(const std::string& name) const {
     return variable ? variable(name) : std::nullopt;
@@ -119,6 +124,11 @@ struct Question {
   std::function<bool(std::string_view)> on_body = nullptr;
   /// The server's warning is printed for scripts too: it says that the change is incomplete.
   bool always_warns = false;
+  /// False: a server that is starting counts as failed at once.
+  bool waits_for_start = true;
+  /// Runs on the caller's thread about once a second until the response arrives, and may send
+  /// other requests. Not together with `on_body`.
+  std::function<void()> meanwhile = nullptr;
 };
 
 /// What a server answered that is no success.
@@ -224,6 +234,9 @@ class Invocation {
   }
   /// `command` with all the global flags that were given, so that it can be run as it stands.
   [[nodiscard]] std::string Repeat(std::string_view command) const;
+  /// A command line that a server suggests. If it calls this tool, the global flags that were given
+  /// follow it, so that it reaches the same cluster.
+  [[nodiscard]] std::string Connected(const std::string& line) const;
   /// With other flags to say who asks: " -user ann".
   [[nodiscard]] std::string RunHereAs(std::string_view user, std::string_view command) const {
     return environment_.program + Given(kPlaceFlags) + Given(kTlsFlags) + std::string(user) + " " +

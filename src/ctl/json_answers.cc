@@ -176,7 +176,8 @@ Result<ShownHealth> ParseHealth(std::string_view body) {
   health.is_ready = Flag(*object, "ready");
   ForEachObject(*object, "reasons", [&](const json::object& item) {
     health.reasons.push_back(ShownReason{Text(item, "verdict"), Text(item, "code"),
-                                         Text(item, "text"), Text(item, "do")});
+                                         Text(item, "text"), Text(item, "do"),
+                                         Texts(item, "commands")});
   });
   return health;
 }

@@ -51,6 +51,7 @@ struct ShownReason {
   std::string code;
   std::string text;
   std::string advice;
+  std::vector<std::string> commands;
 };
 struct ShownHealth {
   std::string verdict;

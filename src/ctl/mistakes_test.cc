@@ -188,7 +188,7 @@ TEST(CtlUnknownFlag, ExitsWithZeroOnlyWhereThatIsRecorded) {
   for (Arguments& line : lines) {
     line.insert(line.begin(), {"-bind", kNobody});
     const Ran ran = Call("influxd-ctl", line);
-    EXPECT_EQ(ran.status, 2) << line[2];
+    EXPECT_EQ(ran.status, line[2] == "status" ? 3 : 2) << line[2];
     EXPECT_THAT(ran.err, StartsWith("flag "));
   }
   const Ran recorded = CallAsPerson("influxd-ctl", {"-bind", kNobody, "show-shards", "-dbb", "x"});

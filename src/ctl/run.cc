@@ -19,6 +19,7 @@
 #include "ctl/flag_order.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
+#include "ctl/status/command.h"
 #include "ctl/survey.h"
 #include "ctl/wait.h"
 
@@ -82,6 +83,32 @@ const Command* Find(std::string_view name) {
   const auto& commands = Commands();
   const auto found = std::ranges::find(commands, name, &Command::name);
   return found == commands.end() ? nullptr : &*found;
+}
+
+/// Whether the line is meant to run `status`. `at` is the position of the command, if it has one.
+bool AsksForStatus(const Arguments& words, std::size_t at) {
+  if (at < words.size() && (words[at] == "help" || Find(words[at]) != nullptr)) {
+    return words[at] == kStatusName;
+  }
+  return std::ranges::find(words, kStatusName) != words.end();
+}
+
+/// For a line whose flags were not parsed.
+Output OutputNamedIn(const Arguments& words) {
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    std::string flag = words[i].starts_with("--") ? words[i].substr(1) : words[i];
+    if (flag == "-o" && i + 1 < words.size()) flag += "=" + words[i + 1];
+    if (flag == "-o=json") return Output::kJson;
+  }
+  return Output::kText;
+}
+
+/// Ends a run whose command, at `at`, cannot start. Returns the exit status.
+int RefuseToStart(const Environment& environment, const Arguments& words, std::size_t at,
+                  const std::string& message, int status) {
+  if (AsksForStatus(words, at)) return ReportNoVerdict(environment, OutputNamedIn(words), message);
+  environment.err << PrintableText(message) << "\n";
+  return status;
 }
 
 /// Flags and arguments behind the command's name. With `anywhere`, flags may follow arguments.
@@ -180,7 +207,9 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
         "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
   }
   const bool is_local = command.is_local || flags.verify || flags.only_prune;
-  if (!is_local && !(command.takes_admin && invocation.uses_admin())) {
+  // `status` chooses its server itself, because it falls back on the others.
+  const bool has_own_choice = is_local || command.name == kStatusName;
+  if (!has_own_choice && !(command.takes_admin && invocation.uses_admin())) {
     if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
@@ -255,6 +284,9 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
     if (!is_help && environment.has_reader) {
       environment.err << "\nnothing was done: " << parsed.error().message << "\n";
     }
+    if (command.name == kStatusName) {
+      return ReportNoVerdict(environment, OutputNamedIn(rest), parsed.error().message);
+    }
     // The original swallows this error.
     return is_new && !is_help ? 2 : 0;
   }
@@ -270,6 +302,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   if (result && !environment.out.flush()) {
     result = NewError(CommandError{false, "cannot write to standard output", ""});
   }
+  if (command.name == kStatusName) return FinishStatus(invocation, result);
   return result ? 0 : PrintError(invocation, command.name, result.error());
 }
 
@@ -292,27 +325,24 @@ bool IgnoresSettings(const Arguments& words, std::size_t at) {
   return words[at] == "version" || words[at] == "manual" || words[at] == "completion";
 }
 
-/// Checks -bind and -admin, and says on stderr what is wrong.
-bool HasValidAddresses(const GlobalFlags& flags, std::ostream& err) {
+Status CheckServerFlags(const GlobalFlags& flags) {
   const auto origin = [&flags](const std::string& flag) {
     const auto found = flags.sources.find(flag);
     const bool is_flag = found == flags.sources.end() || found->second == "flag";
     return is_flag ? std::string() : " (from " + found->second + ")";
   };
   if (flags.bind.find("://") != std::string::npos) {
-    err << "invalid -bind " << flags.bind << origin("bind")
-        << ": write it as host:port; for HTTPS, add -bind-tls\n";
-    return false;
+    return Fail(ErrorCode::kInvalid, "invalid -bind " + flags.bind + origin("bind") +
+                                         ": write it as host:port; for HTTPS, add -bind-tls");
   }
-  const auto is_valid = [&](const std::string& flag, const CommandResult& checked) {
-    if (checked) return true;
-    err << "-" << flag << origin(flag) << ": " << PrintableText(checked.error().message) << "\n";
-    return false;
+  const auto named = [&](const std::string& flag, const CommandResult& checked) -> Status {
+    if (checked) return {};
+    return Fail(ErrorCode::kInvalid, "-" + flag + origin(flag) + ": " + checked.error().message);
   };
   for (const std::string& server : SplitServers(flags.bind)) {
-    if (!is_valid("bind", CheckAddress(server, "8091"))) return false;
+    if (Status valid = named("bind", CheckAddress(server, "8091")); !valid) return valid;
   }
-  return flags.admin.empty() || is_valid("admin", CheckAddress(flags.admin, "8084"));
+  return flags.admin.empty() ? Status() : named("admin", CheckAddress(flags.admin, "8084"));
 }
 
 void PrintUnknown(const std::string& name, const Environment& environment) {
@@ -356,8 +386,7 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
   }
   const auto ca_file = RereadablePath(flags.ca_file);
   if (!ca_file) {
-    environment.err << "-ca-file: " << ca_file.error().message << "\n";
-    return 1;
+    return RefuseToStart(environment, arguments, at, "-ca-file: " + ca_file.error().message, 1);
   }
   Environment effective = environment;
   effective.ca_file = *ca_file;
@@ -365,10 +394,7 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
   options.tls.insecure = flags.insecure;
   options.tls.ca_file = *ca_file;
   const auto client = http::Client::Create(environment.clock, options);
-  if (!client) {
-    environment.err << client.error().message << "\n";
-    return 1;
-  }
+  if (!client) return RefuseToStart(environment, arguments, at, client.error().message, 1);
   Invocation invocation(std::move(flags), auth, effective, **client);
   const Arguments rest(arguments.begin() + static_cast<std::ptrdiff_t>(at) + 1, arguments.end());
   return RunCommand(*command, rest, invocation);
@@ -386,6 +412,10 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
   std::size_t at = 0;
   if (const Status parsed = Declare(GlobalFlagTable(), &flags).Parse(words, &at, &flags.named);
       !parsed) {
+    if (AsksForStatus(words, words.size())) {
+      return ReportNoVerdict(environment, OutputNamedIn(words), parsed.error().message,
+                             "to list the flags, run: " + environment.program + " help");
+    }
     if (parsed.error().code == ErrorCode::kNotFound) {
       PrintUsage(environment);
       return 0;
@@ -396,29 +426,28 @@ int Run(const std::vector<std::string>& arguments, const Environment& environmen
     environment.err << parsed.error().message << "\n";
     return is_admin_name ? 2 : 1;
   }
+  const auto refuse = [&](const std::string& message, int status) {
+    return RefuseToStart(environment, words, at, message, status);
+  };
+  if (AsksForStatus(words, at) && (at == words.size() || words[at] != kStatusName)) {
+    return refuse("a flag lacks its value, or a stray word stands before \"status\"", 2);
+  }
   if (!IgnoresSettings(words, at)) {
     const auto warnings = ApplySettings(environment, &flags);
-    if (!warnings) {
-      environment.err << PrintableText(warnings.error().message) << "\n";
-      return 2;
-    }
+    if (!warnings) return refuse(warnings.error().message, 2);
     for (const std::string& warning : *warnings) {
       if (environment.has_reader) environment.err << "warning: " << PrintableText(warning) << "\n";
     }
   }
   const auto auth = ParseAuthType(flags.auth_type);
-  if (!auth) {
-    environment.err << auth.error().message << "\n";
-    return flags.admin.empty() ? 1 : 2;
+  const int misused = flags.admin.empty() ? 1 : 2;
+  if (!auth) return refuse(auth.error().message, misused);
+  if (const Status valid = CheckServerFlags(flags); !valid) {
+    return refuse(valid.error().message, misused);
   }
-  if (!HasValidAddresses(flags, environment.err)) return flags.admin.empty() ? 1 : 2;
-  if (flags.timeout < Duration::zero()) {
-    environment.err << "invalid -timeout: must not be negative\n";
-    return 2;
-  }
+  if (flags.timeout < Duration::zero()) return refuse("invalid -timeout: must not be negative", 2);
   if (const Status read = ReadSecrets(environment.files, *auth, &flags); !read) {
-    environment.err << read.error().message << "\n";
-    return 1;
+    return refuse(read.error().message, 1);
   }
   return RunParsed(words, at, std::move(flags), *auth, environment);
 }

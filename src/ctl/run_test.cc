@@ -181,7 +181,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       line.insert(line.end(), more->second.begin(), more->second.end());
     }
     const Ran ran = Call("influxd-ctl", line);
-    EXPECT_EQ(ran.status, 1) << name;
+    EXPECT_EQ(ran.status, name == "status" ? 3 : 1) << name;
     const auto answer = boost::json::parse(ran.err);
     const auto& error = answer.at("error");
     EXPECT_EQ(error.at("command").as_string(), name);

@@ -59,6 +59,7 @@ class Settings(WithProfiles):
         self.assertEqual(found["user"], ("ann", "profile prod"))
         self.assertEqual(found["pwd"], ("set", f"file {self.folder}/password"))
         self.assertEqual(found["k"], ("false", "default"))
+        self.assertEqual(self.settings("-profile", "test")["timeout"], ("1m15s for most requests", "default"))
         self.assertEqual(self.settings("-profile", "prod", "-pwd", "other")["pwd"], ("set", "flag"))
 
     def test_every_flag_has_a_variable(self):

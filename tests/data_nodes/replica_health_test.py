@@ -40,8 +40,8 @@ class ReplicaHealth(unittest.TestCase):
                              f"one +rp +unavailable +1 +- +{dead.tcp} +-\n"
                              f"[0-9]+ +three +rp +under-replicated +2 +{alive.tcp} +{dead.tcp} +-\n")
             shown = cluster.must("show", "-v")
-            self.assertRegex(shown, rf"{alive.tcp} +\S* +up +\S+Z +2 +[1-9][0-9]* +-\n")
-            self.assertRegex(shown, rf"{dead.tcp} +\S* +down +\S+Z +2 +[1-9][0-9]* +-\n")
+            self.assertRegex(shown, rf"{alive.tcp} +\S* +up +\S+Z +2 +[1-9][0-9.]* (Ki)?B +-\n")
+            self.assertRegex(shown, rf"{dead.tcp} +\S* +down +\S+Z +2 +[1-9][0-9.]* (Ki)?B +-\n")
 
             dead.start()
             pc.wait_for("health recovers", lambda: reasons(cluster.nodes[1]) == {}, 45, 0.1)

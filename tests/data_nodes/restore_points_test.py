@@ -140,6 +140,8 @@ class Restore(unittest.TestCase):
                 with mock.patch.object(pc, "CTL_FLAGS", [*tls, "-user", "plain", "-pwd", "word"]):
                     self.assertIn("admin", cluster.ctl(*words).stderr)
                 with mock.patch.object(pc, "CTL_FLAGS", [*tls, "-user", "root", "-pwd", "word"]):
+                    plain = cluster.ctl(*(word for word in words if word != "-data-tls"))
+                    self.assertIn("uses TLS; nothing was restored\nadd -data-tls", plain.stderr)
                     cluster.must(*words)
             self.assertEqual(node.count("copy"), 8)
 

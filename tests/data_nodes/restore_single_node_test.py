@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A backup by Debian's single-node InfluxDB restores into a cluster, as docs/move_from_single_node.md describes."""
 import gzip
+import json
 import os
 import pathlib
 import time
@@ -40,6 +41,17 @@ class MoveFromSingleNode(unittest.TestCase):
             self.assertIn(archive.name, cluster.ctl("restore", "-y", os.fspath(directory)).stderr)
             self.assertEqual(cluster.metadata(), before)
             archive.write_bytes(intact)
+
+            dry_run = ("restore", "-dry-run", os.fspath(directory))
+            self.assertNotIn("does not list", cluster.ctl(*dry_run).stderr)
+            for manifest in directory.glob("*.manifest"):
+                text = manifest.read_text()
+                edited = json.loads(text)
+                removed = edited["files"].pop()["fileName"]
+                manifest.write_text(json.dumps(edited))
+                self.assertIn(f"{manifest.name} does not list 1 archive of its backup, such as {removed}",
+                              cluster.ctl(*dry_run).stderr)
+                manifest.write_text(text)
 
             self.assertIn("Restored 2 databases", cluster.must("restore", "-newrf", "2", "-y", os.fspath(directory)))
             for database, count in (("db", 6 * (40 * 2 + 30 * 3)), ("earlier", 6 * 40 * 5)):

@@ -8,6 +8,7 @@
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/json_answers.h"
+#include "ctl/status/screen.h"
 #include "fuzz_target.h"
 
 namespace almanac::fuzz {
@@ -22,6 +23,9 @@ void PrintAsJob(std::string_view input) {
   ctl::PrintWrapped(ctl::ProgressText(value.get_object()), out);
   ctl::PrintTasks(ctl::JsonObjects(value.get_object(), "tasks"), out);
   ctl::PrintEntropy(ctl::JsonObjects(value.get_object(), "tasks"), out);
+  out << ctl::ProgressOfJob(value.get_object()).brief << ctl::ComparisonText(value.get_object());
+  ctl::PrintStatusScreen(value.get_object(), {false, [](const std::string& line) { return line; }},
+                         out);
 }
 
 }  // namespace

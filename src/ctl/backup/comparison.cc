@@ -14,6 +14,7 @@
 #include "base/os/waiting.h"
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_steps.h"
+#include "ctl/jobs/job_text.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::ctl::backup {
@@ -31,12 +32,14 @@ bool AwaitComparison(JobClient& client, std::uint64_t job, Duration patience) {
   const Clock& clock = client.invocation().environment().clock;
   Deadline deadline = clock.Now() + patience;
   std::uint64_t finished = 0;
+  ProgressReport report(client.invocation(), {.uses_stderr = true});
   for (Duration pause = kFirstPollPause; clock.Now() < deadline;
        pause = std::min<Duration>(2 * pause, kPollPauseMax)) {
     SleepFor(clock, pause);
     const JsonReply state = client.Get("/jobs?id=" + std::to_string(job) + "&limit=0");
     if (!state) continue;
     if (!http::JsonText(*state, "finished").empty()) return true;
+    report.Show(ProgressOfJob(*state));
     const std::uint64_t count =
         http::JsonNumber(*state, "shards-done") + http::JsonNumber(*state, "shards-failed");
     if (count > std::exchange(finished, count)) deadline = clock.Now() + patience;

@@ -24,8 +24,6 @@ namespace {
 
 /// File times lag the clock by a kernel tick. After this pause, a new file is later than any stamp.
 constexpr std::chrono::milliseconds kFileTimeLag{20};
-constexpr std::chrono::seconds kTerminalProgressInterval{2};
-constexpr std::chrono::seconds kLogProgressInterval{30};
 
 tl::unexpected<CommandError> BackupError(const Error& error, std::string next = "") {
   return tl::unexpected(CommandError{false, error.message, std::move(next)});
@@ -104,16 +102,15 @@ class PointBackup {
       CompareCopies(invocation_, replicated, options_.patience);
     }
     const Environment& environment = invocation_.environment();
-    Transfers transfers(
-        {nodes_,
-         repository,
-         {*environment.files, options_.directory, tsm::CheckDepth::kChecksums,
-          options_.selection.times},
-         stop_,
-         options_.bytes_per_second,
-         invocation_.out(),
-         invocation_.err(),
-         environment.has_reader ? kTerminalProgressInterval : kLogProgressInterval});
+    ProgressReport progress(invocation_, {.uses_stderr = true});
+    Transfers transfers({nodes_,
+                         repository,
+                         {*environment.files, options_.directory, tsm::CheckDepth::kChecksums,
+                          options_.selection.times},
+                         stop_,
+                         options_.bytes_per_second,
+                         invocation_.out(),
+                         progress});
     const std::string next =
         "earlier backups are intact; fix the cause, and repeat the command to resume";
     if (Status copied = transfers.Run(changed); !copied) return BackupError(copied.error(), next);

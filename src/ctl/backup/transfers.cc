@@ -54,7 +54,7 @@ Status Transfers::Run(const std::vector<ShardWork*>& shards) {
     lanes[copies.back()].emplace_back([this, shard, copies] { Save(*shard, copies); });
   }
   shards_ = shards.size();
-  began_ = printed_at_ = clock_.Now();
+  began_ = clock_.Now();
   RunLanes(lanes);
   return failure_;
 }
@@ -170,18 +170,18 @@ Status Transfers::Count(std::uint64_t bytes) {
   {
     const std::lock_guard lock(mutex_);
     bytes_read_ += bytes;
-    const Instant now = clock_.Now();
-    if (now - printed_at_ >= env_.progress_interval && bytes_read_ > 0) {
-      printed_at_ = now;
+    if (env_.progress.is_due() && bytes_read_ > 0) {
       const std::uint64_t total = std::max(bytes_, bytes_read_);
-      const std::chrono::duration<double> elapsed = now - began_;
+      const std::chrono::duration<double> elapsed = clock_.Now() - began_;
       const double ratio =
           static_cast<double>(total - bytes_read_) / static_cast<double>(bytes_read_);
       const auto left = std::chrono::ceil<std::chrono::seconds>(
           std::min<std::chrono::duration<double>>(elapsed * ratio, std::chrono::hours(9999)));
-      env_.progress << shards_done_ << " of " << FormatCount(shards_, "shard") << ", "
-                    << FormatBytes(bytes_read_) << " of " << FormatBytes(total) << ", about "
-                    << FormatGoDuration(left) << " left" << std::endl;
+      const std::uint64_t percent = PercentOf(bytes_read_, total);
+      env_.progress.Show({percent, std::to_string(percent) + "%, " + std::to_string(shards_done_) +
+                                       " of " + FormatCount(shards_, "shard") + ", " +
+                                       FormatBytes(bytes_read_) + " of " + FormatBytes(total) +
+                                       ", about " + FormatGoDuration(left) + " left"});
     }
   }
   return throttle_.Take(bytes, env_.stop.get_token());

@@ -16,6 +16,7 @@
 #include "ctl/backup/nodes.h"
 #include "ctl/backup/plan.h"
 #include "ctl/backup/repository.h"
+#include "ctl/progress_report.h"
 #include "datanode/shard_stream.h"
 #include "datanode/throttle.h"
 
@@ -28,9 +29,8 @@ struct TransferEnvironment {
   ShardFileOptions file_options;
   std::stop_source& stop;  ///< Of the nodes' client.
   std::uint64_t bytes_per_second = 0;
-  std::ostream& out;       ///< Gets a line for each shard.
-  std::ostream& progress;  ///< Gets a line every `progress_interval`.
-  Duration progress_interval{};
+  std::ostream& out;  ///< Gets a line for each shard.
+  ProgressReport& progress;
 };
 
 /// Thread-compatible.
@@ -69,7 +69,6 @@ class Transfers {
   std::uint64_t shards_done_ = 0;
   std::uint64_t bytes_ = 0;
   std::uint64_t bytes_read_ = 0;
-  Instant printed_at_;
 };
 
 }  // namespace almanac::ctl::backup

@@ -11,6 +11,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/text/quantities.h"
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
@@ -57,6 +58,12 @@ std::string FindingLines(const boost::json::object& shard) {
   return lines;
 }
 
+std::string SizeCell(const boost::json::object& node) {
+  const boost::json::value* bytes = node.if_contains("bytes");
+  return bytes != nullptr && bytes->is_number() ? FormatBytes(http::JsonNumber(node, "bytes"))
+                                                : "-";
+}
+
 /// The response to GET `path`, whose member `list` is an array of objects.
 tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation,
                                                           const std::string& path,
@@ -85,7 +92,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
   if (error || !answer.is_object()) return OperationError("the response is not a JSON object");
   boost::json::array nodes = census->at("nodes").get_array();
   std::vector<TableRow> rows = {
-      {"ID", "TCP Address", "Version", "State", "Last Contact", "Shards", "Bytes", "Labels"}};
+      {"ID", "TCP Address", "Version", "State", "Last Contact", "Shards", "Size", "Labels"}};
   std::string problems;
   for (boost::json::value& item : nodes) {
     boost::json::object& node = item.get_object();
@@ -96,8 +103,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
       contact = contact.substr(0, dot) + "Z";
     rows.push_back({CensusCell(node, "id"), CensusCell(node, "tcpAddr"),
                     CensusCell(node, "version"), CensusCell(node, "state"), contact,
-                    CensusCell(node, "shards"), CensusCell(node, "bytes"),
-                    CensusCell(node, "labels")});
+                    CensusCell(node, "shards"), SizeCell(node), CensusCell(node, "labels")});
     if (const std::string problem = http::JsonText(node, "problem"); !problem.empty()) {
       problems += PrintableText(CensusCell(node, "tcpAddr") + ": " + problem) + "\n";
     }

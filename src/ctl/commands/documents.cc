@@ -47,7 +47,9 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
   for (const Command& command : Commands()) PrintManualCommand(command, out);
   out << ".SH EXIT STATUS\n0 for success, 1 for failure, 2 for usage. The commands of "
          "chengshiwen/influxdb-cluster keep its statuses: 1 for a wrong argument and 0 for an "
-         "unknown flag; join and leave exit with 0 when they find no node.\n.SH ENVIRONMENT\n"
+         "unknown flag; join and leave exit with 0 when they find no node. The command status "
+         "exits with 0 for ok, 1 for warning, 2 for critical, and 3 if it gets no verdict, also "
+         "for usage.\n.SH ENVIRONMENT\n"
          "A flag overrides its variable, and a variable overrides the profile.\n";
   for (const FlagSpec<GlobalFlags>& flag : GlobalFlagTable()) {
     out << ".TP\n.B " << VariableOf(flag.name) << "\ninstead of \\-" << RoffText(flag.name) << "\n";

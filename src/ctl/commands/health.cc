@@ -11,12 +11,16 @@
 namespace almanac::ctl {
 namespace {
 
-void Print(const ShownHealth& health, std::ostream& out) {
+void Print(const ShownHealth& health, Invocation& invocation) {
+  std::ostream& out = invocation.out();
   out << health.verdict << ": " << (health.is_ready ? "ready" : "not ready") << "\n";
   for (const ShownReason& reason : health.reasons) {
     out << "  " << reason.verdict << " " << reason.code << ": " << PrintableText(reason.text)
         << "\n";
     if (!reason.advice.empty()) out << "    " << PrintableText(reason.advice) << "\n";
+    for (const std::string& command : reason.commands) {
+      out << "      " << PrintableText(invocation.Connected(command)) << "\n";
+    }
   }
 }
 
@@ -36,7 +40,7 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
     return NewError(OperationError(question.address + ": " + health.error().message).value());
   }
   invocation.SetAnswer(*body);
-  Print(*health, invocation.out());
+  Print(*health, invocation);
   if (health->is_ready) return {};
   if (health->reasons.empty()) {
     return NewError(

@@ -9,10 +9,9 @@
 namespace almanac::ctl {
 namespace {
 
-/// What is moved is data of any size, and the server answers when it is done.
-constexpr std::chrono::hours kMovePatience{24};
-
-std::uint64_t ShardId(const std::string& checked) { return ParseUnsigned(checked).value_or(0); }
+std::uint64_t CheckedShardId(const std::string& checked) {
+  return ParseUnsigned(checked).value_or(0);
+}
 
 CommandResult PostChange(Invocation& invocation, std::string path, FormFields form) {
   const auto body =
@@ -38,18 +37,11 @@ void ExplainTlsMismatch(const Clock& clock, const std::string& from, const std::
 
 }  // namespace
 
-Answer PostShardChange(Invocation& invocation, const std::string& server, std::string path,
-                       FormFields form) {
-  Question question{"POST", server, std::move(path), std::move(form), 204, kMovePatience};
-  question.always_warns = true;
-  return invocation.Ask(question);
-}
-
 CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
                         const Arguments& arguments) {
   const std::string& from = arguments[0];
   const std::string& to = arguments[1];
-  const std::string id = std::to_string(ShardId(arguments[2]));
+  const std::string id = std::to_string(CheckedShardId(arguments[2]));
   CommandResult copied =
       PostChange(invocation, "/copy-shard", {{"dest", to}, {"shard", id}, {"src", from}});
   if (!copied && copied.error().status == 500) {
@@ -64,10 +56,10 @@ CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
 CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments) {
   const std::string& from = arguments[0];
-  const std::string id = std::to_string(ShardId(arguments[1]));
+  const std::string id = std::to_string(CheckedShardId(arguments[1]));
   if (!flags.force) {
-    auto checked =
-        CheckCopiesElsewhere(invocation, invocation.flags().bind, from, ShardId(arguments[1]));
+    auto checked = CheckCopiesElsewhere(invocation, invocation.flags().bind, from,
+                                        CheckedShardId(arguments[1]));
     if (!checked) return checked;
   }
   // Looked at again there, where all removals are known.

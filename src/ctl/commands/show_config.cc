@@ -4,6 +4,7 @@
 // original.
 #include <ostream>
 
+#include "base/go/go_duration.h"
 #include "ctl/commands.h"
 #include "ctl/connection/layers.h"
 #include "ctl/output/table.h"
@@ -31,6 +32,9 @@ std::vector<Setting> Settings(const Invocation& invocation) {
     const std::string name(flag.name);
     std::string value = FlagText(flag, flags);
     if (name == "pwd" || name == "secret") value = value.empty() ? "not set" : "set";
+    if (name == "timeout" && flags.timeout == Duration::zero()) {
+      value = FormatGoDuration(kRequestPatience) + " for most requests";
+    }
     out.push_back({name, value, source_of(name)});
   }
   out.push_back({"authorities", flags.ca_file.empty() ? "the system's" : flags.ca_file,

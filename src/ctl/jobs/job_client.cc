@@ -3,8 +3,6 @@
 #include "ctl/jobs/job_client.h"
 
 #include <algorithm>
-#include <optional>
-#include <ostream>
 #include <utility>
 
 #include "base/go/go_duration.h"
@@ -20,9 +18,6 @@ constexpr std::chrono::milliseconds kJobPollInterval{250};
 constexpr std::chrono::seconds kLeaderPatience{15};
 /// A server that does not answer a poll within this time is passed over.
 constexpr std::chrono::seconds kJobPollTimeout{5};
-/// Between progress lines: when a shard has finished, and when only the activity has changed.
-constexpr std::chrono::seconds kProgressPause{2};
-constexpr std::chrono::seconds kActivityPause{10};
 
 bool MayPass(const Refusal& refusal) {
   return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503;
@@ -60,29 +55,6 @@ JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
   wrapped["items"] = std::move(value);
   return wrapped;
 }
-
-/// Prints a line when there is news, but not too often.
-class ProgressPrinter {
- public:
-  explicit ProgressPrinter(std::ostream* out) : out_(out) {}
-
-  void Print(const std::string& progress, const std::string& activity, Instant now) {
-    if (out_ == nullptr || (progress == progress_ && activity == activity_)) return;
-    const bool is_news = progress != progress_ || activity_.empty();
-    if (printed_at_ && now - *printed_at_ < (is_news ? kProgressPause : kActivityPause)) return;
-    PrintWrapped(progress + (activity.empty() ? "" : "; " + activity), *out_);
-    out_->flush();
-    progress_ = progress;
-    activity_ = activity;
-    printed_at_ = now;
-  }
-
- private:
-  std::ostream* const out_;
-  std::string progress_;
-  std::string activity_;
-  std::optional<Instant> printed_at_;
-};
 
 bool HasJobEnded(const boost::json::object& job) {
   return !http::JsonText(job, "finished").empty();
@@ -154,34 +126,31 @@ JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size
 JsonReply JobClient::Await(const Watch& watch) {
   const Environment& environment = invocation_.environment();
   const std::string id = std::to_string(watch.job);
-  std::ostream* terminal = environment.has_reader ? &invocation_.err() : nullptr;
-  ProgressPrinter printer(watch.is_quiet ? terminal : &invocation_.out());
+  ProgressReport report(invocation_, {.uses_stderr = watch.uses_stderr, .first_line_after = {}});
   Question question{"GET", "", "/jobs?id=" + id + "&" + watch.query, {}, 200, kJobPollTimeout};
   question.is_probe = true;
   JsonReply job;
-  std::string progress = "Job " + id;
-  std::string activity;
+  Progress progress{.text = "Job " + id};
   const auto poll = [&] {
     const Answer answer = Attempt(question);
     if (!answer && MayPass(answer.error())) {
-      activity = "waiting for a leader: " + answer.error().message;
+      progress.activity = "waiting for a leader: " + answer.error().message;
     } else {
       job = ReplyOf(invocation_, answer);
       if (!job || HasJobEnded(*job) || (watch.is_over && watch.is_over(*job))) return true;
-      progress = ProgressText(*job);
-      activity = http::JsonText(*job, "waiting");
+      progress = ProgressOfJob(*job);
     }
-    printer.Print(progress, activity, environment.clock.Now());
+    report.Show(progress);
     return false;
   };
   const Instant now = environment.clock.Now();
   const Deadline deadline = now + std::min<Duration>(watch.patience, Instant::max() - now);
   if (PollUntil(environment.clock, deadline, kJobPollInterval, poll)) return job;
-  return NewError(CommandError{false,
-                               "job " + id + " has not finished after " +
-                                   FormatGoDuration(watch.patience) +
-                                   (activity.empty() ? "" : " (" + activity + ")"),
-                               "it continues; run: " + invocation_.RunHere("jobs show " + id)});
+  return NewError(
+      CommandError{false,
+                   "job " + id + " has not finished after " + FormatGoDuration(watch.patience) +
+                       (progress.activity.empty() ? "" : " (" + progress.activity + ")"),
+                   "it continues; run: " + invocation_.RunHere("jobs show " + id)});
 }
 
 }  // namespace almanac::ctl

@@ -48,14 +48,14 @@ class JobClient {
   [[nodiscard]] JsonReply GetJob(std::uint64_t id, std::string_view filter, std::size_t limit);
 
   /// Polls the job, with `query` added, and prints its progress until `is_over` holds. Fails after
-  /// `patience`. With `is_quiet`, progress goes only to a terminal's standard error.
+  /// `patience`.
   struct Watch {
     std::uint64_t job = 0;
     Duration patience{};
     std::string query = "limit=0";
     std::function<bool(const boost::json::object&)> is_over =
-        nullptr;  ///< Null: the job has ended.
-    bool is_quiet = false;
+        nullptr;               ///< Null: the job has ended.
+    bool uses_stderr = false;  ///< For the progress, where standard output is a table.
   };
   [[nodiscard]] JsonReply Await(const Watch& watch);
 

@@ -180,7 +180,7 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
   JsonReply result;
   if (const std::uint64_t job = http::JsonNumber(*plan, "job"); job != 0) {
     const Duration patience = flags.wait > Duration::zero() ? flags.wait : kComparePatience;
-    result = client.Await({.job = job, .patience = patience, .is_quiet = true});
+    result = client.Await({.job = job, .patience = patience, .uses_stderr = true});
     if (result) result = client.GetJob(job, "notable", kEveryTask);
     if (!result) return tl::unexpected(result.error());
     (*plan)["result"] = *result;
@@ -189,6 +189,7 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
   PrintEntropy(JsonObjects(*result, "tasks"), invocation.out());
   (*plan)["move-count"] = 0;  // Leaves the refusals to print.
   PrintJobPlan(*plan, invocation.out());
+  PrintWrapped(ComparisonText(*result), invocation.out());
   const std::uint64_t skipped =
       http::JsonNumber(*plan, "refusal-count") + http::JsonNumber(*plan, "omitted-count") +
       http::JsonNumber(*result, "shards") - http::JsonNumber(*result, "shards-done");

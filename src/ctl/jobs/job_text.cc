@@ -127,6 +127,34 @@ std::string DetailText(const boost::json::object& task) {
   return text;
 }
 
+/// An older server sends no percentage.
+std::uint64_t JobPercent(const boost::json::object& job) {
+  return job.contains("percent")
+             ? JsonNumber(job, "percent")
+             : PercentOf(JsonNumber(job, "shards-done"), JsonNumber(job, "shards"));
+}
+
+std::string UnderWayText(const boost::json::object& job) {
+  const std::uint64_t count = JsonNumber(job, "shards-running");
+  return count == 0 ? "" : ", " + std::to_string(count) + " under way";
+}
+
+std::string TimeLeftText(const boost::json::object& job) {
+  std::uint64_t left = std::min(JsonNumber(job, "seconds-left"), kSecondsLeftMax);
+  if (left == 0) return "";
+  if (left > 120) left -= left % 60;
+  return ", about " + FormatGoDuration(std::chrono::seconds(static_cast<std::int64_t>(left))) +
+         " left";
+}
+
+std::string ShardsCell(const boost::json::object& job) {
+  if (JsonNumber(job, "shards-running") == 0) {
+    return NumberText(job, "shards-done") + "/" + NumberText(job, "shards");
+  }
+  return std::to_string(JobPercent(job)) + "%: " + NumberText(job, "shards-done") + " of " +
+         NumberText(job, "shards") + UnderWayText(job);
+}
+
 }  // namespace
 
 void PrintWrapped(std::string_view text, std::ostream& out, std::size_t indent) {
@@ -154,18 +182,41 @@ void PrintJobPlan(const boost::json::object& plan, std::ostream& out) {
 }
 
 std::string ProgressText(const boost::json::object& job) {
-  std::string text = "Job " + NumberText(job, "id") + ": " + NumberText(job, "shards-done") +
-                     " of " + FormatCount(JsonNumber(job, "shards"), "shard") + ", " +
+  const bool has_ended = !JsonText(job, "finished").empty();
+  std::string text = "Job " + NumberText(job, "id") + ": " +
+                     (has_ended ? "" : std::to_string(JobPercent(job)) + "%, ") +
+                     NumberText(job, "shards-done") + " of " +
+                     FormatCount(JsonNumber(job, "shards"), "shard") + UnderWayText(job) + ", " +
                      SizeText(job, "bytes-done") + " of " + SizeText(job, "bytes");
   for (const char* outcome : {"failed", "cancelled"}) {
     const std::uint64_t count = JsonNumber(job, std::string("shards-") + outcome);
     if (count > 0) text += ", " + std::to_string(count) + " " + outcome;
   }
-  std::uint64_t left = std::min(JsonNumber(job, "seconds-left"), kSecondsLeftMax);
-  if (left == 0) return text;
-  if (left > 120) left -= left % 60;
-  return text + ", about " +
-         FormatGoDuration(std::chrono::seconds(static_cast<std::int64_t>(left))) + " left";
+  return text + TimeLeftText(job);
+}
+
+Progress ProgressOfJob(const boost::json::object& job) {
+  const std::uint64_t percent = JobPercent(job);
+  const std::uint64_t failed = JsonNumber(job, "shards-failed");
+  return {percent, ProgressText(job),
+          std::to_string(percent) + "%, " + NumberText(job, "shards-done") + " of " +
+              NumberText(job, "shards") + " done" + UnderWayText(job) +
+              (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") + TimeLeftText(job),
+          JsonText(job, "waiting")};
+}
+
+std::string ComparisonText(const boost::json::object& job) {
+  std::uint64_t compared = JsonNumber(job, "shards-done");
+  std::uint64_t different = 0;
+  for (const boost::json::object& task : JsonObjects(job, "tasks")) {
+    const std::string result = JsonText(task, "result");
+    if (result == "differs") ++different;
+    if (result == "unknown-copy" && compared > 0) --compared;
+  }
+  const std::string text = "Compared " + FormatCount(compared, "shard");
+  if (compared == 0) return text;
+  if (different == 0) return text + ": no differences";
+  return text + ": " + std::to_string(different) + (different == 1 ? " differs" : " differ");
 }
 
 void PrintJobTable(const std::vector<boost::json::object>& jobs, std::ostream& out) {
@@ -174,9 +225,8 @@ void PrintJobTable(const std::vector<boost::json::object>& jobs, std::ostream& o
     const std::string description = JsonText(job, "description");
     const bool is_short = !description.empty() && description.size() <= 30;
     rows.push_back({NumberText(job, "id"), is_short ? description : JsonText(job, "kind"),
-                    JsonText(job, "state"),
-                    NumberText(job, "shards-done") + "/" + NumberText(job, "shards"),
-                    SizeText(job, "bytes"), JsonText(job, "created")});
+                    JsonText(job, "state"), ShardsCell(job), SizeText(job, "bytes"),
+                    JsonText(job, "created")});
   }
   PrintSpaceTable(rows, out);
 }

@@ -13,6 +13,8 @@
 
 #include <boost/json.hpp>
 
+#include "ctl/progress_report.h"
+
 namespace almanac::ctl {
 
 /// One paragraph of printable text, broken at spaces to fit 100 columns. Later lines are indented
@@ -22,8 +24,11 @@ void PrintWrapped(std::string_view text, std::ostream& out, std::size_t indent =
 /// The moves, grouped by their reason; the nodes before and after; the refusals.
 void PrintJobPlan(const boost::json::object& plan, std::ostream& out);
 
-/// "Job 7: 3 of 12 shards, 1.0 GiB of 4.2 GiB, about 6m0s left"
+/// "Job 7: 35%, 3 of 12 shards, 4 under way, 1.0 GiB of 4.2 GiB, about 6m0s left"
 [[nodiscard]] std::string ProgressText(const boost::json::object& job);
+[[nodiscard]] Progress ProgressOfJob(const boost::json::object& job);
+/// "Compared 12 shards: 1 differs", from an ended comparison with all of its notable tasks.
+[[nodiscard]] std::string ComparisonText(const boost::json::object& job);
 
 void PrintJobTable(const std::vector<boost::json::object>& jobs, std::ostream& out);
 /// A line for each task, followed by its detail if it has one.

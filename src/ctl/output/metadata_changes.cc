@@ -9,6 +9,7 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "http/url_credentials.h"
+#include "model/barrier_database.h"
 
 namespace almanac::ctl {
 namespace {
@@ -77,6 +78,13 @@ auto ByName(const List& list) {
   // Of equal names the first counts, as everywhere.
   list.ForEach([&](const T& value) { out.emplace(value.name, &value); });
   return out;
+}
+
+/// Shard jobs create and drop barrier databases many times.
+std::map<std::string, const model::Database*> WithoutBarriers(const model::PublicState& state) {
+  auto databases = ByName(state.databases);
+  std::erase_if(databases, [](const auto& entry) { return model::IsBarrier(*entry.second); });
+  return databases;
 }
 
 std::map<std::uint64_t, const model::Node*> ById(const model::NodeList& list) {
@@ -253,7 +261,7 @@ std::vector<MetadataChange> ChangesBetween(const model::PublicState& before,
   CompareNodes("meta node", *before.meta_nodes, *after.meta_nodes, &changes);
   CompareNodes("data node", *before.data_nodes, *after.data_nodes, &changes);
   Compare<std::string, model::Database>(
-      ByName(before.databases), ByName(after.databases),
+      WithoutBarriers(before), WithoutBarriers(after),
       {"database", "", [](const model::Database&) { return std::string(); },
        [](const model::Database& was, const model::Database& is) {
          return Details()

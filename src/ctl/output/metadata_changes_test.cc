@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "model/barrier_database.h"
+
 namespace almanac::ctl {
 namespace {
 
@@ -83,6 +85,20 @@ TEST(MetadataChanges, OfShardGroupsNameOwnersAndCuts) {
   EXPECT_EQ(Lines(whole, With(policy)),
             Expected{"shard group db.autogen#3 changed: truncated at 1970-01-01T00:00:01Z, "
                      "shard 7 on [4 5] -> [4]"});
+}
+
+TEST(MetadataChanges, HideBarrierDatabasesButNotTheirLookalikes) {
+  const auto with = [](const std::string& name) {
+    model::Database database;
+    database.name = name;
+    PublicState state;
+    state.databases = model::NamedList<model::Database>::FromVector({std::move(database)});
+    return state;
+  };
+  EXPECT_EQ(Lines(with(model::BarrierDatabaseName(1)), with(model::BarrierDatabaseName(2))),
+            Expected());
+  EXPECT_EQ(Lines(PublicState(), with("_almanac_barrier_1")),
+            Expected{"database _almanac_barrier_1 added"});
 }
 
 TEST(MetadataChanges, ShowNeitherHashesNorCredentials) {

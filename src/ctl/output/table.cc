@@ -89,6 +89,20 @@ std::string PrintableText(std::string_view text) {
   return out;
 }
 
+std::string CutToColumns(std::string_view text, std::size_t columns) {
+  const std::string printable = PrintableText(text);
+  const std::size_t dots = std::min<std::size_t>(columns, 3);
+  std::size_t used = 0;
+  std::size_t kept = 0;  // The bytes that fit before the dots.
+  for (std::string_view rest = printable; !rest.empty();) {
+    used += static_cast<unsigned char>(rest.front()) < 0x80 ? 1U : 2U;
+    if (used > columns) return printable.substr(0, kept) + std::string(dots, '.');
+    rest.remove_prefix(std::max<std::size_t>(Utf8CharacterBytes(rest), 1));
+    if (used + dots <= columns) kept = printable.size() - rest.size();
+  }
+  return printable;
+}
+
 void PrintTabTable(const std::vector<TableRow>& table, std::ostream& out) {
   constexpr std::size_t kTab = 8;
   const std::vector<TableRow> rows = Printable(table);

@@ -24,6 +24,10 @@ using TableRow = std::vector<std::string>;
 /// it.
 [[nodiscard]] std::string PrintableText(std::string_view text);
 
+/// PrintableText() that takes at most `columns` on a terminal; it ends in "..." if it was cut. A
+/// character outside ASCII counts as two columns, the most that it can take.
+[[nodiscard]] std::string CutToColumns(std::string_view text, std::size_t columns);
+
 /// Cells are printed as PrintableText().
 ///
 /// Each column is max(8, longest cell + 2) wide; a cell is padded with tabs up to that width

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "ctl/output/live_line.h"
 #include "ctl/output/table.h"
 
 namespace almanac::ctl {
@@ -21,6 +22,7 @@ std::streamsize TerminalText::Buffer::xsputn(const char* text, std::streamsize s
 int TerminalText::Buffer::sync() {
   const std::string held = str();
   str("");
+  if (live_line_ != nullptr && !held.empty()) live_line_->Erase();
   std::string_view rest = held;
   while (!rest.empty()) {
     const auto end = static_cast<std::size_t>(

@@ -9,8 +9,10 @@
 #include "base/os/await.h"
 #include "base/random.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/node_access.h"
 #include "ctl/current_metadata.h"
 #include "ctl/output/table.h"
+#include "ctl/progress_report.h"
 #include "ctl/restore/loader.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
@@ -21,7 +23,6 @@ namespace {
 
 /// A copy that is missing after its load is loaded once more.
 constexpr int kLoadRounds = 2;
-constexpr std::chrono::seconds kRestoreProgressPause{2};
 /// For the data nodes to learn of the databases.
 constexpr std::chrono::seconds kRestoreBarrierPatience{30};
 constexpr std::chrono::milliseconds kRestoreBarrierInterval{20};
@@ -35,6 +36,12 @@ tl::unexpected<CommandError> NothingRestored(CommandError error) {
 std::string ScratchDirectory(const Environment& environment) {
   const auto named = environment.Variable("TMPDIR");
   return named && !named->empty() ? *named : "/var/tmp";
+}
+
+Progress ProgressOfLoad(const std::string& verb, const LoadProgress& done, std::size_t shards) {
+  return {PercentOf(done.shards, shards), verb + " " + std::to_string(done.shards) + " of " +
+                                              FormatCount(shards, "shard") + " (" +
+                                              FormatBytes(done.bytes) + ")"};
 }
 
 std::uint64_t NewRestoreRunner() { return SystemRandom().Next() | 1; }
@@ -74,7 +81,7 @@ class PointsRestoreRun {
         meta_(invocation, NewRestoreRunner()) {}
 
   CommandResult Run(const CommandFlags& flags) {
-    if (CommandResult read = Review(); !read) return read;
+    if (CommandResult read = Review(flags); !read) return read;
     if (!review_.against.empty() && !flags.dry_run) return NothingRestored(review_.against.front());
     for (const std::string& warning : review_.warnings) invocation_.Warn(warning);
     const bool prompts = !flags.yes && !flags.dry_run;
@@ -100,9 +107,12 @@ class PointsRestoreRun {
   }
 
  private:
-  CommandResult Review() {
+  CommandResult Review(const CommandFlags& flags) {
     auto live = ReadCurrentMetadata(invocation_);
     if (!live) return tl::unexpected(live.error());
+    if (auto fits = CheckDataTls(invocation_, flags, live->state.data_nodes->nodes); !fits) {
+      return NothingRestored(fits.error());
+    }
     auto open = meta_.List();
     if (!open) return tl::unexpected(open.error());
     target_.open = std::move(*open);
@@ -120,10 +130,10 @@ class PointsRestoreRun {
   }
 
   CommandResult CheckArchives() {
-    printed_at_ = clock_.Now();
+    ProgressReport report(invocation_, {});
     LoadProgress progress;
     for (const backup::ArchiveEntry* entry : review_.archives) {
-      PrintProgress("Checked", progress, review_.archives.size());
+      report.Show(ProgressOfLoad("Checked", progress, review_.archives.size()));
       const Status checked = CheckSavedArchive(saved_.directory, *entry, options_);
       if (!checked) return NothingRestored({false, checked.error().message, ""});
       progress = {progress.shards + 1, progress.bytes + entry->tar_bytes};
@@ -228,14 +238,15 @@ class PointsRestoreRun {
 
   CommandResult Upload(std::vector<ShardToLoad>& shards) {
     CommandResult held;
-    printed_at_ = clock_.Now();
-    const Status loaded = LoadShards(client_, saved_.directory, options_, shards,
-                                     [&](const LoadProgress& progress) -> Result<Deadline> {
-                                       PrintProgress("Loaded", progress, shards.size());
-                                       held = meta_.Renew();
-                                       if (!held) return Fail(ErrorCode::kClosed, "");
-                                       return meta_.held_until();
-                                     });
+    ProgressReport report(invocation_, {});
+    const Status loaded =
+        LoadShards(client_, saved_.directory, options_, shards,
+                   [&](const LoadProgress& progress) -> Result<Deadline> {
+                     report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
+                     held = meta_.Renew();
+                     if (!held) return Fail(ErrorCode::kClosed, "");
+                     return meta_.held_until();
+                   });
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
     return OperationError(loaded.error().message);
@@ -310,14 +321,6 @@ class PointsRestoreRun {
     }
   }
 
-  void PrintProgress(std::string_view verb, const LoadProgress& progress, std::size_t shards) {
-    if (clock_.Now() < printed_at_ + kRestoreProgressPause) return;
-    printed_at_ = clock_.Now();
-    invocation_.out() << verb << " " << progress.shards << " of " << FormatCount(shards, "shard")
-                      << " (" << FormatBytes(progress.bytes) << ")\n"
-                      << std::flush;
-  }
-
   void Report() {
     std::vector<std::string> names;
     names.reserve(selection_.databases.size());
@@ -350,7 +353,6 @@ class PointsRestoreRun {
   ShardId reserved_shard_;  ///< Any one of them.
   std::size_t kept_copies_ = 0;
   bool is_damaged_ = false;
-  Instant printed_at_;
 };
 
 }  // namespace
@@ -366,6 +368,9 @@ CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
   RestoreClient meta(invocation, NewRestoreRunner());
   const auto shown = meta.Show(id);
   if (!shown) return tl::unexpected(shown.error());
+  const auto live = meta.ReadMetadata();
+  if (!live) return tl::unexpected(live.error());
+  if (auto fits = CheckDataTls(invocation, flags, live->data_nodes->nodes); !fits) return fits;
   const std::string name = "restore " + std::to_string(id) + " of " + shown->backup;
   if (!flags.yes && !invocation.Confirm("Abandon " + name + ", and delete what it has loaded?")) {
     return OperationError("not confirmed; nothing was changed");

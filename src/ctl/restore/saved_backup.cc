@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 #include <utility>
 
+#include "base/text/quantities.h"
 #include "ctl/backup/archive.h"
 #include "ctl/backup/directory.h"
 #include "ctl/backup/sha256.h"
@@ -35,13 +37,36 @@ bool IsArchiveOfListedShard(const std::map<ShardId, std::string>& paths,
          found->second == backup::ShardPath(entry.database, entry.policy, entry.shard);
 }
 
+/// InfluxDB's manifest has no checksum, but the files of one run share the start of their names.
+void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries,
+                            const backup::Manifest& manifest, SavedBackup* saved) {
+  const std::string& meta = manifest.meta.file_name;
+  const std::string prefix = meta.substr(0, meta.rfind('.')) + ".s";
+  std::set<std::string> unlisted;
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.name.starts_with(prefix) && entry.name.ends_with(".tar.gz")) {
+      unlisted.insert(entry.name);
+    }
+  }
+  for (const backup::ArchiveEntry& entry : manifest.files) unlisted.erase(entry.file_name);
+  if (unlisted.empty()) return;
+  saved->warnings.push_back(
+      manifest.name + " does not list " + FormatCount(unlisted.size(), "archive") +
+      " of its backup, such as " + *unlisted.begin() +
+      "; an unlisted archive is not restored, so check whether the manifest was edited");
+}
+
 Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices,
                           const std::map<ShardId, std::string>& paths, SavedBackup* saved) {
+  const auto entries = files.List(backup::ThroughLink(files, choices.directory));
+  if (!entries) return tl::unexpected(entries.error());
+  WarnOfUnlistedArchives(*entries, saved->manifest, saved);
   bool has_repeated_shard = false;
   for (const std::string& name : choices.manifests | std::views::reverse | std::views::drop(1)) {
     const auto earlier = backup::ReadManifest(files, choices.directory, name);
     if (!earlier) return tl::unexpected(earlier.error());
     if (earlier->is_almanacs()) continue;
+    WarnOfUnlistedArchives(*entries, *earlier, saved);
     for (const backup::ArchiveEntry& entry : earlier->files) {
       if (!IsArchiveOfListedShard(paths, entry)) continue;
       has_repeated_shard |= !saved->archives.try_emplace(entry.shard, entry).second;

@@ -1,0 +1,232 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <boost/json.hpp>
+
+#include "testing/answering_node.h"
+#include "testing/kits/run_test_kit.h"
+#include "testing/kits/socket_test_kit.h"
+
+namespace almanac::ctl {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+constexpr std::string_view kHealthyCluster = R"({"verdict":"ok","reasons":[],
+  "servers":[{"http_address":"m1:8091","role":"leader","state":"up","version":"0.2.0",
+              "certificate_expires":"2027-03-01T00:00:00Z"}],
+  "data_nodes":[{"id":4,"tcp_address":"d1:8088","state":"up","version":"1.8","shards":12,
+                 "bytes":2048,"capacity":1048576}],
+  "shards":{"total":12,"healthy":12,"replicated":4,"verified":3,"verified_percent":75},
+  "verification":"on","survives":{"servers":0,"data_nodes":1},
+  "jobs":[{"id":7,"name":"rebalance","state":"running","shards_done":3,"shards_total":257,
+           "shards_running":120,"percent":35}],
+  "last_backup":{"finished_at":"2026-12-26T02:07:12Z","age_seconds":11000},
+  "open_restores":[{"id":1,"backup":"a.manifest","databases":["x","y"],"is_idle":true}]})";
+
+class CtlStatus : public ::testing::Test {
+ protected:
+  void Serve() { node_.Set("/cluster-status", 200, boost::json::serialize(status_)); }
+  void AddReason(const std::string& verdict, const std::string& text,
+                 const std::string& command = "influxd-ctl heal") {
+    if (status_["reasons"].as_array().empty()) status_["verdict"] = verdict;
+    status_["reasons"].as_array().push_back(
+        boost::json::object{{"verdict", verdict},
+                            {"code", "c"},
+                            {"text", text},
+                            {"do", "start the node"},
+                            {"commands", boost::json::array(1, boost::json::value(command))}});
+    Serve();
+  }
+  Ran Ask(std::vector<std::string> words = {}) {
+    words.insert(words.begin(), {"-bind", node_.address(), "status"});
+    return Call("influxd-ctl", words);
+  }
+  static void ExpectUnknown(const Ran& ran, const std::string& cause) {
+    EXPECT_EQ(ran.status, 3) << cause;
+    EXPECT_THAT(ran.out, StartsWith("UNKNOWN: "));
+    EXPECT_THAT(ran.out.substr(0, ran.out.find('\n')), HasSubstr(cause));
+  }
+
+  testing::AnsweringNode node_;
+  boost::json::object status_ = boost::json::parse(kHealthyCluster).as_object();
+};
+
+TEST_F(CtlStatus, ShowsTheWholeCluster) {
+  Serve();
+  const Ran ran = Ask();
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_EQ(ran.err, "");
+  EXPECT_EQ(ran.out, R"(OK: servers: 1 of 1 up; data nodes: 1 of 1 up
+
+Servers      1 of 1 up; leader m1:8091
+  m1:8091  up  leader  0.2.0  certificate expires 2027-03-01
+Data nodes   1 of 1 up; 2.0 KiB
+  d1:8088  up  12 shards  2.0 KiB of 1.0 MiB  1.8
+Shards       12 of 12 healthy
+Verified     75%, 3 of 4 replicated shards
+Survives     the failure of 0 more servers and 1 more data node
+Jobs         job 7 is running: 35%, 3 of 257 shards, 120 under way (rebalance)
+Last backup  3 hours ago, at 2026-12-26T02:07:12Z
+Restores     restore 1 of a.manifest was left open: x, y
+)");
+}
+
+TEST_F(CtlStatus, TheVerdictIsTheExitStatusAndTheFirstLine) {
+  AddReason("warning", "a replica is lost");
+  Ran ran = Ask();
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_EQ(ran.err, "");
+  EXPECT_THAT(ran.out, StartsWith("WARNING: a replica is lost [c]\n  start the node\n"
+                                  "      influxd-ctl heal -bind " +
+                                  node_.address() + "\n\n"));
+  status_["reasons"].as_array().clear();
+  AddReason("critical", "points cannot be read", "systemctl start influxdb");
+  AddReason("warning", "another", "influxd-ctl -bind m2:8091 health");
+  ran = Ask();
+  EXPECT_EQ(ran.status, 2);
+  EXPECT_THAT(ran.out, StartsWith("CRITICAL: points cannot be read [c] (and 1 more reason)\n"
+                                  "  start the node\n      systemctl start influxdb\n"
+                                  "warning: another [c]\n  start the node\n"
+                                  "      influxd-ctl -bind m2:8091 health\n"));
+  ran = Ask({"-o", "json"});
+  EXPECT_EQ(ran.status, 2);
+  EXPECT_EQ(ran.out, boost::json::serialize(status_) + "\n");
+  EXPECT_EQ(ran.err, "");
+}
+
+TEST_F(CtlStatus, AHundredNodesInTroubleFitOneScreen) {
+  boost::json::array& nodes = status_["data_nodes"].as_array();
+  for (int id = 2; id <= 100; ++id) {
+    nodes.push_back(boost::json::object{{"tcp_address", "d" + std::to_string(id) + ":8088"},
+                                        {"state", id > 60   ? "down"
+                                                  : id > 50 ? "draining"
+                                                            : "up"},
+                                        {"problem", std::string(500, 'p')}});
+    status_["jobs"].as_array().push_back(boost::json::object{{"id", id}});
+  }
+  for (int i = 0; i < 20; ++i) AddReason("critical", "reason " + std::to_string(i));
+  const std::string out = Ask().out;
+  EXPECT_LE(std::ranges::count(out, '\n'), 40);
+  EXPECT_THAT(out, HasSubstr("50 of 100 up, 40 down, 10 draining"));
+  EXPECT_THAT(out, HasSubstr("\n  d61:8088  down  "));
+  EXPECT_THAT(out, HasSubstr("\n  ... and 46 more; -v lists them\n"));
+  EXPECT_THAT(out, Not(HasSubstr(std::string(100, 'p'))));
+  const std::string all = Ask({"-v"}).out;
+  for (const char* part : {"reason 19", "d2:8088", "d100:8088", "job 100 "}) {
+    EXPECT_THAT(all, HasSubstr(part));
+  }
+}
+
+TEST_F(CtlStatus, NamesStayText) {
+  const std::string name = "a\x1b[2J\nOK|x=1";
+  status_["data_nodes"].at(0).as_object()["problem"] = name;
+  status_["last_backup"].as_object()["finished_at"] = name;
+  status_["open_restores"].at(0).as_object()["backup"] = name;
+  AddReason("warning", name, name);
+  AddReason("warning", name, name);
+  for (const Ran& ran : {Ask(), Ask({"-v"})}) {
+    EXPECT_THAT(ran.out, StartsWith("WARNING: a\\u001b[2J\\u000aOK\\u007cx=1 [c]"));
+    EXPECT_THAT(ran.out, Not(HasSubstr("\x1b")));
+    EXPECT_THAT(ran.out, Not(HasSubstr("\nOK")));
+  }
+}
+
+TEST_F(CtlStatus, EveryFailedRequestIsUnknown) {
+  ExpectUnknown(Call("influxd-ctl", {"-bind", kNobody, "status"}), kNobody);
+  ExpectUnknown(Call("influxd-ctl", {"-bind", "127.0.0.1:1,127.0.0.1:2", "status"}), "127.0.0.1:2");
+  node_.Set("/status", 200, R"({"nodeType":"meta"})");
+  ExpectUnknown(Ask(), "too old for this command");
+  for (const int refusal : {401, 403, 500}) {
+    node_.Set("/cluster-status", refusal, R"({"error":"not you"})");
+    ExpectUnknown(Ask(), "not you");
+  }
+  node_.Set("/cluster-status", 503, "not open yet\n");
+  ExpectUnknown(Ask({"-timeout", "600ms"}), "is starting");
+  for (const char* body :
+       {"{", "[]", "{}", R"({"verdict":"ok"})", R"({"verdict":"degraded","reasons":[]})"}) {
+    node_.Set("/cluster-status", 200, body);
+    ExpectUnknown(Ask(), "not a cluster's status");
+  }
+  const http::RawServer frozen(
+      [](http::RawConnection& connection) { static_cast<void>(connection.ReceiveAll()); });
+  const std::string address = "127.0.0.1:" + std::to_string(frozen.port());
+  ExpectUnknown(Call("influxd-ctl", {"-bind", address, "-timeout", "100ms", "status"}), address);
+}
+
+TEST_F(CtlStatus, EveryBadCommandLineIsUnknown) {
+  Serve();
+  const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
+      {{"-nonsense"}, "-nonsense"},
+      {{"-h"}, "help"},
+      {{"extra"}, "extra"},
+      {{"-o", "xml"}, "invalid -o"},
+      {{"-timeout", "soon"}, "soon"},
+      {{"-timeout", "-1s"}, "negative"},
+      {{"-auth-type", "magic"}, "magic"},
+      {{"-bind", "no-port"}, "no-port"},
+      {{"-profile", "absent"}, "profile"},
+      {{"-pwd-file", "/nonexistent"}, "-pwd-file"},
+      {{"-ca-file", "/nonexistent"}, "/nonexistent"}};
+  for (const auto& [words, cause] : cases) ExpectUnknown(Ask(words), cause);
+  ExpectUnknown(Call("influxd-ctl", {"-user", "backup", "-nonsense", "status"}), "-nonsense");
+  ExpectUnknown(Call("influxd-ctl", {"-h", "host", "status"}), "help");
+  ExpectUnknown(Call("influxd_ctl", {"status"}), "admin service");
+  // What an empty shell variable leaves of a command line.
+  ExpectUnknown(Call("influxd-ctl", {"-pwd", "status"}), "lacks its value");
+  ExpectUnknown(Call("influxd-ctl", {"-user", "-pwd", "word", "status"}), "lacks its value");
+  EXPECT_EQ(Call("influxd-ctl", {"help", "status"}).status, 0);
+  for (const Ran& ran : {Ask({"-o", "json", "extra"}), Ask({"-o=json", "-auth-type", "magic"})}) {
+    EXPECT_EQ(ran.status, 3);
+    EXPECT_EQ(boost::json::parse(ran.out).at("verdict").as_string(), "unknown");
+  }
+}
+
+TEST_F(CtlStatus, TriesTheOtherServers) {
+  Serve();
+  testing::AnsweringNode broken;
+  broken.Set("/status", 200, R"({"nodeType":"meta","leader":"r:1"})");
+  const std::string list = std::string(kNobody) + "," + broken.address() + "," + node_.address();
+  EXPECT_EQ(Call("influxd-ctl", {"-bind", list, "status"}).status, 0);
+  broken.Set("/debug/state", 200, R"({"members":[{"http":")" + node_.address() + "\"}]}");
+  EXPECT_EQ(Call("influxd-ctl", {"-bind", broken.address(), "status"}).status, 0);
+}
+
+TEST_F(CtlStatus, WaitsOutTheElectionAfterALeaderHasDied) {
+  Serve();
+  std::atomic<int> asked{0};
+  const http::RawServer follower([&](http::RawConnection& connection) {
+    const auto request = connection.Receive();
+    if (!request) return;
+    const bool is_known =
+        request->start_line.find("/cluster-status") != std::string::npos && ++asked > 2;
+    connection.Send("HTTP/1.1 307 Temporary Redirect\r\nLocation: http://" +
+                    (is_known ? node_.address() : std::string(kNobody)) +
+                    "/cluster-status\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+  });
+  const Ran ran =
+      Call("influxd-ctl", {"-bind", "127.0.0.1:" + std::to_string(follower.port()), "status"});
+  EXPECT_EQ(ran.status, 0) << ran.out;
+  EXPECT_EQ(asked.load(), 3);
+}
+
+TEST_F(CtlStatus, HealthPrintsCommandsToo) {
+  node_.Set("/health", 200, R"({"verdict":"degraded","ready":true,"reasons":[{"verdict":"degraded",
+      "code":"c","text":"t","do":"d","commands":["influxd-ctl heal"]}]})");
+  const Ran ran = Call("influxd-ctl", {"-bind", node_.address(), "health"});
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_EQ(ran.out, "degraded: ready\n  degraded c: t\n    d\n      influxd-ctl heal -bind " +
+                         node_.address() + "\n");
+}
+
+}  // namespace
+}  // namespace almanac::ctl

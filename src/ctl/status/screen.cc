@@ -1,0 +1,300 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/status/screen.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "base/text/quantities.h"
+#include "ctl/jobs/job_client.h"
+#include "ctl/jobs/job_text.h"
+#include "ctl/output/table.h"
+
+namespace almanac::ctl {
+namespace {
+
+using http::JsonNumber;
+using http::JsonText;
+using StatusItems = std::vector<boost::json::object>;
+
+// Without -v, these keep a cluster of any size to one screen.
+constexpr std::size_t kScreenColumns = 100;
+constexpr std::size_t kReasonLinesMax = 18;
+constexpr std::size_t kReasonColumnsMax = 300;
+constexpr std::size_t kCommandsPerReasonMax = 3;
+constexpr std::size_t kNodesListedWhole = 6;
+constexpr std::size_t kFaultyNodesMax = 4;
+constexpr std::size_t kActivitiesMax = 2;
+
+constexpr std::size_t kLabelColumns = 13;
+
+std::vector<std::string> StringsAt(const boost::json::object& object, std::string_view key) {
+  std::vector<std::string> out;
+  const boost::json::value* list = object.if_contains(key);
+  if (list == nullptr || !list->is_array()) return out;
+  for (const boost::json::value& item : list->get_array()) {
+    if (item.is_string()) out.emplace_back(std::string_view(item.get_string()));
+  }
+  return out;
+}
+
+const boost::json::object* ObjectAt(const boost::json::object& object, std::string_view key) {
+  const boost::json::value* value = object.if_contains(key);
+  return value == nullptr ? nullptr : value->if_object();
+}
+
+template <typename Texts>
+std::string CommaList(const Texts& texts) {
+  std::string out;
+  for (const std::string& text : texts) out += (out.empty() ? "" : ", ") + text;
+  return out;
+}
+
+std::string AgeText(std::uint64_t seconds) {
+  constexpr std::uint64_t kMinute = 60;
+  constexpr std::uint64_t kHour = 60 * kMinute;
+  constexpr std::uint64_t kDay = 24 * kHour;
+  if (seconds < 2 * kMinute) return FormatCount(seconds, "second");
+  if (seconds < 2 * kHour) return FormatCount(seconds / kMinute, "minute");
+  return seconds < 2 * kDay ? FormatCount(seconds / kHour, "hour")
+                            : FormatCount(seconds / kDay, "day");
+}
+
+bool IsNodeUp(const boost::json::object& node) { return JsonText(node, "state") == "up"; }
+
+/// "3 of 5 up, 1 down, 1 full"
+std::string StatesText(const StatusItems& nodes) {
+  if (nodes.empty()) return "none";
+  std::map<std::string, std::size_t> counts;
+  for (const boost::json::object& node : nodes) ++counts[JsonText(node, "state")];
+  std::string text = std::to_string(counts["up"]) + " of " + std::to_string(nodes.size()) + " up";
+  for (const auto& [state, count] : counts) {
+    if (state != "up") text += ", " + std::to_string(count) + " " + state;
+  }
+  return text;
+}
+
+/// Empty if no node has one.
+std::string VersionsText(const StatusItems& nodes) {
+  std::set<std::string> versions;
+  for (const boost::json::object& node : nodes) versions.insert(JsonText(node, "version"));
+  versions.erase("");
+  if (versions.empty()) return "";
+  return (versions.size() == 1 ? "; version " : "; versions ") + CommaList(versions);
+}
+
+TableRow ServerRow(const boost::json::object& server) {
+  const std::string expiry = JsonText(server, "certificate_expires");
+  return {JsonText(server, "http_address"), JsonText(server, "state"), JsonText(server, "role"),
+          JsonText(server, "version"),
+          expiry.empty() ? "" : "certificate expires " + expiry.substr(0, expiry.find('T'))};
+}
+
+TableRow DataNodeRow(const boost::json::object& node) {
+  const std::uint64_t capacity = JsonNumber(node, "capacity");
+  const std::string problem = JsonText(node, "problem");
+  return {JsonText(node, "tcp_address"), JsonText(node, "state"),
+          FormatCount(JsonNumber(node, "shards"), "shard"),
+          FormatBytes(JsonNumber(node, "bytes")) +
+              (capacity == 0 ? "" : " of " + FormatBytes(capacity)),
+          problem.empty() ? JsonText(node, "version") : problem};
+}
+
+/// ", 3 under-replicated", or nothing for 0.
+std::string CountIfAny(const boost::json::object& object, std::string_view key,
+                       std::string_view words) {
+  const std::uint64_t count = JsonNumber(object, key);
+  return count == 0 ? "" : ", " + std::to_string(count) + " " + std::string(words);
+}
+
+std::string StatusJobText(const boost::json::object& job) {
+  return "job " + NumberText(job, "id") + " is " + JsonText(job, "state") + ": " +
+         (job.contains("percent") ? NumberText(job, "percent") + "%, " : "") +
+         NumberText(job, "shards_done") + " of " +
+         FormatCount(JsonNumber(job, "shards_total"), "shard") +
+         CountIfAny(job, "shards_running", "under way") + " (" + JsonText(job, "name") + ")";
+}
+
+std::string OpenRestoreText(const boost::json::object& restore) {
+  const boost::json::value* is_idle = restore.if_contains("is_idle");
+  return "restore " + NumberText(restore, "id") + " of " + JsonText(restore, "backup") +
+         (is_idle != nullptr && *is_idle == true ? " was left open: " : " is running: ") +
+         CommaList(StringsAt(restore, "databases"));
+}
+
+class StatusScreen {
+ public:
+  StatusScreen(const boost::json::object& status, const ScreenOptions& options, std::ostream& out)
+      : status_(status), options_(options), out_(out) {}
+
+  void Print() {
+    const StatusItems servers = JsonObjects(status_, "servers");
+    const StatusItems nodes = JsonObjects(status_, "data_nodes");
+    const StatusItems reasons = JsonObjects(status_, "reasons");
+    if (reasons.empty()) {
+      out_ << VerdictLine(JsonText(status_, "verdict"),
+                          "servers: " + StatesText(servers) + "; data nodes: " + StatesText(nodes))
+           << "\n";
+    }
+    PrintReasons(reasons);
+    out_ << "\n";
+    const auto leader = std::ranges::find_if(
+        servers, [](const auto& server) { return JsonText(server, "role") == "leader"; });
+    PrintGroup(
+        "Servers", servers, ServerRow,
+        leader == servers.end() ? "; no leader" : "; leader " + JsonText(*leader, "http_address"));
+    std::uint64_t bytes = 0;
+    for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
+    PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
+    if (const boost::json::object* shards = ObjectAt(status_, "shards")) PrintShardCounts(*shards);
+    if (const boost::json::object* survives = ObjectAt(status_, "survives")) {
+      Line("Survives", "the failure of " +
+                           FormatCount(JsonNumber(*survives, "servers"), "more server") + " and " +
+                           FormatCount(JsonNumber(*survives, "data_nodes"), "more data node"));
+    }
+    PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText, "none running");
+    const boost::json::object* backup = ObjectAt(status_, "last_backup");
+    Line("Last backup", backup == nullptr ? "none recorded"
+                                          : AgeText(JsonNumber(*backup, "age_seconds")) +
+                                                " ago, at " + JsonText(*backup, "finished_at"));
+    PrintActivities("Restores", JsonObjects(status_, "open_restores"), OpenRestoreText,
+                    "none open");
+  }
+
+ private:
+  [[nodiscard]] std::size_t Limit(std::size_t size, std::size_t limit) const {
+    return options_.lists_all ? size : std::min(size, limit);
+  }
+
+  [[nodiscard]] std::string Fit(std::string_view text, std::size_t columns) const {
+    return options_.lists_all ? PrintableText(text) : CutToColumns(text, columns);
+  }
+
+  void Line(std::string label, const std::string& text) {
+    label.resize(kLabelColumns, ' ');
+    out_ << Fit(label + text, kScreenColumns) << "\n";
+  }
+
+  static std::string MoreText(std::size_t count) {
+    return "... and " + std::to_string(count) + " more; -v lists them";
+  }
+
+  /// The worst reason is the first line, so that a monitor's notification names it.
+  [[nodiscard]] std::string ReasonText(const StatusItems& reasons, std::size_t at) const {
+    const boost::json::object& reason = reasons[at];
+    const std::string text =
+        Fit(JsonText(reason, "text"), kReasonColumnsMax) + " [" + JsonText(reason, "code") + "]";
+    std::ostringstream block;
+    if (at == 0) {
+      const std::string others =
+          reasons.size() == 1 ? ""
+                              : " (and " + FormatCount(reasons.size() - 1, "more reason") + ")";
+      block << VerdictLine(JsonText(status_, "verdict"), text + others) << "\n";
+    } else {
+      PrintWrapped(JsonText(reason, "verdict") + ": " + text, block);
+    }
+    PrintWrapped(Fit(JsonText(reason, "do"), kReasonColumnsMax), block, 2);
+    const std::vector<std::string> commands = StringsAt(reason, "commands");
+    const std::size_t shown = Limit(commands.size(), kCommandsPerReasonMax);
+    // A command is neither wrapped nor cut, so that it can be copied.
+    for (std::size_t i = 0; i < shown; ++i) {
+      block << "      " << PrintableText(options_.adapt_command(commands[i])) << "\n";
+    }
+    if (shown < commands.size()) block << "      " << MoreText(commands.size() - shown) << "\n";
+    return block.str();
+  }
+
+  void PrintReasons(const StatusItems& reasons) {
+    std::size_t lines = 0;
+    for (std::size_t at = 0; at < reasons.size(); ++at) {
+      const std::string block = ReasonText(reasons, at);
+      lines += static_cast<std::size_t>(std::ranges::count(block, '\n'));
+      if (at == 0 || options_.lists_all || lines <= kReasonLinesMax) {
+        out_ << block;
+        continue;
+      }
+      std::vector<std::string> codes;
+      codes.reserve(reasons.size() - at);
+      for (; at < reasons.size(); ++at) codes.push_back(JsonText(reasons[at], "code"));
+      out_ << Fit(MoreText(codes.size()) + ": " + CommaList(codes), kScreenColumns) << "\n";
+    }
+  }
+
+  /// Lists every node of a small cluster. Of a large one it lists those that are not up.
+  void PrintGroup(std::string label, StatusItems nodes,
+                  TableRow (*row_of)(const boost::json::object&), const std::string& detail) {
+    const bool is_whole = options_.lists_all || nodes.size() <= kNodesListedWhole;
+    Line(std::move(label), StatesText(nodes) + detail + (is_whole ? "" : VersionsText(nodes)));
+    if (!is_whole) {
+      std::erase_if(nodes, IsNodeUp);
+      std::ranges::stable_partition(nodes, [](const boost::json::object& node) {
+        const std::string state = JsonText(node, "state");
+        return state != "busy" && state != "draining";
+      });
+    }
+    const std::size_t shown = is_whole ? nodes.size() : Limit(nodes.size(), kFaultyNodesMax);
+    std::vector<TableRow> rows;
+    rows.reserve(shown);
+    for (std::size_t i = 0; i < shown; ++i) rows.push_back(row_of(nodes[i]));
+    std::stringstream table;
+    PrintSpaceTable(rows, table);
+    for (std::string line; std::getline(table, line);) {
+      out_ << Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns) << "\n";
+    }
+    if (shown < nodes.size()) out_ << "  " << MoreText(nodes.size() - shown) << "\n";
+  }
+
+  void PrintShardCounts(const boost::json::object& shards) {
+    Line("Shards", NumberText(shards, "healthy") + " of " + NumberText(shards, "total") +
+                       " healthy" + CountIfAny(shards, "under_replicated", "under-replicated") +
+                       CountIfAny(shards, "unavailable", "unavailable") +
+                       CountIfAny(shards, "ownerless", "ownerless"));
+    const std::uint64_t replicated = JsonNumber(shards, "replicated");
+    const std::string share = NumberText(shards, "verified_percent") + "%, " +
+                              NumberText(shards, "verified") + " of " +
+                              FormatCount(replicated, "replicated shard") +
+                              CountIfAny(shards, "incomplete", "incomplete") +
+                              CountIfAny(shards, "conflicting", "in conflict");
+    Line("Verified",
+         (replicated == 0 ? "no shard has several replicas" : share) +
+             (JsonText(status_, "verification") == "off" ? "; verification is off" : ""));
+  }
+
+  void PrintActivities(const std::string& label, const StatusItems& items,
+                       std::string (*text_of)(const boost::json::object&),
+                       const std::string& if_none) {
+    if (items.empty()) return Line(label, if_none);
+    const std::size_t shown = Limit(items.size(), kActivitiesMax);
+    for (std::size_t i = 0; i < shown; ++i) Line(i == 0 ? label : "", text_of(items[i]));
+    if (shown < items.size()) Line("", MoreText(items.size() - shown));
+  }
+
+  const boost::json::object& status_;
+  const ScreenOptions& options_;
+  std::ostream& out_;
+};
+
+}  // namespace
+
+std::string VerdictLine(std::string_view verdict, std::string_view text) {
+  std::string line;
+  for (const char letter : PrintableText(verdict)) {
+    line += letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
+  }
+  line += ": ";
+  for (const char byte : PrintableText(text)) {
+    line += byte == '|' ? std::string("\\u007c") : std::string(1, byte);
+  }
+  return line;
+}
+
+void PrintStatusScreen(const boost::json::object& status, const ScreenOptions& options,
+                       std::ostream& out) {
+  StatusScreen(status, options, out).Print();
+}
+
+}  // namespace almanac::ctl
