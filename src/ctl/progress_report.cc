@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/journal.h"
 #include "ctl/output/live_line.h"
 #include "ctl/output/table.h"
 
@@ -46,6 +47,7 @@ std::uint64_t PercentOf(std::uint64_t part, std::uint64_t whole) {
 ProgressReport::ProgressReport(Invocation& invocation, const ProgressStyle& style)
     : clock_(invocation.environment().clock),
       lines_(style.uses_stderr ? invocation.err() : invocation.out()),
+      is_on_stderr_(style.uses_stderr),
       bar_(BarFor(invocation, style)),
       due_at_(clock_.Now() + (bar_ == nullptr ? style.first_line_after : Duration::zero())) {}
 
@@ -63,6 +65,7 @@ void ProgressReport::Show(const Progress& progress) {
   std::string line = WithActivity(progress.text, progress);
   if (line == printed_) return;
   due_at_ = clock_.Now() + kProgressLinePause;
+  if (is_on_stderr_) lines_ << log::JournalPrefix(log::Level::kInfo);
   lines_ << PrintableText(line) + "\n" << std::flush;
   printed_ = std::move(line);
 }

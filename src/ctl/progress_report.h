@@ -52,6 +52,7 @@ class ProgressReport {
  private:
   const Clock& clock_;
   std::ostream& lines_;
+  const bool is_on_stderr_;
   LiveLine* const bar_;  ///< Null: it prints lines.
   Instant due_at_;
   std::string printed_;
