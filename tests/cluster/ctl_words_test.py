@@ -39,6 +39,7 @@ class Completion(unittest.TestCase):
              ("-user show -bind=m1:8091 role -database d grant r ReadD", "ReadData"),
              ("user create ann Monitor KapacitorC", "KapacitorConfigAPI"), ("user delete ann ReadD", "ReadD"),
              ("entropy ki", "kill-repair"), ("jobs pa", "pause"), ("help reb", "rebalance"), ("completion z", "zsh"),
+             ("rebalance -max", "-max-moves"), ("clear-", "clear-full"),
              ("events -ac", "-action"), ("show -o=j", "-o=json"), ("show --auth-type j", "jwt"),
              ("-profile pr", "prod"), ("restore lat", "latest.meta"), ("-ca-file lat", "latest.meta"))
 

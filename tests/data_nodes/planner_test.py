@@ -133,6 +133,7 @@ class SmallDisk(unittest.TestCase):
             self.assertTrue(task["result"] == "done" or f"clear-full {small.tcp}" in task["detail"], task)
         self.assertEqual(set(small.shards()), cluster.owned_by(small))
         self.assertIn(small.tcp, cluster.must("events", "-action", "data-node.full"))
+        self.assertIn(f"influxd-ctl clear-full {small.tcp}", cluster.ctl("status").stdout)
 
         cluster.leader().kill()
         cluster.leader([server for server in cluster.nodes if server.alive()])

@@ -350,7 +350,7 @@ std::vector<Command> JobCommands() {
   return {
       {"clear-full",
        "<tcpAddr>",
-       "send copies to a data node again after its disk was full",
+       "use a data node again after its disk was full",
        {{"dry-run", "", "change nothing", &CommandFlags::dry_run}},
        WithJobClient<RunClearFull>},
       {"copy-shard-status",
