@@ -17,11 +17,6 @@ from status_kit import codes, status, wait_status, wait_verified
 QUICK = {"verify-interval": "36s"}
 
 
-def bytes_read(server):
-    metrics = pc.request(server.http, "GET", "/metrics")[2].decode()
-    return float(re.search(r"^almanac_verify_read_bytes_total (\S+)", metrics, re.MULTILINE)[1])
-
-
 class WithDefaults(unittest.TestCase):
     def test_an_emptied_node_is_found_under_writes_and_repaired(self):
         with kit.Cluster(1, {"auto-repair": "true"}) as cluster:
@@ -31,7 +26,6 @@ class WithDefaults(unittest.TestCase):
             whole, emptied = nodes
             with shard_load.Load(nodes, DATABASE, late=0, pause=0.02) as load:
                 load.wait_for(20000, 120)
-                pc.wait_for("the first comparison", lambda: bytes_read(cluster.nodes[0]), 30, 0.5)
                 self.assertEqual(status(cluster)["verdict"], "ok")
                 emptied.kill()
                 emptied.wipe()
@@ -42,10 +36,21 @@ class WithDefaults(unittest.TestCase):
                 pc.wait_for("the finding", lambda: "A replica is incomplete" in cluster.nodes[0].tail(10**6), 60, 0.5)
                 print(f"found {time.monotonic() - began:.0f} s after the queue had gone", flush=True)
                 pc.wait_for("the repair", lambda: re.search("automatic repair +done", cluster.must("jobs")), 120, 1)
-            # What the emptied node had queued for the other is on neither.
-            wait_verified(cluster, 240)
+            self.assertEqual(status(cluster)["verdict"], "ok")
             self.assertEqual(emptied.count(DATABASE, "load"), whole.count(DATABASE, "load"))
             self.assertEqual(cluster.missing(load), {})
+
+    def test_a_pause_in_the_writes_adds_no_file_on_which_a_delete_would_hang(self):
+        with kit.Cluster(1) as cluster:
+            first, _ = cluster.begin(2)
+            first.write(DATABASE, [f"a v=1 {START}", f"z v=1 {START}"], consistency="all")
+            wait_verified(cluster, 90)
+            time.sleep(15)
+            first.write(DATABASE, [f"a v=1 {START + 1}", f"z v=1 {START + 1}"], consistency="all")
+            time.sleep(75)  # The next listing, and several rounds of the verifier.
+            self.assertEqual(len(disk_kit.files_of(first, DATABASE, 1, ".tsm")), 1)
+            first.query(f"DELETE FROM a WHERE time > {START}", DATABASE)
+            self.assertEqual(first.count(DATABASE, "a"), 1)
 
 
 class Findings(job_kit.JobCase):
@@ -105,6 +110,15 @@ class Findings(job_kit.JobCase):
         self.cluster.must("heal", "-y", "-wait", "1m")
         wait_verified(self.cluster)
         self.assert_only_on([first, second])
+
+    def test_only_a_node_that_was_removed_by_force_is_reported(self):
+        self.begin(1)
+        leaving, forced = self.add(), self.add()
+        self.cluster.must("remove-data", leaving.tcp)
+        self.cluster.must("remove-data", "-force", forced.tcp)
+        self.assertEqual(status(self.cluster)["verdict"], "ok")
+        found = wait_status(self.cluster, "it is heard", lambda found: codes(found) == {"data-node-unregistered"})
+        self.assertEqual([reason["commands"] for reason in found["reasons"]], [[f"influxd-ctl add-data {forced.tcp}"]])
 
     def test_a_frozen_node_is_a_warning_and_leaves_no_finding(self):
         first, second = self.begin(2, QUICK)

@@ -68,7 +68,7 @@ TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
     AddReplicated(world, {kA}, 5);
     world.Verify(false);
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
-    world.RunFor(seconds(30));
+    world.RunFor(seconds(40));
     EXPECT_TRUE(IsAllVerified(world));
     EXPECT_EQ(world.comparisons, 30U);
     const std::uint64_t commits = world.commits;
@@ -85,12 +85,17 @@ TEST(Verification, AShardThatTakesWritesIsSeldomFlushed) {
     InWorld([&](World& world) {
       const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
       world.Verify(false);
-      WriteFor(world, shard, minutes(20), between);
+      WriteFor(world, shard, minutes(50), between);
       const std::uint64_t early = world.comparisons;
+      EXPECT_EQ(early, between < seconds(10) ? 0U : 2U) << "only the first flush is harmless";
       WriteFor(world, shard, hours(2), between);
-      EXPECT_EQ(world.comparisons - early, 4U);
+      EXPECT_THAT(world.comparisons - early,
+                  ::testing::AllOf(::testing::Ge(4U), ::testing::Le(8U)));
       EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
-      world.RunFor(minutes(4));
+      const std::uint64_t late = world.comparisons;
+      world.RunFor(minutes(9));
+      EXPECT_EQ(world.comparisons, late) << "the nodes have not flushed it yet";
+      world.RunFor(minutes(2));
       EXPECT_TRUE(IsAllVerified(world));
     });
   }
@@ -138,7 +143,7 @@ TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.Verify(false);
-    world.RunFor(seconds(30));
+    world.RunFor(seconds(40));
     ASSERT_TRUE(IsAllVerified(world));
     world.node(kC).queues[{kA, shard}] = {999};
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
@@ -151,7 +156,7 @@ TEST(Verification, NamesEachIncompleteReplicaOfThree) {
     Hollow(world, kA, shard, 9);
     Hollow(world, kB, shard, 9);
     world.Verify(false);
-    world.RunFor(seconds(40));
+    world.RunFor(seconds(60));
     EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kA, kB));
   });
 }
@@ -161,7 +166,7 @@ TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.unmergeable.insert(shard);
     world.Verify(true);
-    world.RunFor(seconds(40));
+    world.RunFor(seconds(60));
     EXPECT_EQ(TallyOf(world).faults.at(0).standing.problem, "a damaged file");
     EXPECT_EQ(StatusOf(world).reasons.at(0).code, "replicas-incomparable");
     world.Commit(model::DropDatabase{"db1"});
@@ -228,7 +233,7 @@ TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
       }
       world.RunFor(World::kGrace);  // The last writes are acknowledged.
       if (world.MissingPoints() > 0) ++damaged_runs;
-      const Instant end = world.now() + minutes(repairs ? 40 : 5);
+      const Instant end = world.now() + minutes(repairs ? 40 : 15);
       while (world.now() < end && !IsAllVerified(world)) world.RunFor(seconds(1));
       if (repairs || IsAllVerified(world)) {
         EXPECT_TRUE(IsAllVerified(world));

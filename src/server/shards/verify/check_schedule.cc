@@ -16,8 +16,10 @@ namespace {
 constexpr int kTicksPerInterval = 360;
 constexpr Duration kShortestTick = std::chrono::milliseconds(50);
 constexpr Duration kLongestTick = std::chrono::seconds(10);
-/// A data node flushes a shard after 10 idle minutes anyway, so older comparisons are forgotten.
-constexpr int kTicksRemembered = 60;
+/// A data node flushes a shard after 10 idle minutes, so a comparison then adds no file.
+constexpr int kTicksUntilFlushed = 60;
+/// A node's return casts doubt on the shards that are first seen changed within this time.
+constexpr int kTicksAfterReturn = 6;
 constexpr unsigned kDoublingsMax = 16;
 /// Several times what a shard's log holds before a flush.
 constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
@@ -73,9 +75,12 @@ CheckSchedule::CheckSchedule(Duration interval)
 // Replicas that get the same writes keep their difference in size, however fast their logs grow.
 void CheckSchedule::Observe(const ReplicaCheck& check, const CensusReport& report, Watch* watch) {
   Instant listed_at = Instant::max();
+  watch->is_cold = true;
   for (const CheckedOwner& owner : check.owners) {
     const DataNodeReport& node = *report.Find(owner.id);
+    const ListedCopy* copy = node.listing->Find(check.shard.id);
     listed_at = std::min(listed_at, node.listing->asked_at);
+    watch->is_cold = watch->is_cold && (copy == nullptr || !copy->is_hot);
     watch->is_suspect = watch->is_suspect || node.returned_at > watch->began;
   }
   if (std::exchange(watch->listings, check.listings) != check.listings) {
@@ -89,27 +94,25 @@ void CheckSchedule::Observe(const ReplicaCheck& check, const CensusReport& repor
   watch->skewed_listings = is_skewed ? watch->skewed_listings + 1 : 0;
 }
 
-std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const ReplicaCheck& check, const Watch& watch,
+std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const Watch& watch,
                                                      const model::ShardVerdict* verdict,
                                                      Instant now) const {
-  const bool has_finding = verdict != nullptr && !verdict->is_clean();
-  if (!watch.began) {
-    const bool is_uneven = check.smallest() < check.largest() / 2;
-    if (watch.is_suspect || is_uneven || has_finding) return CheckUrgency::kSuspect;
-    return verdict != nullptr ? CheckUrgency::kChanged : CheckUrgency::kRoutine;
-  }
-  // A comparison's own flush causes the next one, so the wait doubles with every second one.
-  const Duration wait = std::min<Duration>(
-      tick_ * (1 << std::min(watch.repeats / 2, kDoublingsMax)), std::max(interval_, tick_));
   const Duration since = now - watch.ended;
-  if (since < (watch.has_failed ? wait : tick_)) return std::nullopt;
-  // Without a verdict, it has just been repaired.
-  if (watch.is_suspect || watch.is_unconfirmed || watch.skewed_listings > 1 || verdict == nullptr) {
+  const Duration wait = std::min<Duration>(tick_ * (1 << std::min(watch.setbacks, kDoublingsMax)),
+                                           std::max(interval_, tick_));
+  const bool has_finding = verdict != nullptr && !verdict->is_clean();
+  if (watch.was_compared && since < (watch.has_failed ? wait : tick_)) return std::nullopt;
+  // Compared, but without a verdict: it has just been repaired.
+  if (watch.is_suspect || watch.skewed_listings > 1 || (watch.was_compared && verdict == nullptr) ||
+      (has_finding && since >= wait)) {
     return CheckUrgency::kSuspect;
   }
-  if (since < wait) return std::nullopt;
-  if (has_finding) return CheckUrgency::kSuspect;
-  if (watch.listed_at - watch.unchanged_since >= wait) return CheckUrgency::kChanged;
+  // Neither a shard's first flush nor a look at the result of our own gives it a second file.
+  const bool is_settling = watch.was_compared && watch.unchanged_since <= watch.ended + tick_;
+  const Duration rest = verdict == nullptr || is_settling ? tick_ : tick_ * kTicksUntilFlushed;
+  if (watch.is_cold || watch.listed_at - watch.unchanged_since >= rest) {
+    return verdict != nullptr ? CheckUrgency::kChanged : CheckUrgency::kRoutine;
+  }
   return since >= interval_ ? std::optional(CheckUrgency::kRoutine) : std::nullopt;
 }
 
@@ -122,16 +125,18 @@ std::vector<ReplicaCheck> CheckSchedule::Due(std::vector<ReplicaCheck> changed,
     const ShardId shard = check.shard.id;
     auto known = watches_.extract(shard);
     Watch& watch = kept[shard];
-    if (known) watch = known.mapped();
+    watch = known ? known.mapped()
+                  : Watch{.began = now - tick_ * kTicksAfterReturn,
+                          .ended = now,
+                          .least_size = check.largest()};
     Observe(check, report, &watch);
-    const auto urgency =
-        UrgencyOf(check, watch, model::ObservationsOf(cluster).verdicts.Find(shard), now);
+    const auto urgency = UrgencyOf(watch, model::ObservationsOf(cluster).verdicts.Find(shard), now);
     if (!urgency) continue;
     check.urgency = *urgency;
     due.push_back(std::move(check));
   }
   std::erase_if(watches_, [&](const auto& entry) {
-    return !entry.second.began || now - entry.second.ended > tick_ * kTicksRemembered;
+    return !entry.second.was_compared || now - entry.second.ended > tick_ * kTicksAfterReturn;
   });
   watches_.merge(kept);
   std::ranges::stable_sort(due, {}, &ReplicaCheck::urgency);
@@ -143,17 +148,20 @@ void CheckSchedule::Postpone(ShardId shard) { watches_[shard].is_suspect = true;
 bool CheckSchedule::Conclude(const ReplicaCheck& check, const model::ShardVerdict* verdict,
                              Instant began, Instant now) {
   Watch& watch = watches_[check.shard.id];
+  watch.was_compared = true;
   watch.began = began;
   watch.ended = now;
-  if (check.urgency != CheckUrgency::kRoutine || verdict == nullptr) ++watch.repeats;
+  watch.setbacks = verdict != nullptr && verdict->is_clean() ? 0 : watch.setbacks + 1;
   watch.has_failed = verdict == nullptr;
-  watch.is_suspect = watch.has_failed;
-  if (verdict == nullptr) return false;
+  if (verdict == nullptr) {
+    watch.is_suspect = true;
+    return false;
+  }
   watch.least_gap = check.largest() - check.smallest();
   watch.least_size = check.largest();
   watch.skewed_listings = 0;
-  const bool is_confirmation = watch.is_unconfirmed;
-  watch.is_unconfirmed = !verdict->is_clean() && !is_confirmation;
+  watch.is_unconfirmed = !verdict->is_clean() && !watch.is_unconfirmed;
+  watch.is_suspect = watch.is_unconfirmed;
   return !watch.is_unconfirmed;
 }
 

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides when the replicas of a shard are compared. A comparison flushes them, so a shard that
-// takes writes is compared seldom, unless its sizes or its owners give cause.
+// Decides when the replicas of a shard are compared. A comparison flushes them, and a data node's
+// DELETE can deadlock on a shard with several files. So without cause, the schedule waits for the
+// node's own flush, or for verify-interval.
 //
 // Layer: server/shards. No I/O. A pass over all groups: for worker threads.
 #pragma once
@@ -52,9 +53,11 @@ class CheckSchedule {
     std::uint64_t listings = 0;
     Instant unchanged_since{};
     Instant listed_at{};
-    std::optional<Instant> began{};  ///< The last comparison.
+    Instant began{};  ///< The last comparison; before the first, when the change was seen.
     Instant ended{};
-    unsigned repeats = 0;  ///< Recent comparisons. The waits double with them.
+    bool was_compared = false;
+    bool is_cold = false;   ///< Its owners list it as flushed and compacted.
+    unsigned setbacks = 0;  ///< Failures and findings in a row. Each doubles the wait.
     /// Since the last comparison: the least difference of sizes, and the least largest size.
     std::uint64_t least_gap = 0;
     std::uint64_t least_size = 0;
@@ -65,7 +68,7 @@ class CheckSchedule {
   };
 
   static void Observe(const ReplicaCheck& check, const CensusReport& report, Watch* watch);
-  [[nodiscard]] std::optional<CheckUrgency> UrgencyOf(const ReplicaCheck& check, const Watch& watch,
+  [[nodiscard]] std::optional<CheckUrgency> UrgencyOf(const Watch& watch,
                                                       const model::ShardVerdict* verdict,
                                                       Instant now) const;
 

@@ -20,7 +20,7 @@ namespace almanac::server {
 /// The most urgent first.
 enum class CheckUrgency : std::uint8_t {
   kSuspect,  ///< Something suggests that a replica is incomplete.
-  kChanged,  ///< Its writes have ended, or it has changed after a long rest.
+  kChanged,  ///< Its writes have ended.
   kRoutine,  ///< It takes writes, or has never been compared.
 };
 
