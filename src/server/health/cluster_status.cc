@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "model/events/event_history.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
 
@@ -13,6 +14,8 @@ namespace almanac::server {
 namespace {
 
 constexpr Duration kCertificateNotice = std::chrono::hours(14 * 24);
+/// A node that is told to leave waits this long for its removal, and announces itself meanwhile.
+constexpr Duration kLeavingTime = std::chrono::seconds(10);
 /// Of one kind. The list of data nodes has the others.
 constexpr std::size_t kNodeReasonsMax = 5;
 
@@ -75,6 +78,35 @@ void AddDataNodes(const CensusReport& census, std::vector<HealthReason>* out) {
   }
 }
 
+/// The last announcement of a node that was removed outlives the removal.
+bool WasHeardSinceRemoval(const model::Cluster& cluster, const Announcement& heard) {
+  const std::int64_t heard_at = heard.time.value_or(WallTime()).unix_nanos;
+  const auto removals =
+      model::EventsOf(cluster.private_state())
+          .Select({.since = heard_at - kLeavingTime.count(), .action = "data-node.remove"});
+  return std::ranges::none_of(
+      removals, [&](const model::Event* event) { return event->object == heard.tcp_address; });
+}
+
+/// Older metadata can lack a node that has joined since, and that still holds points.
+void AddUnregistered(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  const std::vector<model::Node>& nodes = facts.cluster->public_state().data_nodes->nodes;
+  std::size_t count = 0;
+  for (const auto& [address, heard] : facts.announced) {
+    if (heard.node_type != "data" ||
+        std::ranges::count(nodes, address, &model::Node::tcp_address) ||
+        !WasHeardSinceRemoval(*facts.cluster, heard)) {
+      continue;
+    }
+    out->push_back({Verdict::kDegraded,
+                    "data-node-unregistered",
+                    "data node " + address + " announces itself, but is not in the metadata",
+                    "add it, because no query reads its points; if it was removed, stop it",
+                    {"influxd-ctl add-data " + ShellWord(address)}});
+    if (++count == kNodeReasonsMax) break;
+  }
+}
+
 void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
   for (const ServerStatus& server : status->servers) {
     const auto heard = facts.announced.find(server.tcp_address);
@@ -129,6 +161,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   }
   status.reasons = Assess(health).reasons;
   AddDataNodes(census, &status.reasons);
+  AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());
