@@ -22,6 +22,7 @@ almanac_library(influxd_meta SOURCES influxd_meta/command_line.cc influxd_meta/i
   DEPS almanac_daemon PRIVATE_DEPS almanac_credentials)
 almanac_program(influxd-meta SOURCES influxd_meta/main.cc DEPS almanac_influxd_meta)
 if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its own.
+  target_sources(influxd-meta PRIVATE influxd_meta/allocator.cc)
   target_link_libraries(influxd-meta PRIVATE mimalloc)
 endif()
 almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
