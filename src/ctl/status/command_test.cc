@@ -30,7 +30,7 @@ constexpr std::string_view kHealthyCluster = R"({"verdict":"ok","reasons":[],
   "verification":"on","survives":{"servers":0,"data_nodes":1},
   "jobs":[{"id":7,"name":"rebalance","state":"running","shards_done":3,"shards_total":257,
            "shards_running":120,"percent":35}],
-  "last_backup":{"finished_at":"2026-12-26T02:07:12Z","age_seconds":11000},
+  "last_backup":{"finished_at":"2026-12-26T02:07:12.466627071Z","age_seconds":11000},
   "open_restores":[{"id":1,"backup":"a.manifest","databases":["x","y"],"is_idle":true}]})";
 
 class CtlStatus : public ::testing::Test {
@@ -180,7 +180,7 @@ TEST_F(CtlStatus, EveryBadCommandLineIsUnknown) {
   for (const auto& [words, cause] : cases) ExpectUnknown(Ask(words), cause);
   ExpectUnknown(Call("influxd-ctl", {"-user", "backup", "-nonsense", "status"}), "-nonsense");
   ExpectUnknown(Call("influxd-ctl", {"-h", "host", "status"}), "help");
-  ExpectUnknown(Call("influxd_ctl", {"status"}), "admin service");
+  ExpectUnknown(Call("influxd-ctl", {"-admin", kNobody, "status"}), "admin service");
   // What an empty shell variable leaves of a command line.
   ExpectUnknown(Call("influxd-ctl", {"-pwd", "status"}), "lacks its value");
   ExpectUnknown(Call("influxd-ctl", {"-user", "-pwd", "word", "status"}), "lacks its value");

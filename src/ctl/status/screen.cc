@@ -64,6 +64,17 @@ std::string AgeText(std::uint64_t seconds) {
                             : FormatCount(seconds / kDay, "day");
 }
 
+std::string WithoutFraction(const std::string& time) {
+  const std::size_t dot = time.find('.');
+  return dot == std::string::npos ? time : time.substr(0, dot) + "Z";
+}
+
+/// Empty for a data node that was built without a version, which announces "unknown".
+std::string KnownVersion(const boost::json::object& node) {
+  const std::string version = JsonText(node, "version");
+  return version == "unknown" ? "" : version;
+}
+
 bool IsNodeUp(const boost::json::object& node) { return JsonText(node, "state") == "up"; }
 
 /// "3 of 5 up, 1 down, 1 full"
@@ -81,7 +92,7 @@ std::string StatesText(const StatusItems& nodes) {
 /// Empty if no node has one.
 std::string VersionsText(const StatusItems& nodes) {
   std::set<std::string> versions;
-  for (const boost::json::object& node : nodes) versions.insert(JsonText(node, "version"));
+  for (const boost::json::object& node : nodes) versions.insert(KnownVersion(node));
   versions.erase("");
   if (versions.empty()) return "";
   return (versions.size() == 1 ? "; version " : "; versions ") + CommaList(versions);
@@ -101,7 +112,7 @@ TableRow DataNodeRow(const boost::json::object& node) {
           FormatCount(JsonNumber(node, "shards"), "shard"),
           FormatBytes(JsonNumber(node, "bytes")) +
               (capacity == 0 ? "" : " of " + FormatBytes(capacity)),
-          problem.empty() ? JsonText(node, "version") : problem};
+          problem.empty() ? KnownVersion(node) : problem};
 }
 
 /// ", 3 under-replicated", or nothing for 0.
@@ -158,9 +169,10 @@ class StatusScreen {
     }
     PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText, "none running");
     const boost::json::object* backup = ObjectAt(status_, "last_backup");
-    Line("Last backup", backup == nullptr ? "none recorded"
-                                          : AgeText(JsonNumber(*backup, "age_seconds")) +
-                                                " ago, at " + JsonText(*backup, "finished_at"));
+    Line("Last backup", backup == nullptr
+                            ? "none recorded"
+                            : AgeText(JsonNumber(*backup, "age_seconds")) + " ago, at " +
+                                  WithoutFraction(JsonText(*backup, "finished_at")));
     PrintActivities("Restores", JsonObjects(status_, "open_restores"), OpenRestoreText,
                     "none open");
   }
