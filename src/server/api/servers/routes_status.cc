@@ -99,13 +99,10 @@ boost::json::array StatusJobsJson(const model::Cluster& cluster) {
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (model::HasEnded(job->state)) continue;
     const JobAdvance advance = AdvanceOf(*job);
-    const JobAdvance advance = AdvanceOf(*job);
     out.push_back(boost::json::object{{"id", job->id.value()},
                                       {"name", job->description},
                                       {"state", std::string(model::Name(job->state))},
                                       {"shards_done", job->progress().finished},
-                                      {"shards_running", advance.running},
-                                      {"percent", advance.percent},
                                       {"shards_running", advance.running},
                                       {"percent", advance.percent},
                                       {"shards_total", job->tasks.size()}});
