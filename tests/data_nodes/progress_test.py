@@ -7,6 +7,7 @@ import os
 import signal
 import struct
 import termios
+import time
 
 import job_kit
 import scenario
@@ -58,11 +59,12 @@ class Progress(job_kit.JobCase):
         # With this grace, a deletion keeps 30 s away from the start of a shard group.
         first, _ = self.begin(copies=2, keys={"move-grace": "3s"})
         self.cluster.fill(days=1)
-        self.cluster.must("truncate-shards", "-delay", "0s")
-        first.write(job_kit.DATABASE, ["m v=1i"], consistency="all")
+        self.cluster.must("truncate-shards", "-delay", "25s")
+        first.write(job_kit.DATABASE, [f"m v=1i {time.time_ns() + 26 * 10**9}"], consistency="all")
         with Terminal(self.tool("remove-shard", first.tcp, "1"), {"TERM": "xterm"}) as terminal:
             self.assertRegex(terminal.expect("\n"), r"^Job 1: \d+%, 0 of 1 shard, 1 under way, .*; shard 1: \w")
-            self.assertIn("could hide series from its index now", terminal.expect("; that risk ends at 2"))
+            # Checks of the handoff queues alternate with that wait, so a line may name either.
+            self.wait_job(1, "names the end of its wait", lambda job: "; that risk ends at 2" in job["waiting"])
 
 
 if __name__ == "__main__":
