@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import uuid
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -43,7 +44,10 @@ def remove_cgroup(group: Path) -> bool:
 @contextlib.contextmanager
 def in_new_cgroup() -> Iterator[list[str]]:
     """Yields the start of a command line. Hosts that shared a control group would stop each other's services."""
-    groups = [Path(tempfile.mkdtemp(prefix="almanac-", dir=parent)) for parent in own_cgroups()]
+    name = f"almanac-{uuid.uuid4().hex}"  # systemd-nspawn repeats one hierarchy's name in the other.
+    groups = [parent / name for parent in own_cgroups()]
+    for group in groups:
+        group.mkdir()
     try:
         yield ["sh", "-ec", "".join(f"echo $$ >{group}/cgroup.procs; " for group in groups) + 'exec "$@"', "sh"]
     finally:
