@@ -53,9 +53,9 @@ class Status(unittest.TestCase):
             self.assertEqual(events(cluster, "leader.elect")[-1], found["reported_by"])
             self.assertEqual(len(found["data_nodes"]), len(nodes))
 
-            next(server for server in cluster.nodes if server.http == found["reported_by"]).kill()
-            found = wait_status(cluster, "no quorum", lambda found: "no-leader" in codes(found))
-            self.assertEqual(found["verdict"], "critical")
+            next(server for server in cluster.nodes if server.alive() and server.http != found["reported_by"]).kill()
+            found = status(cluster)  # At once: the leader has not noticed the loss yet.
+            self.assertEqual((found["verdict"], found["reasons"][0]["code"]), ("critical", "no-leader"))
             self.assertEqual(sorted(server["state"] for server in found["servers"]), ["down", "down", "up"])
             for server in cluster.nodes:
                 server.kill()

@@ -58,14 +58,14 @@ std::string DescribeVoters(const HealthFacts& facts) {
 
 /// The others went on without this server: by `recover`, or in a cluster founded anew.
 HealthReason LeftBehind(const HealthFacts& facts, const std::string& other) {
-  return {Verdict::kFail, "left-behind",
+  return {Verdict::kFail,
+          "left-behind",
           "no leader is known; " + other + ", listed here as a member, belongs to another cluster",
-          "inspect that server (influxd-ctl -bind " + other +
-              " show). If it has the metadata, it was recovered without this server: stop this "
-              "server, empty its meta directory, start it, and run influxd-ctl -bind " +
-              other + " add-meta " + facts.self_http +
-              ". If it is empty, this server may have the only copy: stop both servers and run "
-              "influxd-meta recover here"};
+          "inspect that server. If it has the metadata, it was recovered without this server: stop "
+          "this server, empty its meta directory, start it, and add it there. If it is empty, this "
+          "server may have the only copy: stop both servers and run influxd-meta recover here",
+          {"influxd-ctl -bind " + ShellWord(other) + " show",
+           "influxd-ctl -bind " + ShellWord(other) + " add-meta " + ShellWord(facts.self_http)}};
 }
 
 HealthReason NoLeader(const HealthFacts& facts) {
@@ -105,6 +105,20 @@ HealthReason NoCluster(const HealthFacts& facts) {
   return {Verdict::kDegraded, "no-cluster", "this server belongs to no cluster" + why,
           "to add it to a cluster: influxd-ctl -bind <a member> add-meta " + self +
               "; only to found a new cluster: influxd-ctl -bind " + self + " add-meta " + self};
+}
+
+HealthReason DirectoryGone(const HealthFacts& facts) {
+  HealthReason reason{
+      Verdict::kFail, "directory-gone",
+      "the meta directory was deleted or replaced: this server's writes will be lost when it stops",
+      "it is the only server, so keep it running and back up the metadata now"};
+  if (facts.members.empty()) return reason;
+  const std::string tool = "influxd-ctl -bind " + ShellWord(facts.members.front().http_address);
+  reason.advice = "stop this server and remove it; then start it, and add it again";
+  reason.commands = {tool + " remove-meta -force -tcpAddr " + ShellWord(facts.self_raft) + " " +
+                         ShellWord(facts.self_http),
+                     tool + " add-meta " + ShellWord(facts.self_http)};
+  return reason;
 }
 
 void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
@@ -216,16 +230,7 @@ std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
     return HealthReason{Verdict::kFail, "superseded", "the cluster refuses this server",
                         std::string(kSupersededText)};
   }
-  if (facts.is_directory_gone) {
-    return HealthReason{Verdict::kFail, "directory-gone",
-                        "the meta directory was deleted or replaced: this server's writes will be "
-                        "lost when it stops",
-                        "if the cluster has other servers, stop this one, run influxd-ctl -bind "
-                        "<another member> remove-meta -force -tcpAddr " +
-                            facts.self_raft + " " + facts.self_http +
-                            ", then start it and add it again; if it is the only server, keep it "
-                            "running and back up the metadata now"};
-  }
+  if (facts.is_directory_gone) return DirectoryGone(facts);
   if (facts.raft && facts.raft->is_disk_full) {
     return HealthReason{Verdict::kFail, "disk-full",
                         "the disk is full: this server is read-only until space is freed",

@@ -18,6 +18,7 @@
 #include "server/placement/capacity.h"
 #include "server/shards/job_advance.h"
 #include "server/shards/verify/verifier.h"
+#include "store/execute_and_wait.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -169,6 +170,14 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes) {
   const ApiContext& context = call->context();
   const auto leader = [&] { return context.member.LeaderAddress().http; };
   const auto is_led = [&] { return !leader().empty(); };
+  // A leader that has just lost its quorum steps down during the barrier.
+  if (leader() == context.member.options().http_address) {
+    if (!store::AwaitBarrier(context.store, context.clock)) {
+      static_cast<void>(PollUntil(
+          context.clock, context.clock.Now() + kStatusElectionPatience, kStatusElectionPoll,
+          [&] { return leader() != context.member.options().http_address; }));
+    }
+  }
   ClusterFacts facts = GatherCluster(context.observed.health);
   if (!is_led()) {
     AskMembers(context.observed.health, &facts.health);
