@@ -51,13 +51,15 @@ class LineQueue {
     writer_.emplace("log", [this] { Run(); });
   }
 
-  void Add(std::string_view text, std::uint64_t count) {
+  /// With `is_last` false, the same thread adds more at once, and the writer may sleep until then.
+  void Add(std::string_view text, std::uint64_t count, bool is_last = true) {
     Lines lines{std::string(text), count};
     {
       const std::lock_guard lock(mutex_);
       lines_.push_back(std::move(lines));
       bytes_ += text.size();
       DropOldest(kQueuedBytesMax);
+      if (!is_last && bytes_ < kQueuedBytesMax / 16) return;
     }
     has_lines_.notify_one();
   }
@@ -169,7 +171,10 @@ void WriteToStderr(std::string_view text) {
   } else if (t_batch == nullptr) {
     queue->Add(text, 1);
   } else {
-    if (t_batch->text_.size() + text.size() > PIPE_BUF) t_batch->Submit();
+    if (t_batch->lines_ > 0 && t_batch->text_.size() + text.size() > PIPE_BUF) {
+      queue->Add(t_batch->text_, std::exchange(t_batch->lines_, 0), /*is_last=*/false);
+      t_batch->text_.clear();
+    }
     t_batch->text_ += text;
     ++t_batch->lines_;
   }
