@@ -37,13 +37,20 @@ class Compose(unittest.TestCase):
                             "ALMANAC_SECRET": "0123456789abcdef" * 2, "ALMANAC_ADMIN_PASSWORD": PASSWORD}
 
     def compose(self, *arguments):
-        command = [kit.tool("docker-compose"), "--env-file", os.devnull, "-f", kit.DEPLOY / "compose.yaml", *arguments]
+        # One container at a time, because Podman's DNS server reloads at each start and stop.
+        command = [kit.tool("docker-compose"), "--parallel=1", "--env-file", os.devnull, "-f",
+                   kit.DEPLOY / "compose.yaml", *arguments]
         with subprocess.Popen(command, env=self.environment) as process:
             try:
                 pc.wait_for(f"{arguments} ends", lambda: self.check_health() or process.poll() is not None, 240, 1)
             finally:
                 process.kill()
         self.assertEqual(process.returncode, 0)
+
+    def explain(self, failure, *_):
+        if failure is not None:
+            print(self.engine.execute("almanac-meta-1-1", "getent", "hosts", "meta-2", "meta-3"), flush=True)
+            self.compose("logs", "--tail=100")
 
     def check_health(self):
         """Podman leaves this to systemd timers."""
@@ -54,7 +61,7 @@ class Compose(unittest.TestCase):
         first, second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
         with contextlib.ExitStack() as stack:
             self.start_engine(stack)
-            stack.push(lambda failure, *_: failure and self.compose("logs", "--tail=10"))
+            stack.push(self.explain)
             self.compose("up", "--detach", "--wait")
             first.write_points()
             self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
