@@ -125,6 +125,7 @@ void Census::AskNodes(Scope scope) {
     ContactPtr contact = contacts_[node.id];
     if (!contact || contact->address != node.tcp_address) {
       contact = std::make_shared<Contact>();
+      contact->id = node.id;
       contact->address = node.tcp_address;
     }
     current[node.id] = contact;
@@ -174,7 +175,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
     contact->problem.clear();
     lock.unlock();
     const auto listed = env_.rpc.ListShards(contact->address);
-    if (listed) listing->Fill(*listed, previous.get(), env_.clock.Now());
+    if (listed) listing->Fill(contact->id, *listed, previous.get(), env_.clock.Now());
     lock.lock();
     contact->listing_since.reset();
     if (listed) {

@@ -67,6 +67,7 @@ class Census {
   enum class Scope { kDue, kEverything };
 
   struct Contact {
+    NodeId id;
     std::string address;
     bool is_pinging = false;
     std::optional<Instant> listing_since;  ///< Set while ListShards is outstanding.

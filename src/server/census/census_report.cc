@@ -99,7 +99,7 @@ void CountStanding(const ShardStanding& standing, ShardTally* tally) {
 
 }  // namespace
 
-void ShardListing::Fill(const std::map<ShardId, datanode::HeldShard>& listed,
+void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
                         const ShardListing* previous, Instant now) {
   copies.reserve(listed.size());
   for (const auto& [shard, held] : listed) {
@@ -111,6 +111,20 @@ void ShardListing::Fill(const std::map<ShardId, datanode::HeldShard>& listed,
                       held.state != "cold"});
     bytes += held.size_bytes;
   }
+  if (previous == nullptr) return;
+  const auto check = [&](ShardId shard) {
+    if (listed.contains(shard)) return;
+    const auto owns = [&](const model::Cluster& version) {
+      const model::ShardView found = model::FindShard(version, shard);
+      return found && found.is_live && found.owners->Contains(node);
+    };
+    if (owns(*cluster) && owns(*previous->cluster)) lost.push_back(shard);
+  };
+  std::ranges::for_each(previous->lost, check);
+  for (const ListedCopy& copy : previous->copies) {
+    if (copy.bytes > 0) check(copy.shard);
+  }
+  std::ranges::sort(lost);
 }
 
 const ListedCopy* ShardListing::Find(ShardId shard) const {
@@ -181,8 +195,10 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
       list = &out.down;
     } else if (node->listing) {
       const ListedCopy* copy = node->listing->Find(shard.id);
-      if (copy != nullptr && copy->has_error) list = &out.missing;
-      if (copy == nullptr && written_by) {
+      if (copy != nullptr ? copy->has_error
+                          : std::ranges::binary_search(node->listing->lost, shard.id)) {
+        list = &out.missing;
+      } else if (copy == nullptr && written_by) {
         const bool is_absent = ProvesAbsence(*node->listing, owner.node_id, shard.id, *written_by);
         if (is_absent) list = &out.missing;
         out.is_doubtful = out.is_doubtful || !is_absent;

@@ -46,11 +46,13 @@ struct ShardListing {
   std::uint64_t bytes = 0;         ///< Of all copies, owned or not.
   Instant asked_at;
   std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
+  /// Shards that the node owns, listed earlier, and lists no more. By rising id.
+  std::vector<ShardId> lost{};
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
-  /// Sets `copies` and `bytes`. `previous` may be null.
-  void Fill(const std::map<ShardId, datanode::HeldShard>& listed, const ShardListing* previous,
-            Instant now);
+  /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
+  void Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
+            const ShardListing* previous, Instant now);
 };
 
 enum class DataNodeState {

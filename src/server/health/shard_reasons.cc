@@ -47,10 +47,11 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const std::string down = DownNodesText(report, false) + refused;
   const char* fix_tokens = "correct the cluster token of the nodes that are refused";
   add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
-      !refused.empty() ? fix_tokens
-                       : "start the owners, or check their logs for shards that failed to open; if "
-                         "the files are "
-                         "lost, restore the points from a backup");
+      !refused.empty()
+          ? fix_tokens
+          : "start the owners, or check their logs for shards that failed to open; if "
+            "the files are "
+            "lost, restore the points from a backup, or accept the loss with DROP SHARD");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -63,7 +64,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       "start the data node that holds the files, and the leader makes it the owner; if no node "
       "has them, run DROP SHARD");
   for (HealthReason& reason : reasons) reason.hides_points = true;
-  add(tally.under_replicated, "shards-under-replicated",
+  const bool is_explained = down.empty() && tally.under_replicated == tally.incomplete;
+  add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + down,
       !refused.empty() ? fix_tokens
       : down.empty()   ? "restore the replicas"

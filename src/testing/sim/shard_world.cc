@@ -240,7 +240,7 @@ std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
     seen.returned_at = data_node.returned_at;
     if (!data_node.is_up) continue;
     server::ShardListing listing{{}, 0, now(), cluster_};
-    listing.Fill(HeldBy(registered.id, data_node), seen.listing.get(), now());
+    listing.Fill(registered.id, HeldBy(registered.id, data_node), seen.listing.get(), now());
     seen.listing = std::make_shared<const server::ShardListing>(std::move(listing));
   }
   report.shards = std::make_shared<server::ShardTally>(TallyShards(report, clock_.WallNow()));
