@@ -139,6 +139,33 @@ TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
   });
 }
 
+TEST(Verification, AQueueForOneReplicaDoesNotHideThatAnotherIsHollow) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB, kC}, 1000);
+    world.Verify(false);
+    Hollow(world, kB, shard, 100);
+    Hollow(world, kC, shard, 900);
+    for (int i = 0; i < 1000; ++i) {
+      world.node(kA).queues[{kC, shard}] = {};  // It is never delivered.
+      world.RunFor(milliseconds(50));
+    }
+    EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kB));
+  });
+}
+
+TEST(Verification, AnOnlyCopyThatVanishesIsCritical) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA}, 10);
+    AddReplicated(world, {kA}, 0);
+    EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+    world.node(kA).copies.clear();
+    EXPECT_EQ(StatusOf(world).verdict, Severity::kCritical);
+    EXPECT_EQ(TallyOf(world).unavailable, 1U);
+    world.Commit(model::DropShard{shard});
+    EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+  });
+}
+
 TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

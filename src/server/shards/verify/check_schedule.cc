@@ -143,7 +143,18 @@ std::vector<ReplicaCheck> CheckSchedule::Due(std::vector<ReplicaCheck> changed,
   return due;
 }
 
-void CheckSchedule::Postpone(ShardId shard) { watches_[shard].is_suspect = true; }
+bool CheckSchedule::Postpones(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
+  if (std::ranges::none_of(check.owners, &CheckedOwner::has_queue)) return false;
+  Watch& watch = watches_[check.shard.id];
+  watch.is_suspect = true;
+  watch.setbacks = std::min(watch.setbacks, 1U);
+  return std::ranges::none_of(check.owners, [&](const CheckedOwner& owner) {
+    const bool is_reported =
+        verdict != nullptr &&
+        std::ranges::count(verdict->incomplete, owner.id, &model::IncompleteCopy::node) > 0;
+    return !owner.has_queue && !is_reported && owner.bytes < check.largest() / 2;
+  });
+}
 
 bool CheckSchedule::Conclude(const ReplicaCheck& check, const model::ShardVerdict* verdict,
                              Instant began, Instant now) {

@@ -41,8 +41,10 @@ class CheckSchedule {
   [[nodiscard]] std::vector<ReplicaCheck> Due(std::vector<ReplicaCheck> changed,
                                               const model::Cluster& cluster,
                                               const CensusReport& report, Instant now);
-  /// Handoff holds the comparison back. It becomes urgent, because the queue may be dropped.
-  void Postpone(ShardId shard);
+  /// Whether handoff holds a due comparison back: it does unless an owner without a queue is far
+  /// too small. The comparison becomes urgent, because the queue may be dropped. `verdict` may be
+  /// null.
+  [[nodiscard]] bool Postpones(const ReplicaCheck& check, const model::ShardVerdict* verdict);
   /// Returns whether to record the verdict. Writes in flight can look like a difference, so a
   /// finding needs a second comparison. `verdict` is null if the comparison failed.
   [[nodiscard]] bool Conclude(const ReplicaCheck& check, const model::ShardVerdict* verdict,

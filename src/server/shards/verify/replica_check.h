@@ -28,6 +28,7 @@ struct CheckedOwner {
   NodeId id;
   std::string address;
   std::uint64_t bytes = 0;
+  bool has_queue = false;  ///< Handoff is queued for it, so what it lacks is no finding.
 };
 
 struct ReplicaCheck {

@@ -28,6 +28,19 @@ bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& no
                             &model::IncompleteCopy::node);
 }
 
+/// What remains of a finding when handoff explains the rest. Nothing if that is all of it.
+std::optional<model::ShardVerdict> WithoutQueued(
+    const ReplicaCheck& check, model::ShardVerdict verdict,
+    const std::set<std::pair<ShardId, NodeId>>& queued) {
+  for (const CheckedOwner& owner : check.owners) {
+    if (!owner.has_queue && !queued.contains({verdict.shard, owner.id})) continue;
+    std::erase_if(verdict.incomplete, [&](const auto& copy) { return copy.node == owner.id; });
+    verdict.conflicts = 0;
+    verdict.listings = 0;  // It is compared again.
+  }
+  return verdict.is_clean() ? std::nullopt : std::optional(std::move(verdict));
+}
+
 void LogFinding(const model::ShardVerdict& verdict) {
   const std::uint64_t shard = verdict.shard.value();
   for (const model::IncompleteCopy& copy : verdict.incomplete) {
@@ -96,13 +109,13 @@ void Verifier::Round(Term term) {
   ForgetVerdicts();
   if (!is_enabled()) return;
   const auto report = env_.report();
-  std::optional<std::set<ShardId>> queued;
-  const auto queues = [&]() -> const std::set<ShardId>& {
-    return queued ? *queued : queued.emplace(QueuedShards(*report));
+  std::optional<Queues> queued;
+  const auto queues = [&]() -> const Queues& {
+    return queued ? *queued : queued.emplace(ListQueues(*report));
   };
   const bool has_finding = std::ranges::any_of(
       finished, [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
-  Record(finished, has_finding ? queues() : std::set<ShardId>());
+  Record(finished, has_finding ? queues() : Queues());
   {
     const std::lock_guard lock(mutex_);
     for (const Finished& one : finished) in_work_.erase(one.check.shard.id);
@@ -116,24 +129,30 @@ void Verifier::Round(Term term) {
   if (!changed.empty() || !finished.empty()) env_.hurry();
   std::vector<ReplicaCheck> due =
       schedule_.Due(std::move(changed), *cluster, *report, env_.clock.Now());
+  for (ReplicaCheck& check : due) {
+    for (CheckedOwner& owner : check.owners) {
+      owner.has_queue = queues().contains({check.shard.id, owner.id});
+    }
+  }
   std::erase_if(due, [&](const ReplicaCheck& check) {
-    if (!queues().contains(check.shard.id)) return false;
-    schedule_.Postpone(check.shard.id);
-    return true;
+    return schedule_.Postpones(check,
+                               model::ObservationsOf(*cluster).verdicts.Find(check.shard.id));
   });
   RecordHollow(due);
   Dispatch(std::move(due));
 }
 
-void Verifier::Record(const std::vector<Finished>& finished, const std::set<ShardId>& queued) {
+void Verifier::Record(const std::vector<Finished>& finished, const Queues& queued) {
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   model::RecordVerdicts command;
   for (const Finished& one : finished) {
     const ShardId shard = one.check.shard.id;
-    const model::ShardVerdict* verdict = one.verdict ? &*one.verdict : nullptr;
-    const bool is_finding = verdict != nullptr && !verdict->is_clean();
-    if (is_finding && (queued.contains(shard) || busy.contains(shard))) verdict = nullptr;
+    std::optional<model::ShardVerdict> result = one.verdict;
+    if (result && !result->is_clean()) {
+      result = busy.contains(shard) ? std::nullopt : WithoutQueued(one.check, *result, queued);
+    }
+    const model::ShardVerdict* verdict = result ? &*result : nullptr;
     if (!schedule_.Conclude(one.check, verdict, one.began, one.ended) || verdict == nullptr)
       continue;
     if (!IsSameFinding(model::ObservationsOf(*cluster).verdicts.Find(shard), *verdict)) {
@@ -154,7 +173,7 @@ void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
     model::ShardVerdict verdict{.shard = check.shard.id,
                                 .compared_at = env_.clock.WallNow().unix_nanos};
     for (const CheckedOwner& owner : check.owners) {
-      if (IsHollow(check, owner)) verdict.incomplete.push_back({owner.id, 0});
+      if (!owner.has_queue && IsHollow(check, owner)) verdict.incomplete.push_back({owner.id, 0});
     }
     const model::ShardVerdict* old = model::ObservationsOf(*cluster).verdicts.Find(verdict.shard);
     if (verdict.is_clean() || (old != nullptr && !old->incomplete.empty())) continue;
@@ -261,9 +280,15 @@ Verifier::Finished Verifier::Compare(ReplicaCheck check, copies::ShardCopies& co
   return {std::move(check), std::move(verdict), began, env_.clock.Now()};
 }
 
+std::set<ShardId> Verifier::QueuedShards(const CensusReport& report) {
+  std::set<ShardId> shards;
+  for (const auto& [shard, owner] : ListQueues(report)) shards.insert(shard);
+  return shards;
+}
+
 // A node that is down or hides its queues counts as having none: otherwise it would stop all
 // verification, and a value that only it holds is missing from the replica all the same.
-std::set<ShardId> Verifier::QueuedShards(const CensusReport& report) {
+Verifier::Queues Verifier::ListQueues(const CensusReport& report) {
   const Instant called = env_.clock.Now();
   const std::lock_guard turn(queues_turn_);
   if (queues_asked_at_ > called) return queued_;
@@ -279,7 +304,7 @@ std::set<ShardId> Verifier::QueuedShards(const CensusReport& report) {
         env_.paced.ListQueues(node.node.http_address, stop_.get_token());
     for (const auto& [target, shard] : listed.queues) {
       const model::ShardView found = model::FindShard(*report.cluster, shard);
-      if (found && found.owners->Contains(target)) queued_.insert(shard);
+      if (found && found.owners->Contains(target)) queued_.emplace(shard, target);
     }
   }
   return queued_;

@@ -17,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <stop_token>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -66,6 +67,7 @@ class Verifier {
                  placement::Layout* layout);
 
  private:
+  using Queues = std::set<std::pair<ShardId, NodeId>>;  ///< By the owner that they are for.
   struct Finished {
     ReplicaCheck check;
     std::optional<model::ShardVerdict> verdict;
@@ -78,9 +80,11 @@ class Verifier {
     bool is_running = false;
   };
 
+  [[nodiscard]] Queues ListQueues(const CensusReport& report);
+
   void Round(Term term);
   /// These need the turn of Round().
-  void Record(const std::vector<Finished>& finished, const std::set<ShardId>& queued);
+  void Record(const std::vector<Finished>& finished, const Queues& queued);
   void RecordHollow(const std::vector<ReplicaCheck>& due);
   void ForgetVerdicts();
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
@@ -105,7 +109,7 @@ class Verifier {
 
   WaitableMutex queues_turn_;  ///< Guards the next two.
   Instant queues_asked_at_ = Instant::min();
-  std::set<ShardId> queued_;
+  Queues queued_;
 
   std::mutex mutex_;  ///< Guards the rest.
   std::optional<Term> term_;
