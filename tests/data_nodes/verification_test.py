@@ -78,6 +78,9 @@ class Findings(job_kit.JobCase):
         wait_verified(self.cluster)
         first.execute_here(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_status(self.cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
+        self.assertIn("if a node missed a DELETE", self.cluster.must("heal", "-dry-run"))
+        self.assertIn("if a node missed a DELETE",
+                      self.cluster.must("move-shard", second.tcp, self.add().tcp, "1", "-dry-run"))
         second.query(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_verified(self.cluster)
         self.assert_only_on([first, second], range(100, 1000))
@@ -110,6 +113,24 @@ class Findings(job_kit.JobCase):
         self.cluster.must("heal", "-y", "-wait", "1m")
         wait_verified(self.cluster)
         self.assert_only_on([first, second])
+
+    def test_the_loss_of_an_only_copy_is_critical_until_it_is_accepted(self):
+        (node,) = self.begin(1)
+        self.assertEqual(status(self.cluster)["verdict"], "ok")
+        disk_kit.restart(node, node.wipe)
+        found = wait_status(self.cluster, "the loss", lambda found: codes(found) == {"shards-unavailable"})
+        self.assertEqual(found["verdict"], "critical")
+        node.query("DROP SHARD 1")
+        self.assertEqual(status(self.cluster)["verdict"], "ok")
+
+    def test_a_stray_of_a_busy_shard_is_refused_not_overlooked(self):
+        (owner,) = self.begin(1, {"move-grace": "1h"})
+        destination, holder = self.add(), self.add()
+        holder.write_shard(DATABASE, 1, lines([1000]))
+        self.start_move(owner, destination)
+        done = self.cluster.ctl("strays", "merge", holder.tcp, "-y")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("job 1 is working on it", done.stdout + done.stderr)
 
     def test_only_a_node_that_was_removed_by_force_is_reported(self):
         self.begin(1)

@@ -87,10 +87,12 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
   if (const NodeIndex empty = EmptyOwner(layout, shard); empty != kNoNode) {
     return layout.nodes[empty].address + " owns it, but has no copy";
   }
-  const auto incomplete = std::ranges::find_if(shard.owners, &Replica::is_incomplete);
-  if (incomplete != shard.owners.end()) {
-    return "the replica on " + layout.nodes[incomplete->node].address + " is incomplete";
+  std::string nodes;
+  for (const Replica& replica : shard.owners) {
+    if (replica.is_incomplete)
+      nodes += (nodes.empty() ? "" : " and on ") + layout.nodes[replica.node].address;
   }
+  if (!nodes.empty()) return "the replica on " + nodes + " is incomplete";
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
 }
 

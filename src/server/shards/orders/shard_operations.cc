@@ -11,6 +11,7 @@
 #include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "model/events/event.h"
+#include "model/observations.h"
 #include "server/census/census.h"
 #include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
@@ -196,6 +197,29 @@ bool HasTaskEnded(const model::Cluster& cluster, const model::CancelTask& cancel
   return job == nullptr || job->tasks.at(cancel.task)->step == model::TaskStep::kFinished;
 }
 
+/// Every task merges the replicas of its shard, and a missed delete looks like an incomplete
+/// replica.
+void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
+  std::set<ShardId> differing;
+  for (const placement::Shard& shard : shards) {
+    const model::ShardVerdict* verdict =
+        model::ObservationsOf(*planned->cluster).verdicts.Find(shard.id);
+    if ((verdict != nullptr && !verdict->incomplete.empty()) ||
+        std::ranges::any_of(shard.owners, &placement::Replica::is_incomplete)) {
+      differing.insert(shard.id);
+    }
+  }
+  std::vector<ShardId> merged;
+  for (const model::ShardTask& task : planned->tasks) {
+    if (differing.erase(task.shard) > 0) merged.push_back(task.shard);
+  }
+  if (merged.empty()) return;
+  std::ranges::sort(merged);
+  planned->plan.warnings.push_back(
+      "the job merges the differing replicas of " + NameShards(merged) +
+      "; if a node missed a DELETE, repeat it first, or its points come back");
+}
+
 void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* planned) {
   std::map<model::JobId, std::uint64_t> counts;
   for (const model::CancelTask& cancel : cancels) ++counts[cancel.job];
@@ -332,6 +356,7 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   for (std::size_t i = 0; i < count; ++i) {
     planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
   }
+  if (order.kind != JobKind::kCompare) WarnOfMerges(layout.shards, &planned);
   return planned;
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "model/lookups.h"
+#include "model/shard_jobs.h"
 
 namespace almanac::server {
 
@@ -36,6 +37,16 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
                               "then deletes the copy"
                             : "deletes the copy; points that only it holds are lost"});
     }
+  }
+  // The census leaves out the copies of shards on which a job works.
+  for (const auto& [shard, job] : model::BusyShards(model::JobsOf(*census.cluster))) {
+    const model::ShardView found = model::FindShard(*census.cluster, shard);
+    if (node->listing->Find(shard) == nullptr || (found && found.owners->Contains(node->node.id)) ||
+        (!asked.empty() && named.erase(shard) == 0)) {
+      continue;
+    }
+    planned->plan.refusals.push_back({shard, "job " + std::to_string(job.value()) +
+                                                 " is working on it; repeat the command later"});
   }
   for (const ShardId shard : named) {
     planned->plan.refusals.push_back({shard, address + " has no stray copy of it; see `strays`"});
