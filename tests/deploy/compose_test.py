@@ -6,6 +6,7 @@ import contextlib
 import os
 import subprocess
 import unittest
+from pathlib import Path
 
 import kit
 import manifests
@@ -23,6 +24,11 @@ network_config_dir = "{folder}/networks"
 
 class Compose(unittest.TestCase):
     def start_engine(self, stack):
+        # Both apply only to this test's namespaces. Podman keeps the state of its networks outside its storage.
+        kit.run("mount", "--mkdir", "-t", "tmpfs", "none", "/run/containers")
+        # Podman's bridge can change its hardware address when a container starts. Unless it announces that, the
+        # earlier containers lose DNS until their ARP entries expire.
+        Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1")
         self.engine = stack.enter_context(podman.with_image())
         folder, socket = self.engine.folder, self.engine.folder / "socket"
         image = manifests.load("compose.yaml")[0]["x-data"]["image"]
@@ -37,20 +43,13 @@ class Compose(unittest.TestCase):
                             "ALMANAC_SECRET": "0123456789abcdef" * 2, "ALMANAC_ADMIN_PASSWORD": PASSWORD}
 
     def compose(self, *arguments):
-        # One container at a time, because Podman's DNS server reloads at each start and stop.
-        command = [kit.tool("docker-compose"), "--parallel=1", "--env-file", os.devnull, "-f",
-                   kit.DEPLOY / "compose.yaml", *arguments]
+        command = [kit.tool("docker-compose"), "--env-file", os.devnull, "-f", kit.DEPLOY / "compose.yaml", *arguments]
         with subprocess.Popen(command, env=self.environment) as process:
             try:
                 pc.wait_for(f"{arguments} ends", lambda: self.check_health() or process.poll() is not None, 240, 1)
             finally:
                 process.kill()
         self.assertEqual(process.returncode, 0)
-
-    def explain(self, failure, *_):
-        if failure is not None:
-            print(self.engine.execute("almanac-meta-1-1", "getent", "hosts", "meta-2", "meta-3"), flush=True)
-            self.compose("logs", "--tail=100")
 
     def check_health(self):
         """Podman leaves this to systemd timers."""
@@ -61,7 +60,7 @@ class Compose(unittest.TestCase):
         first, second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
         with contextlib.ExitStack() as stack:
             self.start_engine(stack)
-            stack.push(self.explain)
+            stack.push(lambda failure, *_: failure and self.compose("logs", "--tail=100"))
             self.compose("up", "--detach", "--wait")
             first.write_points()
             self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
