@@ -5,6 +5,7 @@
 The page's commands run in bash. Host names become loopback addresses, and /etc is the root's. `apt` and `systemctl` are
 recorded, and carried out here when the block has ended: with dpkg, and by starting and stopping processes.
 """
+import json
 import os
 import re
 import shlex
@@ -98,3 +99,6 @@ class Host:
         lines = self.defaults.read_text().splitlines() if unit == "influxd-meta" else []
         self.unit, self.meta.environment = unit, dict(line.split("=", 1) for line in lines)
         self.meta.start()
+        if unit == "influxd-meta":  # systemctl waits until the server is ready, or waits to be added.
+            pc.wait_for(f"{unit} is started", lambda: json.loads(
+                pc.request(self.meta.http, "GET", "/ready")[2]).get("code") in (None, "no-cluster"), 60, 0.05)

@@ -557,7 +557,9 @@ class Matcher:
         if "blocked" in want and want["blocked"] != obs.get("blocked"):
             return "blocking: expected %s, got %s" % (want["blocked"], obs.get("blocked"))
         if "rpc" in want:
-            d = self.value(want["rpc"], obs.get("rpc", []), node)
+            # A server lists the shards of the nodes that it knows in the background, so such a call can land in any step.
+            lists = any(call["name"] == "ListShards" for call in want["rpc"])
+            d = self.value(want["rpc"], [c for c in obs.get("rpc", []) if lists or c["name"] != "ListShards"], node)
             if d:
                 return "RPC to data nodes: " + d
         if "during" in obs:
