@@ -40,10 +40,17 @@ class SavedIds {
   std::vector<gid_t> groups_;
 };
 
+struct PasswdBuffer {
+  passwd entry{};
+  std::vector<char> texts = std::vector<char>(std::size_t{64} * 1024);
+};
+
 }  // namespace
 
 std::optional<Account> FindAccount(const std::string& name) {
-  const passwd* entry = ::getpwnam(name.c_str());
+  PasswdBuffer buffer;
+  passwd* entry = nullptr;
+  ::getpwnam_r(name.c_str(), &buffer.entry, buffer.texts.data(), buffer.texts.size(), &entry);
   if (entry == nullptr) return std::nullopt;
   return Account{name, entry->pw_uid, entry->pw_gid};
 }
@@ -51,7 +58,9 @@ std::optional<Account> FindAccount(const std::string& name) {
 std::optional<Account> OwnerOf(const std::string& path) {
   struct stat file{};
   if (::stat(path.c_str(), &file) != 0) return std::nullopt;
-  const passwd* entry = ::getpwuid(file.st_uid);
+  PasswdBuffer buffer;
+  passwd* entry = nullptr;
+  ::getpwuid_r(file.st_uid, &buffer.entry, buffer.texts.data(), buffer.texts.size(), &entry);
   if (entry == nullptr) return Account{std::to_string(file.st_uid), file.st_uid, file.st_gid};
   return Account{entry->pw_name, entry->pw_uid, entry->pw_gid};
 }
