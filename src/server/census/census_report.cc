@@ -89,7 +89,9 @@ void CountStanding(const ShardStanding& standing, ShardTally* tally) {
   if (!standing.problem.empty()) ++tally->incomparable;
   if (standing.health == ShardHealth::kUnderReplicated) ++tally->under_replicated;
   if (standing.health == ShardHealth::kUnavailable) ++tally->unavailable;
-  const std::size_t replicas = standing.replicas.size();
+  // If the replicas cannot be compared, one of them is probably damaged.
+  const std::size_t doubted = standing.problem.empty() || standing.replicas.empty() ? 0 : 1;
+  const std::size_t replicas = standing.replicas.size() - doubted;
   tally->fewest_replicas = std::min(tally->fewest_replicas.value_or(replicas), replicas);
   for (const auto* owners :
        {&standing.replicas, &standing.down, &standing.missing, &standing.incomplete}) {

@@ -108,6 +108,9 @@ std::string Board::ExplainMotive(ShardIndex shard, const Move& move) const {
   if (motives_[shard] == Motive::kExchange) {
     return "trades places with a larger shard of its retention policy";
   }
+  if (initial_usage_[move.source].bytes <= initial_usage_[move.destination].bytes) {
+    return "evens out the shares of bytes that the other moves leave";
+  }
   return "evens out bytes: the source holds " + BytesText(initial_usage_[move.source]) +
          ", the destination " + BytesText(initial_usage_[move.destination]);
 }

@@ -346,6 +346,11 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   }
   if (order.strays) return PlanStrays(order, **census, &planned).map([&] { return planned; });
   for (const DataNodeReport& node : (*census)->nodes) {
+    if (node.is_refused) {
+      planned.plan.warnings.push_back(node.node.tcp_address +
+                                      " runs, but its cluster token is refused; its copies are not "
+                                      "lost, so correct the token first");
+    }
     const auto label = node.labels.find(std::string(placement::kCapacityLabel));
     if (label == node.labels.end() || placement::ParseCapacity(label->second)) continue;
     planned.plan.warnings.push_back(
