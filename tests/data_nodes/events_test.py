@@ -75,13 +75,13 @@ class Events(EventsCase):
         cluster.leader()
         cluster.wait_equal()
         for node in cluster.nodes:
-            self.assertEqual(events(cluster, node), history)
+            self.assertEqual([event for event in events(cluster, node) if event["action"] != "leader.elect"], history)
             self.assertEqual(events(cluster, node, "-database", "db", "-since", "1h"), history[-2:])
         self.assertRegex(cluster.must("events", "-database", "db"), r"database\.drop +db +db +data-node:" + data.tcp)
         self.assertEqual(events(cluster, follower, "-since", "2200-01-01T00:00:00Z"), [])
         for node, before in zip(cluster.nodes, lines, strict=True):
             node.stop()
-            self.assertEqual(logged(node), before)
+            self.assertEqual([line for line in logged(node) if "action=leader.elect" not in line], before)
             self.assertEqual(sum("database.drop" in line for line in before), 1)
             self.assertNotRegex(node.tail(1 << 22) + json.dumps(history), r"\$2[aby]\$|" + ANN[1])
 

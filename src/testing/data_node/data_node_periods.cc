@@ -26,7 +26,7 @@ void DataNode::StartPeriods() {
 
 void DataNode::Announce() {
   effects_.RunAfter(settings_.announce_interval, [this] { Announce(); });
-  AnnounceTo(servers_, 0);
+  if (is_serving_) AnnounceTo(servers_, 0);
 }
 
 void DataNode::AnnounceTo(const std::vector<std::string>& servers, std::size_t at) {
