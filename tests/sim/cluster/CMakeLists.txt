@@ -41,4 +41,7 @@ add_dependencies(cluster_teeth_test planted_cases)
 # The server with planted bugs, for the control of tests/data_nodes/moves_test.py. Never installed.
 add_executable(influxd-meta-planted $<TARGET_OBJECTS:influxd-meta>)
 target_link_libraries(influxd-meta-planted PRIVATE almanac_planted almanac_influxd_meta)
+if(NOT ALMANAC_SANITIZE)
+  target_link_libraries(influxd-meta-planted PRIVATE mimalloc)
+endif()
 set_target_properties(influxd-meta-planted PROPERTIES LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
