@@ -15,11 +15,7 @@ namespace {
 
 /// A node walks its handoff queues without a lock.
 constexpr std::chrono::seconds kBetweenQueueListings{1};
-/// `heal` leaves the shards that remain after this time to its job.
-constexpr std::chrono::seconds kHealComparisonTime{8};
 constexpr std::size_t kVerdictsPerEntry = 2000;
-/// 10 minutes by default between two automatic repairs of one shard.
-constexpr int kTicksBetweenRepairs = 60;
 
 bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& now) {
   return old != nullptr && old->problem.empty() == now.problem.empty() &&
@@ -195,46 +191,6 @@ void Verifier::ForgetVerdicts() {
   if (!command.forgotten.empty()) Commit(command);
 }
 
-std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) const {
-  std::vector<model::ShardTask> tasks;
-  if (!config_.auto_repair) return tasks;
-  const auto cluster = env_.store.cluster();
-  const auto busy = model::BusyShards(model::JobsOf(*cluster));
-  const Instant recently = env_.clock.Now() - tick_ * kTicksBetweenRepairs;
-  const auto is_unfit = [&](const model::ShardOwner& owner) {
-    const DataNodeReport* node = report.Find(owner.node_id);
-    return node != nullptr && (node->state == DataNodeState::kDown || node->is_full);
-  };
-  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
-    if (of.incomplete.empty() || busy.contains(id) || tasks.size() == model::kTasksPerJobMax)
-      return;
-    const auto repaired = repaired_at_.find(id);
-    const model::ShardView shard = model::FindShard(*cluster, id);
-    if ((repaired != repaired_at_.end() && repaired->second > recently) || !shard ||
-        !shard.is_live || std::ranges::any_of(shard.owners->list(), is_unfit)) {
-      return;
-    }
-    model::ShardTask task{
-        .shard = id, .kind = model::TaskKind::kRepair, .reason = "a replica is incomplete"};
-    for (const model::ShardOwner& owner : *shard.owners) {
-      task.bytes = std::max(task.bytes, report.BytesOf(owner.node_id, id).value_or(0));
-    }
-    tasks.push_back(std::move(task));
-  });
-  return tasks;
-}
-
-void Verifier::Repair(std::vector<model::ShardTask> tasks) {
-  const Instant now = env_.clock.Now();
-  std::erase_if(repaired_at_, [&](const auto& entry) {
-    return now - entry.second > tick_ * kTicksBetweenRepairs;
-  });
-  for (const model::ShardTask& task : tasks) repaired_at_[task.shard] = now;
-  Commit(model::StartJob{.kind = model::JobKind::kRepair,
-                         .description = "automatic repair",
-                         .tasks = std::move(tasks)});
-}
-
 void Verifier::Commit(const model::Command& command) {
   const auto done = env_.store.Execute(command);
   if (done || done.error().code == ErrorCode::kNotLeader || stop_.stop_requested()) return;
@@ -308,44 +264,6 @@ Verifier::Queues Verifier::ListQueues(const CensusReport& report) {
     }
   }
   return queued_;
-}
-
-void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& report,
-                         placement::Layout* layout) {
-  std::stop_token stop;
-  {
-    const std::lock_guard lock(mutex_);
-    if (!stop_.stop_requested()) heal_stop_ = {};
-    heal_deadline_ = env_.clock.Now() + kHealComparisonTime;
-    stop = heal_stop_.get_token();
-  }
-  std::map<ShardId, std::optional<model::ShardVerdict>> compared;
-  model::RecordVerdicts clean;
-  for (ReplicaCheck& check : ChangedShards(cluster, report, env_.clock.WallNow())) {
-    std::optional<model::ShardVerdict>& verdict = compared[check.shard.id];
-    if (stop.stop_requested()) continue;
-    check.urgency = CheckUrgency::kSuspect;
-    verdict = Compare(std::move(check), env_.unpaced, stop).verdict;
-    if (verdict && verdict->is_clean() && clean.verdicts.size() < kVerdictsPerEntry) {
-      clean.verdicts.push_back(*verdict);
-    }
-  }
-  const bool records = is_enabled() && cluster.feature_level() >= model::RecordVerdicts::kLevel;
-  if (records && !clean.verdicts.empty()) Commit(clean);
-  for (placement::Shard& shard : layout->shards) {
-    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
-    if (const auto fresh = compared.find(shard.id); fresh != compared.end()) {
-      const std::optional<model::ShardVerdict>& result = fresh->second;
-      shard.is_uncompared = !result || !result->problem.empty();
-      if (result) verdict = &*result;
-    }
-    if (verdict == nullptr) continue;
-    for (placement::Replica& replica : shard.owners) {
-      replica.is_incomplete =
-          std::ranges::count(verdict->incomplete, layout->nodes[replica.node].id,
-                             &model::IncompleteCopy::node) > 0;
-    }
-  }
 }
 
 }  // namespace almanac::server
