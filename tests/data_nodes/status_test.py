@@ -38,7 +38,7 @@ class Status(unittest.TestCase):
                              [("critical", cluster.leader().http, answers[0]["shards"])] * 3)
             self.assertEqual(answers[0]["reasons"][0]["code"], "shards-unavailable")
             self.assertEqual(cluster.ctl("health").returncode, 0, "health keeps its exit statuses")
-            pc.wait_for("two events", lambda: set(events(cluster, "data-node.down")) == {first.tcp, second.tcp}, 30, 0.3)
+            pc.wait_for("events", lambda: set(events(cluster, "data-node.down")) == {first.tcp, second.tcp}, 30, 0.3)
 
             old = cluster.leader()
             old.kill()

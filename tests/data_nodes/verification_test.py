@@ -78,9 +78,9 @@ class Findings(job_kit.JobCase):
         wait_verified(self.cluster)
         first.execute_here(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_status(self.cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
-        self.assertIn("if a node missed a DELETE", self.cluster.must("heal", "-dry-run"))
+        self.assertIn("if a node missed a DELETE", self.cluster.must("heal", "-dry-run", "-o", "json"))
         self.assertIn("if a node missed a DELETE",
-                      self.cluster.must("move-shard", second.tcp, self.add().tcp, "1", "-dry-run"))
+                      self.cluster.must("move-shard", second.tcp, self.add().tcp, "1", "-dry-run", "-o", "json"))
         second.query(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_verified(self.cluster)
         self.assert_only_on([first, second], range(100, 1000))
@@ -120,7 +120,7 @@ class Findings(job_kit.JobCase):
         disk_kit.restart(node, node.wipe)
         found = wait_status(self.cluster, "the loss", lambda found: codes(found) == {"shards-unavailable"})
         self.assertEqual(found["verdict"], "critical")
-        node.query("DROP SHARD 1")
+        node.query(f"DROP DATABASE {DATABASE}")
         self.assertEqual(status(self.cluster)["verdict"], "ok")
 
     def test_a_stray_of_a_busy_shard_is_refused_not_overlooked(self):

@@ -47,11 +47,10 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const std::string down = DownNodesText(report, false) + refused;
   const char* fix_tokens = "correct the cluster token of the nodes that are refused";
   add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
-      !refused.empty()
-          ? fix_tokens
-          : "start the owners, or check their logs for shards that failed to open; if "
-            "the files are "
-            "lost, restore the points from a backup, or accept the loss with DROP SHARD");
+      !refused.empty() ? fix_tokens
+                       : "start the owners, or check their logs for shards that failed to open; if "
+                         "the files are "
+                         "lost, restore the points from a backup");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
