@@ -559,7 +559,10 @@ class Matcher:
         if "rpc" in want:
             # A server lists the shards of the nodes that it knows in the background, so such a call can land in any step.
             lists = any(call["name"] == "ListShards" for call in want["rpc"])
-            d = self.value(want["rpc"], [c for c in obs.get("rpc", []) if lists or c["name"] != "ListShards"], node)
+            calls = [c for c in obs.get("rpc", []) if lists or c["name"] != "ListShards"]
+            # So can the flush with which it checks an unowned copy for adoption: a BackupShard that asks for no file.
+            calls = [c for c in calls if (c["name"], c["body"].get("#2")) != ("BackupShard", 2**63 - 1)]
+            d = self.value(want["rpc"], calls, node)
             if d:
                 return "RPC to data nodes: " + d
         if "during" in obs:
