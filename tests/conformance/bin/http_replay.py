@@ -43,6 +43,9 @@ class Tolerance:
 
     def expected(self, case, ex, obs):
         """The expectations to try, the recorded one first."""
+        for rule in self.rules:
+            if "background_rpc" in rule and fnmatch.fnmatch(case, rule["case"]) and ex["id"] >= rule["from"]:
+                ex = {**ex, "response": {**ex["response"], "background_rpc": rule["background_rpc"]}}
         out = [ex]
         resp = ex["response"]
 
@@ -90,7 +93,7 @@ class Tolerance:
             if m["reference"] in resp.get("body", ""):
                 alt(swap)
         for rule in self.rules:
-            if fnmatch.fnmatch(case, rule["case"]) and rule.get("id") in (None, ex["id"]):
+            if "accept" in rule and fnmatch.fnmatch(case, rule["case"]) and rule.get("id") in (None, ex["id"]):
                 def custom(r, rule=rule):
                     a = rule["accept"]
                     if "status" in a:

@@ -83,6 +83,11 @@ RPC_FIELDS = {
 }
 
 
+def purpose_of(call):
+    """The call's name, or "flush" for a BackupShard that asks for no file."""
+    return "flush" if (call["name"], call["body"].get("#2")) == ("BackupShard", 2**63 - 1) else call["name"]
+
+
 def decode_rpc(name, payload):
     out = {}
     spec = RPC_FIELDS.get(name, {})
@@ -557,11 +562,8 @@ class Matcher:
         if "blocked" in want and want["blocked"] != obs.get("blocked"):
             return "blocking: expected %s, got %s" % (want["blocked"], obs.get("blocked"))
         if "rpc" in want:
-            # A server lists the shards of the nodes that it knows in the background, so such a call can land in any step.
-            lists = any(call["name"] == "ListShards" for call in want["rpc"])
-            calls = [c for c in obs.get("rpc", []) if lists or c["name"] != "ListShards"]
-            # So can the flush with which it checks an unowned copy for adoption: a BackupShard that asks for no file.
-            calls = [c for c in calls if (c["name"], c["body"].get("#2")) != ("BackupShard", 2**63 - 1)]
+            background = set(want.get("background_rpc", ())) - {call["name"] for call in want["rpc"]}
+            calls = [c for c in obs.get("rpc", []) if purpose_of(c) not in background]
             d = self.value(want["rpc"], calls, node)
             if d:
                 return "RPC to data nodes: " + d
