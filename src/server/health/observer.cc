@@ -3,7 +3,9 @@
 #include "server/health/observer.h"
 
 #include <utility>
+#include <vector>
 
+#include "model/commands.h"
 #include "model/observations.h"
 #include "store/execute_and_wait.h"
 
@@ -14,8 +16,7 @@ namespace {
 constexpr std::chrono::seconds kDownEventAfter{5};
 constexpr std::chrono::seconds kBetweenObservations{1};
 
-}  // namespace
-
+/// The commands that bring the observations of `cluster` up to date.
 std::vector<model::Command> NewObservations(const model::Cluster& cluster,
                                             const CensusReport& report, RaftId self, Instant now) {
   std::vector<model::Command> commands;
@@ -33,6 +34,8 @@ std::vector<model::Command> NewObservations(const model::Cluster& cluster,
   }
   return commands;
 }
+
+}  // namespace
 
 void Observer::Tick() {
   const Instant now = clock_.Now();

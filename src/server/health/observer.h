@@ -8,20 +8,13 @@
 #pragma once
 
 #include <atomic>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/os/thread.h"
-#include "model/commands.h"
 #include "server/census/census.h"
 #include "store/store.h"
 
 namespace almanac::server {
-
-/// The commands that bring the observations of `cluster` up to date. Pure.
-[[nodiscard]] std::vector<model::Command> NewObservations(const model::Cluster& cluster,
-                                                          const CensusReport& report, RaftId self,
-                                                          Instant now);
 
 /// Borrows its arguments. The pool ends before this does.
 class Observer {
