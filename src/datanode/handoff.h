@@ -7,7 +7,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <map>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -19,6 +19,15 @@
 
 namespace almanac::datanode {
 
+/// A queue's attempts to deliver, since it was opened.
+struct Deliveries {
+  std::uint64_t succeeded = 0;
+  std::uint64_t failed = 0;
+};
+
+/// By (target node, shard).
+using QueueList = std::map<std::pair<NodeId, ShardId>, Deliveries>;
+
 /// The hinted handoff queues on one data node. An empty queue remains listed until the node purges
 /// it (`purge-interval`).
 struct HandoffQueues {
@@ -28,8 +37,7 @@ struct HandoffQueues {
     kHidden,       ///< The node responded without the list, for example 401. Retrying cannot help.
   };
   State state = State::kUnreachable;
-  /// (target node, shard).
-  std::set<std::pair<NodeId, ShardId>> queues;
+  QueueList queues;
   /// Why the state is not kListed.
   std::string reason;
 };

@@ -20,7 +20,7 @@ constexpr std::string_view kDebugVars = R"({
 "cmdline": ["influxd"],
 "httpd::8086": {"name":"httpd","tags":{"bind":":8086"},"values":{"req":1}},
 "database:\x01": {"name":"database","tags":{"database":"hh_processor"},"values":{}},
-"hh_processor:/hh/5/9": {"name":"hh_processor","tags":{"node":"5","path":"/hh/5/9","shardID":"9"},"values":{"queueBytes":8}}
+"hh_processor:/hh/5/9": {"name":"hh_processor","tags":{"node":"5","path":"/hh/5/9","shardID":"9"},"values":{"queueBytes":8,"writeNodeReq":2,"writeNodeReqFail":7}}
 }
 )";
 
@@ -67,7 +67,9 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
 TEST_F(ListQueuesTest, FindsTheQueuesOfEachCopy) {
   const HandoffQueues queues = List();
   EXPECT_EQ(queues.state, State::kListed);
-  EXPECT_EQ(queues.queues, (std::set{std::pair(NodeId(5), ShardId(9))}));
+  ASSERT_EQ(queues.queues.size(), 1U);
+  const Deliveries& deliveries = queues.queues.at({NodeId(5), ShardId(9)});
+  EXPECT_EQ(std::pair(deliveries.succeeded, deliveries.failed), std::pair(2UL, 7UL));
 }
 
 TEST_F(ListQueuesTest, NeverTakesAnotherOrAnIncompleteDocumentForNoQueues) {

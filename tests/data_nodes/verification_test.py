@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Continuous verification: with default settings under writes, and with each kind of finding."""
+import dataclasses
 import os
 import re
 import time
@@ -10,6 +11,7 @@ import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
+import secure_test
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, START, data_node, pc, shard_load
 from status_kit import codes, status, wait_status, wait_verified
@@ -51,6 +53,34 @@ class WithDefaults(unittest.TestCase):
             self.assertEqual(len(disk_kit.files_of(first, DATABASE, 1, ".tsm")), 1)
             first.query(f"DELETE FROM a WHERE time > {START}", DATABASE)
             self.assertEqual(first.count(DATABASE, "a"), 1)
+
+
+class Secured(unittest.TestCase):
+    def test_replicas_are_compared_over_tls_and_hidden_queues_are_a_warning(self):
+        with kit.Cluster(1, QUICK) as cluster:
+            certificate, key = secure_test.self_signed(cluster.root)
+            (server,) = cluster.nodes
+            server.settings = {"data-use-tls": True, "https-ca-certificate": certificate}
+            first, second = cluster.begin(2, 2, data_node.Settings(tcp_tls=(certificate, key)))
+            first.write(DATABASE, lines(range(1000)), consistency="all")
+            wait_verified(cluster)
+            first.query("CREATE USER admin WITH PASSWORD 'secret' WITH ALL PRIVILEGES")
+            open_settings = second.settings
+            second.settings = dataclasses.replace(open_settings, auth=True,
+                                                  extra={"http": {"pprof-auth-enabled": True}})
+            second.credentials = ("admin", "secret")
+            disk_kit.restart(second)
+            found = wait_status(cluster, "the warning", lambda found: "debug-user" in str(found["reasons"]))
+            self.assertEqual((found["verdict"], codes(found)), ("warning", {"handoff-unknown"}))
+            self.assertEqual(codes(server.get_json("/cluster-status?refresh=false")), {"handoff-unknown"})
+
+            second.settings = open_settings
+            disk_kit.restart(second, second.wipe)
+            pc.wait_for("a write reaches both", lambda: not first.write(DATABASE, lines([1000]), consistency="all"))
+            wait_status(cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
+            cluster.must("heal", "-y", "-wait", "1m")
+            wait_verified(cluster)
+            self.assertEqual(second.count(DATABASE), 1001)
 
 
 class Findings(job_kit.JobCase):
@@ -120,7 +150,8 @@ class Findings(job_kit.JobCase):
         disk_kit.restart(node, node.wipe)
         found = wait_status(self.cluster, "the loss", lambda found: codes(found) == {"shards-unavailable"})
         self.assertEqual(found["verdict"], "critical")
-        node.query(f"DROP DATABASE {DATABASE}")
+        self.assertIn("remove-shard -force", found["reasons"][0]["do"])
+        self.cluster.must("remove-shard", "-force", node.tcp, "1")
         self.assertEqual(status(self.cluster)["verdict"], "ok")
 
     def test_a_stray_of_a_busy_shard_is_refused_not_overlooked(self):
@@ -140,6 +171,17 @@ class Findings(job_kit.JobCase):
         self.assertEqual(status(self.cluster)["verdict"], "ok")
         found = wait_status(self.cluster, "it is heard", lambda found: codes(found) == {"data-node-unregistered"})
         self.assertEqual([reason["commands"] for reason in found["reasons"]], [[f"influxd-ctl add-data {forced.tcp}"]])
+
+    def test_handoff_that_a_running_node_refuses_is_a_warning(self):
+        full, sender = self.begin(2, QUICK, small_disks=1)
+        wait_verified(self.cluster)
+        disk_kit.fill(full)
+        sender.write(DATABASE, lines(range(1000, 9000)), consistency="one")
+        found = wait_status(self.cluster, "the warning", lambda found: "handoff-stalled" in codes(found), 90, 2)
+        self.assertIn(f"{sender.tcp} cannot deliver its queued points of 1 shard to {full.tcp}", str(found))
+        disk_kit.restart(full, lambda: disk_kit.free(full))
+        wait_verified(self.cluster, 60)
+        self.assert_only_on([full, sender], range(9000))
 
     def test_a_frozen_node_is_a_warning_and_leaves_no_finding(self):
         first, second = self.begin(2, QUICK)

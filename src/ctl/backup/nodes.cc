@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <system_error>
 #include <utility>
 
@@ -112,16 +113,18 @@ QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe,
   QueueVerdict verdict;
   std::set<NodeId> asked;
   for (const auto& [id, node] : nodes_) asked.insert(id);
-  std::map<NodeId, std::set<std::pair<NodeId, ShardId>>> pending;
+  std::map<NodeId, datanode::QueueList> pending;
   for (auto& [id, found] : ListQueues(probe, asked)) {
     if (found.state != State::kListed) verdict.unseen[AddressOf(id)] = found.reason;
-    std::erase_if(found.queues, [&](const auto& queue) { return !shards.contains(queue.second); });
+    std::erase_if(found.queues,
+                  [&](const auto& queue) { return !shards.contains(queue.first.second); });
     if (!found.queues.empty()) pending[id] = std::move(found.queues);
   }
   if (pending.empty()) return verdict;
   const Listings listings = List();
   const auto can_drain = [&listings](const auto& queue) {
-    return listings.contains(queue.first) && listings.at(queue.first).failure.empty();
+    const NodeId target = queue.first.first;
+    return listings.contains(target) && listings.at(target).failure.empty();
   };
   const Clock& clock = client_.clock();
   const Deadline deadline = clock.Now() + patience;
@@ -136,11 +139,11 @@ QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe,
     for (const auto& [id, found] : ListQueues(probe, asked)) {
       if (found.state != State::kListed) continue;
       const auto& present = found.queues;
-      std::erase_if(pending[id], [&](const auto& queue) { return !present.contains(queue); });
+      std::erase_if(pending[id], [&](const auto& queue) { return !present.contains(queue.first); });
     }
   }
   for (const auto& [id, queues] : pending) {
-    for (const auto& [target, shard] : queues) {
+    for (const auto& [target, shard] : std::views::keys(queues)) {
       verdict.doubts[shard].push_back(AddressOf(id) + " has a handoff queue for data node " +
                                       std::to_string(target.value()));
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "base/text/quantities.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
@@ -75,6 +76,33 @@ void AddDataNodes(const CensusReport& census, std::vector<HealthReason>* out) {
            "full disk fail until then; then clear the mark",
            {"influxd-ctl clear-full " + word}});
     }
+  }
+}
+
+/// A node that is down has a reason of its own.
+void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  const auto address_if_up = [&](NodeId id) {
+    const DataNodeReport* node = facts.health.census->Find(id);
+    return node == nullptr || node->state == DataNodeState::kDown ? "" : node->node.tcp_address;
+  };
+  std::size_t count = 0;
+  for (const auto& [route, shards] : facts.handoff.stalled) {
+    const std::string sender = address_if_up(route.first);
+    const std::string target = address_if_up(route.second);
+    if (sender.empty() || target.empty() || ++count > kNodeReasonsMax) continue;
+    std::string text = "data node " + sender;
+    text.append(" cannot deliver its queued points of ").append(FormatCount(shards, "shard"));
+    text.append(" to ").append(target).append(", whose queries miss them");
+    out->push_back({Verdict::kDegraded, "handoff-stalled", std::move(text),
+                    "check the target's log and disk, and the network between the two; the sender "
+                    "drops the points when its queue reaches max-size or max-age"});
+  }
+  count = 0;
+  for (const auto& [node, reason] : facts.handoff.unknown) {
+    if (address_if_up(node).empty() || ++count > kNodeReasonsMax) continue;
+    out->push_back({Verdict::kDegraded, "handoff-unknown", reason,
+                    "let the servers read that page; until then, points in the node's handoff "
+                    "queues go unnoticed, and moves delete no copies"});
   }
 }
 
@@ -161,6 +189,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   }
   status.reasons = Assess(health).reasons;
   AddDataNodes(census, &status.reasons);
+  AddHandoff(facts, &status.reasons);
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);

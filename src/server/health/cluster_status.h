@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "server/announcements/announcement.h"
+#include "server/census/handoff_watch.h"
 #include "server/health/health.h"
 
 namespace almanac::server {
@@ -34,6 +35,7 @@ struct ClusterFacts {
   WallTime now;
   std::map<std::string, Announcement> announced{};  ///< By TCP address.
   std::set<ShardId> queued{};                       ///< Shards with a handoff queue, if known.
+  HandoffFaults handoff{};
 };
 
 struct ServerStatus {

@@ -100,6 +100,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
     facts.announced.emplace(address, std::move(heard));
   }
   facts.announced[facts.health.self_raft] = sources.own_announcement();
+  facts.handoff = sources.handoff_faults();
   return facts;
 }
 

@@ -35,6 +35,7 @@ struct HealthSources {
   std::function<std::string()> upgrade_blockers;
   const Census& census;
   std::function<Announcement()> own_announcement;
+  std::function<HandoffFaults()> handoff_faults;
 };
 
 /// Never blocks.

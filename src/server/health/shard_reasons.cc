@@ -49,8 +49,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
       !refused.empty() ? fix_tokens
                        : "start the owners, or check their logs for shards that failed to open; if "
-                         "the files are "
-                         "lost, restore the points from a backup");
+                         "the files are lost, restore the points from a backup, or accept the loss "
+                         "with remove-shard -force");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -61,7 +61,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   }
   add(tally.ownerless, "shards-ownerless", "no owner",
       "start the data node that holds the files, and the leader makes it the owner; if no node "
-      "has them, run DROP SHARD");
+      "has them, restore the points from a backup, or drop the retention policy");
   for (HealthReason& reason : reasons) reason.hides_points = true;
   const bool is_explained = down.empty() && tally.under_replicated == tally.incomplete;
   add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",

@@ -21,6 +21,7 @@ using std::chrono::minutes;
 ClusterStatus StatusOf(World& world) {
   ClusterFacts facts;
   facts.queued = world.verifier().QueuedShards(*world.TakeCensus());
+  facts.handoff = world.verifier().handoff_faults();
   facts.health.census = world.TakeCensus();
   facts.cluster = facts.health.census->cluster;
   facts.health.has_started = true;
@@ -175,6 +176,33 @@ TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
     world.node(kC).queues[{kA, shard}] = {999};
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
   });
+}
+
+TEST(Verification, ANodeThatHidesItsQueuesIsAWarningUntilItShowsThem) {
+  InWorld([](World& world) {
+    AddReplicated(world, {kA, kB}, 10);
+    world.Verify(false);
+    world.node(kC).hides_queues = true;
+    world.RunFor(seconds(40));
+    EXPECT_EQ(StatusOf(world).reasons.at(0).code, "handoff-unknown");
+    world.node(kC).hides_queues = false;
+    world.RunFor(seconds(15));
+    EXPECT_TRUE(world.verifier().handoff_faults().empty()) << "without a request for the status";
+    EXPECT_TRUE(IsAllVerified(world));
+  });
+}
+
+TEST(Verification, SizesAloneReportALargeGapBeforeAnyComparison) {
+  constexpr std::uint64_t kMiB = 1 << 20;
+  const auto is_hollow = [](std::uint64_t small, std::uint64_t large) {
+    const ReplicaCheck check{{}, {{kA, "1", large * kMiB}, {kB, "2", small * kMiB}}};
+    EXPECT_FALSE(IsHollow(check, check.owners[0]));
+    return IsHollow(check, check.owners[1]);
+  };
+  EXPECT_TRUE(is_hollow(0, 257));
+  EXPECT_TRUE(is_hollow(999, 4000));
+  EXPECT_FALSE(is_hollow(0, 256)) << "one replica's log can explain that";
+  EXPECT_FALSE(is_hollow(1000, 4000)) << "compaction can explain that";
 }
 
 TEST(Verification, NamesEachIncompleteReplicaOfThree) {

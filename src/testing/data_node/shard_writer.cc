@@ -126,6 +126,8 @@ void ShardWriter::Retry() {
     if (!retrying_.insert(queue.first).second) continue;
     Send(queue.first, queue.second, [this, queue](const Status& sent) {
       retrying_.erase(queue.first);
+      auto& [succeeded, failed] = deliveries_[queue.first];
+      ++(NeedsHandoff(sent) ? failed : succeeded);
       if (!NeedsHandoff(sent)) Dequeue(queue.first, queue.second);
     });
   }

@@ -41,6 +41,10 @@ class ShardWriter {
   void Write(const model::Shard& shard, const std::vector<Point>& points, Consistency consistency,
              Done done);
   [[nodiscard]] const HandoffQueues& queues() const { return queues_; }
+  /// A queue's attempts: (succeeded, failed).
+  [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> DeliveriesOf(const HandoffKey& key) const {
+    return deliveries_.contains(key) ? deliveries_.at(key) : std::pair(0UL, 0UL);
+  }
   /// Deletes the points that are queued for one node.
   [[nodiscard]] Status Purge(NodeId node);
   [[nodiscard]] Status PurgeAll();
@@ -60,6 +64,7 @@ class ShardWriter {
   DataNodeEffects& effects_;
   HandoffQueues queues_;
   std::set<HandoffKey> retrying_;
+  std::map<HandoffKey, std::pair<std::uint64_t, std::uint64_t>> deliveries_;
 };
 
 }  // namespace almanac::testing

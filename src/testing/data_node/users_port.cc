@@ -225,6 +225,9 @@ void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
     const std::string shard = std::to_string(key.shard.value());
     boost::json::object values;
     values["writeShardReqPoints"] = lines.size();
+    const auto [succeeded, failed] = node.writer().DeliveriesOf(key);
+    values["writeNodeReq"] = succeeded;
+    values["writeNodeReqFail"] = failed;
     body += ",\n" + Statistic(std::string("hh_processor:").append(target).append("/" + shard),
                               "hh_processor", {{"node", target}, {"shardID", shard}}, values);
   }

@@ -289,7 +289,7 @@ datanode::HandoffQueues ShardWorld::ListQueues(const std::string& http_address,
   if (target == nullptr) return {State::kUnreachable, {}, "connection refused"};
   if (target->hides_queues) return {State::kHidden, {}, "status 401"};
   datanode::HandoffQueues listed{State::kListed, {}, ""};
-  for (const auto& [key, points] : target->queues) listed.queues.insert(key);
+  for (const auto& [key, points] : target->queues) listed.queues.try_emplace(key);
   return listed;
 }
 

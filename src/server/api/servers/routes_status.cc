@@ -147,13 +147,14 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   call->Json(boost::json::serialize(out));
 }
 
-/// Handoff matters only to the claim that everything is verified, and is expensive to list. A queue
-/// that is delivered between the two steps shows in the second listing.
+/// Handoff is expensive to list. It matters to the claim that everything is verified, and while it
+/// has a fault. A queue that is delivered between the two steps shows in the second listing.
 Result<std::set<ShardId>> RefreshForStatus(const DataServices& data) {
   auto report = data.census.Refresh();
   if (!report) return tl::unexpected(report.error());
   const ShardTally& tally = *(*report)->shards;
-  if (tally.replicated == 0 || tally.verified < tally.replicated) return std::set<ShardId>();
+  const bool is_all_verified = tally.replicated > 0 && tally.verified == tally.replicated;
+  if (!is_all_verified && data.verifier.handoff_faults().empty()) return std::set<ShardId>();
   std::set<ShardId> queued = data.verifier.QueuedShards(**report);
   return data.census.Refresh().map([&](const auto&) { return std::move(queued); });
 }

@@ -4,6 +4,7 @@
 // The part of remove-data that makes sure that no point leaves with the node.
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -108,7 +109,7 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
       doubt = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
               found.reason + ")";
     }
-    for (const auto& [target, shard] : found.queues) {
+    for (const auto& [target, shard] : std::views::keys(found.queues)) {
       const auto receiver = std::ranges::find(members, target, &model::Node::id);
       if (receiver == members.end() || (sender.id != node.id && target != node.id) ||
           !IsKeptShard(*view->cluster, shard, env_.clock.WallNow())) {

@@ -208,7 +208,8 @@ TEST_F(ShardMovesTest, ACancelledJobIsNoSuccess) {
 
 TEST_F(ShardMovesTest, ANodeStaysWhileHandoffIsQueuedOnItOrForIt) {
   ShareWithB({1, 2});
-  nodes.queues = {{"a:8086", {datanode::HandoffQueues::State::kListed, {{IdOf(kB), kShard}}, ""}}};
+  nodes.queues = {
+      {"a:8086", {datanode::HandoffQueues::State::kListed, {{{IdOf(kB), kShard}, {}}}, ""}}};
   ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
   ExpectError(moves.Evacuate(NodeAt(kB), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
 }

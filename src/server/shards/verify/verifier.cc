@@ -3,6 +3,7 @@
 #include "server/shards/verify/verifier.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/log.h"
@@ -72,6 +73,7 @@ void Verifier::Tick() {
   if (std::exchange(term_, term) != term) {
     std::exchange(term_stop_, {}).request_stop();
     for (Lane& lane : lanes_) lane.backlog.clear();
+    handoff_faults_ = {};
     next_round_ = now + tick_;
   }
   if (!term || is_in_round_ || now < next_round_) return;
@@ -111,7 +113,8 @@ void Verifier::Round(Term term) {
   };
   const bool has_finding = std::ranges::any_of(
       finished, [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
-  Record(finished, has_finding ? queues() : Queues());
+  // Only another listing ends a fault of handoff.
+  Record(finished, has_finding || !handoff_faults().empty() ? queues() : Queues());
   {
     const std::lock_guard lock(mutex_);
     for (const Finished& one : finished) in_work_.erase(one.check.shard.id);
@@ -242,6 +245,11 @@ std::set<ShardId> Verifier::QueuedShards(const CensusReport& report) {
   return shards;
 }
 
+HandoffFaults Verifier::handoff_faults() {
+  const std::lock_guard lock(mutex_);
+  return handoff_faults_;
+}
+
 // A node that is down or hides its queues counts as having none: otherwise it would stop all
 // verification, and a value that only it holds is missing from the replica all the same.
 Verifier::Queues Verifier::ListQueues(const CensusReport& report) {
@@ -254,15 +262,19 @@ Verifier::Queues Verifier::ListQueues(const CensusReport& report) {
   }
   queues_asked_at_ = env_.clock.Now();
   queued_.clear();
+  std::map<NodeId, copies::HandoffQueues> listed;
   for (const DataNodeReport& node : report.nodes) {
     if (node.state == DataNodeState::kDown || !node.last_contact) continue;
-    const copies::HandoffQueues listed =
+    const copies::HandoffQueues& response = listed[node.node.id] =
         env_.paced.ListQueues(node.node.http_address, stop_.get_token());
-    for (const auto& [target, shard] : listed.queues) {
+    for (const auto& [target, shard] : std::views::keys(response.queues)) {
       const model::ShardView found = model::FindShard(*report.cluster, shard);
       if (found && found.owners->Contains(target)) queued_.emplace(shard, target);
     }
   }
+  HandoffFaults faults = handoff_watch_.Observe(listed, report, env_.clock.Now());
+  const std::lock_guard lock(mutex_);
+  handoff_faults_ = std::move(faults);
   return queued_;
 }
 

@@ -24,6 +24,7 @@
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "config/config.h"
+#include "server/census/handoff_watch.h"
 #include "server/placement/layout.h"
 #include "server/shards/job_store.h"
 #include "server/shards/verify/check_schedule.h"
@@ -60,6 +61,9 @@ class Verifier {
   /// The shards for which a running node lists a handoff queue, as of some time after the call
   /// began. Blocks; simultaneous callers share the answer.
   [[nodiscard]] std::set<ShardId> QueuedShards(const CensusReport& report);
+
+  /// As of this leader's last listing of the queues. Never blocks.
+  [[nodiscard]] HandoffFaults handoff_faults();
 
   /// Sets `is_incomplete` and `is_uncompared` for `heal`. First compares the shards without a
   /// current verdict, which blocks for some seconds at most.
@@ -107,9 +111,10 @@ class Verifier {
   std::map<ShardId, Instant> repaired_at_;
   const Duration tick_;
 
-  WaitableMutex queues_turn_;  ///< Guards the next two.
+  WaitableMutex queues_turn_;  ///< Guards the next three.
   Instant queues_asked_at_ = Instant::min();
   Queues queued_;
+  HandoffWatch handoff_watch_;
 
   std::mutex mutex_;  ///< Guards the rest.
   std::optional<Term> term_;
@@ -119,6 +124,7 @@ class Verifier {
   std::array<Lane, 2> lanes_;
   std::set<ShardId> in_work_;  ///< Being compared, or in `finished_`.
   std::vector<Finished> finished_;
+  HandoffFaults handoff_faults_;
   std::stop_source heal_stop_;
   Instant heal_deadline_ = Instant::max();
 
