@@ -61,7 +61,7 @@ class Secured(unittest.TestCase):
             certificate, key = secure_test.self_signed(cluster.root)
             (server,) = cluster.nodes
             server.settings = {"data-use-tls": True, "https-ca-certificate": certificate}
-            first, second = cluster.begin(2, 2, data_node.Settings(tcp_tls=(certificate, key)))
+            first, second = cluster.begin(2, 2, data_node.Settings(tcp_tls=(certificate, key), quick_handoff=True))
             first.write(DATABASE, lines(range(1000)), consistency="all")
             wait_verified(cluster)
             first.query("CREATE USER admin WITH PASSWORD 'secret' WITH ALL PRIVILEGES")
