@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import os
 import subprocess
+import time
 import unittest
 from collections.abc import Callable, Iterator, Sequence
 
@@ -24,6 +25,18 @@ def restart(node: data_node.DataNode, while_down: Callable[[], object] = lambda:
 
 def files_of(node: data_node.DataNode, database: str, shard: int, suffix: str) -> list[str]:
     return [path for path in node.shard_files(database, shard) if path.endswith(suffix)]
+
+
+def flip_bit(path: str, offset: int) -> None:
+    """Damages a TSM file, which gives it a new time. The fake keeps the times of its files in a list."""
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        byte = file.read(1)[0]
+        file.seek(offset)
+        file.write(bytes([byte ^ 1]))
+    if not scenario.REAL:
+        with open(os.path.join(os.path.dirname(path), "times"), "a", encoding="ascii") as times:
+            times.write(f"\n{os.path.basename(path)} {time.time_ns()}")
 
 
 def empty_index(node: data_node.DataNode, database: str, shard: int) -> None:

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Continuous verification: with default settings under writes, and with each kind of finding."""
 import dataclasses
-import os
 import re
 import time
 import unittest
@@ -129,14 +128,7 @@ class Findings(job_kit.JobCase):
     def test_a_damaged_file_ends_as_the_manual_says(self):
         first, second = self.begin(2, QUICK)
         wait_verified(self.cluster)
-
-        def damage():
-            with open(disk_kit.files_of(second, DATABASE, 1, ".tsm")[0], "r+b") as file:
-                file.seek(12)
-                byte = file.read(1)[0]
-                file.seek(-1, os.SEEK_CUR)
-                file.write(bytes([byte ^ 1]))
-        disk_kit.restart(second, damage)
+        disk_kit.restart(second, lambda: disk_kit.flip_bit(disk_kit.files_of(second, DATABASE, 1, ".tsm")[0], 12))
         wait_status(self.cluster, "the finding", lambda found: "replicas-incomparable" in codes(found))
         self.assertRegex(self.cluster.must("show-shards", "-m"), f"Shard 1: cannot be compared: .*{second.tcp}")
         self.cluster.must("remove-shard", "-force", second.tcp, "1")
