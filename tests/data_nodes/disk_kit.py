@@ -27,14 +27,17 @@ def files_of(node: data_node.DataNode, database: str, shard: int, suffix: str) -
     return [path for path in node.shard_files(database, shard) if path.endswith(suffix)]
 
 
-def flip_bit(path: str, offset: int) -> None:
+def flip_bit(path: str, offset: int, keeps_time: bool = False) -> None:
     """Damages a TSM file, which gives it a new time. The fake keeps the times of its files in a list."""
+    before = os.stat(path)
     with open(path, "r+b") as file:
         file.seek(offset)
         byte = file.read(1)[0]
         file.seek(offset)
         file.write(bytes([byte ^ 1]))
-    if not scenario.REAL:
+    if keeps_time:
+        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    elif not scenario.REAL:
         with open(os.path.join(os.path.dirname(path), "times"), "a", encoding="ascii") as times:
             times.write(f"\n{os.path.basename(path)} {time.time_ns()}")
 

@@ -136,6 +136,14 @@ class Findings(job_kit.JobCase):
         wait_verified(self.cluster)
         self.assert_only_on([first, second])
 
+    def test_silent_damage_that_entropy_show_finds_reaches_the_status(self):
+        _, second = self.begin(2, QUICK)
+        wait_verified(self.cluster)
+        disk_kit.flip_bit(disk_kit.files_of(second, DATABASE, 1, ".tsm")[0], 12, keeps_time=True)
+        self.assertEqual(status(self.cluster)["shards"]["verified_percent"], 100)
+        self.assertEqual(self.cluster.ctl("entropy", "show").returncode, 1)
+        wait_status(self.cluster, "the finding", lambda found: codes(found) == {"replicas-incomparable"})
+
     def test_the_loss_of_an_only_copy_is_critical_until_it_is_accepted(self):
         (node,) = self.begin(1)
         self.assertEqual(status(self.cluster)["verdict"], "ok")

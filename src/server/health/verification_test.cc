@@ -205,6 +205,24 @@ TEST(Verification, SizesAloneReportALargeGapBeforeAnyComparison) {
   EXPECT_FALSE(is_hollow(1000, 4000)) << "compaction can explain that";
 }
 
+TEST(Verification, AComparisonOnRequestOverturnsAVerdictThatListingsSupport) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    world.Verify(false);
+    world.RunFor(seconds(40));
+    auto& points = world.node(kB).copies.at(shard).points;
+    points.erase(points.begin());
+    points.insert(999);  // The size and the version stay.
+    world.RunFor(minutes(20));
+    ASSERT_TRUE(IsAllVerified(world));
+    world.Commit(
+        model::StartJob{.kind = model::JobKind::kCompare, .tasks = {{shard, TaskKind::kCompare}}});
+    world.RunFor(seconds(45));
+    EXPECT_EQ(StatusOf(world).verdict, Severity::kWarning);
+    EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
 TEST(Verification, NamesEachIncompleteReplicaOfThree) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB, kC}, 10);

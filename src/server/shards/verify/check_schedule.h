@@ -41,6 +41,8 @@ class CheckSchedule {
   [[nodiscard]] std::vector<ReplicaCheck> Due(std::vector<ReplicaCheck> changed,
                                               const model::Cluster& cluster,
                                               const CensusReport& report, Instant now);
+  /// Makes the shard due at once, if the next call of Due() has it.
+  void Suspect(ShardId shard) { watches_[shard] = {.is_suspect = true}; }
   /// Whether handoff holds a due comparison back: it does unless an owner without a queue is far
   /// too small. The comparison becomes urgent, because the queue may be dropped. `verdict` may be
   /// null.

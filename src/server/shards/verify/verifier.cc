@@ -104,9 +104,9 @@ void Verifier::Round(Term term) {
     const std::lock_guard lock(mutex_);
     finished.swap(finished_);
   }
-  ForgetVerdicts();
-  if (!is_enabled()) return;
   const auto report = env_.report();
+  ForgetVerdicts(*report);
+  if (!is_enabled()) return;
   std::optional<Queues> queued;
   const auto queues = [&]() -> const Queues& {
     return queued ? *queued : queued.emplace(ListQueues(*report));
@@ -183,13 +183,41 @@ void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
   if (!command.verdicts.empty()) Commit(command);
 }
 
-void Verifier::ForgetVerdicts() {
+// Damage can leave a listing unchanged. Then only a comparison on request finds it.
+std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
+                                         const CensusReport& report) {
+  std::set<ShardId> shards;
+  const std::set<model::JobId> examined = std::exchange(examined_, {});
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->kind != model::JobKind::kCompare || !model::HasEnded(job->state)) continue;
+    examined_.insert(job->id);
+    if (examined.contains(job->id)) continue;
+    job->tasks.ForEach([&](const auto& task) {
+      using enum model::TaskResult;
+      if (task->result != kDiffers && task->result != kRefused) return;
+      const model::ShardVerdict* verdict =
+          model::ObservationsOf(cluster).verdicts.Find(task->shard);
+      const model::ShardView shard = model::FindShard(cluster, task->shard);
+      if (shard && verdict != nullptr && verdict->is_clean() &&
+          verdict->compared_at < job->advanced_at &&
+          report.ListingsOf({task->shard, shard.owners->list(), {}}) == verdict->listings) {
+        shards.insert(task->shard);
+      }
+    });
+  }
+  return shards;
+}
+
+void Verifier::ForgetVerdicts(const CensusReport& report) {
   const auto cluster = env_.store.cluster();
+  const std::set<ShardId> contradicted = Contradicted(*cluster, report);
+  for (const ShardId shard : contradicted) schedule_.Suspect(shard);
   model::RecordVerdicts command;
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict&) {
     const model::ShardView shard = model::FindShard(*cluster, id);
     const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
-    if (!is_needed && command.forgotten.size() < kVerdictsPerEntry) command.forgotten.push_back(id);
+    if (!is_needed || contradicted.contains(id)) command.forgotten.push_back(id);
+    if (command.forgotten.size() == kVerdictsPerEntry) Commit(std::exchange(command, {}));
   });
   if (!command.forgotten.empty()) Commit(command);
 }

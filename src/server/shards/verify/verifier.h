@@ -90,7 +90,9 @@ class Verifier {
   /// These need the turn of Round().
   void Record(const std::vector<Finished>& finished, const Queues& queued);
   void RecordHollow(const std::vector<ReplicaCheck>& due);
-  void ForgetVerdicts();
+  void ForgetVerdicts(const CensusReport& report);
+  [[nodiscard]] std::set<ShardId> Contradicted(const model::Cluster& cluster,
+                                               const CensusReport& report);
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
   void Repair(std::vector<model::ShardTask> tasks);
   void Dispatch(std::vector<ReplicaCheck> due);
@@ -109,6 +111,7 @@ class Verifier {
   std::optional<Term> scheduled_term_;
   CheckSchedule schedule_;
   std::map<ShardId, Instant> repaired_at_;
+  std::set<model::JobId> examined_;  ///< By Contradicted().
   const Duration tick_;
 
   WaitableMutex queues_turn_;  ///< Guards the next three.
