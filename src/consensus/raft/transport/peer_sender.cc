@@ -9,6 +9,12 @@
 #include "base/log.h"
 
 namespace almanac::consensus::raft {
+namespace {
+
+/// With an election timeout, well within limits::kStaleReadAfter.
+constexpr std::chrono::seconds kCutOffAfter{3};
+
+}  // namespace
 
 PeerSender::PeerSender(const DialEnvironment& environment, std::string address,
                        std::size_t queue_bytes_max, Callbacks callbacks)
@@ -41,6 +47,8 @@ void PeerSender::Flush() {
 }
 
 void PeerSender::ConnectNow() {
+  failing_since_.reset();
+  is_cut_off_ = false;
   if (pause_) {
     environment_.loop->Cancel(*std::exchange(pause_, std::nullopt));
     Connect();
@@ -66,6 +74,9 @@ void PeerSender::OnDialled(DialOutcome outcome) {
   } else {
     log::Debug("raft peer not connected", {{"address", address_}, {"error", why.message}});
   }
+  const Instant now = environment_.loop->clock().Now();
+  failing_since_ = failing_since_.value_or(now);
+  is_cut_off_ = now - *failing_since_ >= kCutOffAfter;
   waiting_.Clear();
   callbacks_.on_unreachable();
   ScheduleConnect(outcome.refusal.has_value());
@@ -90,6 +101,8 @@ void PeerSender::OnOpen(std::unique_ptr<ByteStream> stream) {
   }
   link_ = std::move(*link);
   last_denial_.clear();
+  failing_since_.reset();
+  is_cut_off_ = false;
   next_pause_ = limits::kReconnectPauseMin;
 }
 

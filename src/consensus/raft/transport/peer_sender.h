@@ -43,6 +43,8 @@ class PeerSender {
   void Flush();
   /// The peer has shown a sign of life: don't wait for the pause to end.
   void ConnectNow();
+  /// Whether every attempt to connect has failed for some seconds since that sign of life.
+  [[nodiscard]] bool is_cut_off() const { return is_cut_off_; }
 
  private:
   void Connect();
@@ -59,6 +61,8 @@ class PeerSender {
   std::shared_ptr<Link> link_;               ///< While connected.
   std::optional<EventLoop::TimerId> pause_;  ///< While neither.
   Duration next_pause_;
+  std::optional<Instant> failing_since_;
+  bool is_cut_off_ = false;
   std::string last_denial_;  ///< Logged once, not with every attempt.
 };
 

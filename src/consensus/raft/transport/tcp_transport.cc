@@ -172,9 +172,12 @@ Status TcpTransport::OpenIncoming(Incoming& incoming, const Hello& hello,
   events.on_frame = [this, from = hello.from](const Frame& frame) {
     const Burst burst = frame.is_followed ? Burst::kGoesOn : Burst::kEnds;
     return frame.type == FrameType::kMessage &&
-           events_.OnFrame(from, frame.payload, burst) != FrameVerdict::kDropConnection;
+           (Ignores(from) ||
+            events_.OnFrame(from, frame.payload, burst) != FrameVerdict::kDropConnection);
   };
-  events.on_progress = [this, from = hello.from] { events_.OnFrameProgress(from); };
+  events.on_progress = [this, from = hello.from] {
+    if (!Ignores(from)) events_.OnFrameProgress(from);
+  };
   events.on_closed = [this, key](const Error& why) {
     log::Debug("raft peer disconnected", {{"peer", key.first.value()}, {"error", why.message}});
     CloseIncoming(key);
@@ -183,6 +186,21 @@ Status TcpTransport::OpenIncoming(Incoming& incoming, const Hello& hello,
   if (!link) return tl::unexpected(link.error());
   incoming.link = std::move(*link);
   return {};
+}
+
+// A follower that hears heartbeats but cannot respond gets no entries. It would keep its leader and
+// serve old metadata as current, so a link that works in one direction counts as broken in both.
+bool TcpTransport::Ignores(RaftId peer) {
+  const auto sender = senders_.find(peer);
+  if (sender == senders_.end() || !sender->second->is_cut_off()) {
+    ignored_.erase(peer);
+    return false;
+  }
+  if (ignored_.insert(peer).second) {
+    log::Warn("raft peer reaches this server, but cannot be reached; ignoring its messages",
+              {{"peer", peer.value()}, {"address", sender->second->address()}});
+  }
+  return true;
 }
 
 void TcpTransport::CloseIncoming(const IncomingKey& key) {

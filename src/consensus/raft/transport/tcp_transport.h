@@ -85,6 +85,7 @@ class TcpTransport final : public PeerTransport {
   [[nodiscard]] Status OpenIncoming(Incoming& incoming, const Hello& hello,
                                     std::unique_ptr<ByteStream> stream);
   void CloseIncoming(const IncomingKey& key);
+  [[nodiscard]] bool Ignores(RaftId peer);
   [[nodiscard]] Hello NextHello(RaftId to, LinkKind kind);
 
   const TcpTransportOptions options_;
@@ -97,6 +98,7 @@ class TcpTransport final : public PeerTransport {
   std::map<RaftId, std::shared_ptr<SnapshotSender>> snapshot_senders_;
   std::map<IncomingKey, Incoming> incoming_;
   std::set<RaftId> unreachable_;
+  std::set<RaftId> ignored_;  ///< Each is logged once.
   std::vector<std::pair<RaftId, Status>> snapshots_sent_;
   std::map<std::pair<RaftId, RefusalCode>, Instant> next_refusal_line_;
   bool has_unflushed_ = false;

@@ -253,6 +253,24 @@ TEST_F(TcpTransportTest, ConnectsAgainToAPeerThatWasAway) {
   EXPECT_TRUE(SendUntilHeard(one, kTwo, *two, "after"));
 }
 
+TEST_F(TcpTransportTest, APeerThatCannotBeAnsweredIsNotHeardUntilItCanBe) {
+  TestPeer one(SetupOf(kOne));
+  TestPeer two(SetupOf(kTwo));
+  TestPeer wrong(SetupOf(RaftId(3)));
+  one.Knows(kTwo, two.address());
+  two.Knows(kOne, wrong.address());
+  ASSERT_TRUE(SendUntilHeard(one, kTwo, two, "before"));
+  SystemClock clock;
+  std::size_t heard = 0;
+  ASSERT_TRUE(PollUntil(clock, clock.Now() + kPatience, std::chrono::milliseconds(500), [&] {
+    const std::size_t earlier = std::exchange(heard, two.events.log().frames.size());
+    one.Send(kTwo, "heartbeat");
+    return heard == earlier;
+  }));
+  two.Knows(kOne, one.address());
+  EXPECT_TRUE(SendUntilHeard(one, kTwo, two, "after"));
+}
+
 TEST_F(TcpTransportTest, AnAddressThatChangesMovesTheConnection) {
   TestPeer one(SetupOf(kOne));
   TestPeer two(SetupOf(kTwo));
