@@ -281,7 +281,10 @@ Health Assess(const HealthFacts& facts) {
   if (auto reason = WhyNotReady(facts)) health.reasons.push_back(*std::move(reason));
   if (facts.raft) AddPeers(facts, &health.reasons);
   AddOwn(facts, &health.reasons);
-  if (facts.census) {
+  // Old metadata would make live shards look like stray copies.
+  const bool is_current = facts.raft && facts.raft->leadership.leader != RaftId() &&
+                          facts.readability == Member::Readability::kFresh;
+  if (facts.census && is_current) {
     for (HealthReason& reason : ShardReasons(*facts.census)) {
       health.reasons.push_back(std::move(reason));
     }
