@@ -259,6 +259,7 @@ void MetaServer::ReloadCertificates() {
   const Status reloaded = parts_->tls.server->Reload();
   if (reloaded) {
     parts_->ReadCertificateExpiry();
+    WarnOfWrongName(parts_->config, *parts_->tls.server);
     log::Info("Reloaded the certificate", {{"file", parts_->config.meta.https_certificate}});
   } else {
     log::Warn("Cannot reload the certificate; keeping the previous one",

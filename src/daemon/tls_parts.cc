@@ -10,6 +10,14 @@
 
 namespace almanac::apps {
 
+void WarnOfWrongName(const server::Config& config, const tls::ServerContext& server) {
+  const auto address = http::ParseHostPort(config.AdvertisedHttpAddress());
+  if (!address || config.meta.https_insecure_tls) return;
+  if (const Status named = server.CheckIsFor(address->host); !named) {
+    log::Warn("Clients will reject this server's certificate", {{"error", named.error().message}});
+  }
+}
+
 Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
   const server::MetaConfig& meta = config.meta;
   tls::RestrictClients(config.TlsPolicy());
@@ -20,13 +28,7 @@ Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
   if (!server) return tl::unexpected(server.error());
   auto peers = tls::ClientContext::Load({meta.https_insecure_tls, meta.https_ca_certificate});
   if (!peers) return Annotate(peers.error(), "https-ca-certificate");
-  if (const auto address = http::ParseHostPort(config.AdvertisedHttpAddress());
-      address && !meta.https_insecure_tls) {
-    if (const Status named = (*server)->CheckIsFor(address->host); !named) {
-      log::Warn("Clients will reject this server's certificate",
-                {{"error", named.error().message}});
-    }
-  }
+  WarnOfWrongName(config, **server);
   parts.server = std::move(*server);
   parts.peers = std::move(*peers);
   parts.http = {meta.https_insecure_tls, meta.https_ca_certificate};

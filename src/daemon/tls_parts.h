@@ -26,6 +26,9 @@ struct TlsParts {
   std::string scheme = "http";
 };
 
+/// Logs a warning if the certificate is not for the advertised name.
+void WarnOfWrongName(const server::Config& config, const tls::ServerContext& server);
+
 /// kInvalid with the key at fault and the next step. `clock` outlives the parts.
 [[nodiscard]] Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock);
 

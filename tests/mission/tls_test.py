@@ -309,6 +309,28 @@ class M25(unittest.TestCase):
             node.process.send_signal(signal.SIGHUP)
             pc.wait_for("the failure is logged", lambda: "Cannot reload the certificate" in node.tail(), 10)
             self.assertNotEqual(peer_certificate(node), before)
+            self.assertNotIn("Clients will reject", node.tail(10**6))
+            self.authority.issue("server", names="DNS:another.invalid")
+            node.process.send_signal(signal.SIGHUP)
+            pc.wait_for("the wrong name is logged", lambda: "Clients will reject" in node.tail(), 10)
+
+    def test_a_follower_that_hears_a_leader_but_distrusts_it_is_not_ready(self):
+        with self.cluster() as cluster:
+            cluster.form()
+            leader = cluster.leader()
+            node = next(node for node in cluster.nodes if node is not leader)
+            node.stop()
+            trusting, node.settings = node.settings, {**node.settings, "https-ca-certificate": self.foreign.file}
+            node.start(wait=False)
+            pc.wait_for("it gives up on the leader", lambda: "ignoring its messages" in node.tail(), 20)
+            pc.wait_for("it says so", lambda: b'"no-leader"' in pc.request(node.http, "GET", "/health")[2], 20)
+            self.assertEqual(pc.request(node.http, "GET", "/ready")[0], 503)
+            self.assertEqual(pc.request(node.http, "GET", "/?index=0", timeout=30)[1]["Almanac-Stale"], "true")
+            self.assertIs(cluster.leader(among=[other for other in cluster.nodes if other is not node]), leader)
+            node.stop()
+            node.settings = trusting
+            node.start()
+            pc.wait_for("it is ready again", lambda: pc.request(node.http, "GET", "/ready")[0] == 200, 20)
 
     def test_a_key_of_another_type_is_refused(self):
         with self.cluster(1) as cluster:
