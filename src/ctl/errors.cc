@@ -115,6 +115,11 @@ tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation, const Ref
     explained.is_wrong_port = true;
   } else if (is_meta && found.uses_tls != invocation.flags().bind_tls) {
     explained.message += "; https-enabled must be the same on " + address + " and in the cluster";
+  } else if (!is_meta && found.service == wanted && refusal.kind == http::ErrorKind::kOther) {
+    return Failed(invocation, refusal,
+                  "read the log of " + address +
+                      ": it must reach the meta servers, trust their "
+                      "certificates, and have their secret as meta-internal-shared-secret");
   }
   return Failed(invocation, explained);
 }

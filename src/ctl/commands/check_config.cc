@@ -203,7 +203,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   for (const std::string& warning : warnings) out << path << ": warning: " << warning << "\n";
   if (!problems.empty()) {
     return NewError(CommandError{false, path + " has " + OneOrMany(problems.size(), "problem"),
-                                 "to list every key with its default, run: influxd-meta config"});
+                                 "docs/configuration.md lists every key with its default"});
   }
   out << path << ": "
       << (warnings.empty() ? "good" : "usable, with " + OneOrMany(warnings.size(), "warning"))

@@ -99,7 +99,7 @@ TEST_F(CtlCheckConfig, UnknownKeysAndRangesAreFoundTogether) {
                          Line("lease-duration 0s is too low (minimum 1ms)"));
   EXPECT_EQ(ran.err,
             "check-config: " + path_ +
-                " has 2 problems\nto list every key with its default, run: influxd-meta config\n");
+                " has 2 problems\ndocs/configuration.md lists every key with its default\n");
 }
 
 TEST_F(CtlCheckConfig, OfWhatIsNoTomlOnlyThatIsSaid) {
