@@ -136,7 +136,7 @@ set(CPACK_COMPONENT_TOOL_DESCRIPTION "Operator's tool for the metadata servers o
 set(CPACK_DEBIAN_TOOL_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_TOOL_PACKAGE_CONFLICTS influxdb-meta)
-set(CPACK_DEBIAN_TOOL_PACKAGE_CONTROL_EXTRA ${debian}/ctl/preinst ${debian}/ctl/postrm)
+set(CPACK_DEBIAN_TOOL_PACKAGE_CONTROL_EXTRA ${debian}/ctl/preinst ${debian}/ctl/prerm ${debian}/ctl/postrm)
 
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION "Client library of the metadata plane of a clustered InfluxDB 1.x\n Headers, a static library, CMake and pkg-config files.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)

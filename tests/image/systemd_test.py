@@ -123,6 +123,9 @@ class Units(unittest.TestCase):
         self.site.check_backup(hosts[0].shell)
         hosts[2].shell("dpkg --remove almanac-meta")
         self.assertEqual(unit_state(hosts[2])["ActiveState"], "inactive")
+        hosts[0].shell("dpkg --remove almanac-ctl")
+        hosts[0].shell("test ! -L /etc/systemd/system/timers.target.wants/influxd-backup.timer")
+        self.assertEqual(unit_state(hosts[0], "influxd-backup.timer")["ActiveState"], "inactive")
 
     def back_up_by_the_timer(self, host):
         (host.root / "etc/default/influxd-backup").write_text(

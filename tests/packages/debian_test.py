@@ -116,6 +116,13 @@ class Packages(unittest.TestCase):
         self.assert_both_are_installed("1")
         self.assertEqual(self.root.files()[CONFIG], b"# edited by the operator\n")
 
+    def test_a_purge_after_that_upgrade_keeps_the_configuration(self):
+        old = {"usr/bin/influxd-meta": "# old\n", CONFIG: "# old\n"}
+        self.root.dpkg("-i", scratch_root.build_stand_in(self.folder, old, "almanac-meta", "0.0.1"))
+        self.root.dpkg("-i", *self.ours)
+        self.root.dpkg("--purge", *OURS)
+        self.assertEqual(self.root.files(), {CONFIG: b"# old\n"})
+
 
 if __name__ == "__main__":
     harness.main()
