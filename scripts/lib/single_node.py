@@ -94,7 +94,7 @@ class SingleNode:
         target = "/query?" + urllib.parse.urlencode({"q": statement, "db": database, "epoch": "ns"})
         (result,) = json.loads(pc.request(self.http, "POST", target, b"", timeout=60)[2])["results"]
         if "error" in result:
-            raise pc.ClusterError(f"{statement}: {result['error']}")
+            raise ValueError(f"{statement}: {result['error']}")
         return [{"series": series.get("name", ""), **dict(zip(series["columns"], row, strict=True))}
                 for series in result.get("series", []) for row in series.get("values", [])]
 

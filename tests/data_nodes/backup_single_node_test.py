@@ -7,7 +7,7 @@ import unittest
 
 import scenario
 from backup_kit import back_up, metrics
-from scenario import DAY, START, data_node
+from scenario import DAY, START, data_node, pc
 
 import single_node  # In scripts/lib, which `scenario` has put on the path.
 
@@ -29,11 +29,14 @@ class SingleNode(unittest.TestCase):
             saved = back_up(cluster)
             single.restore(saved.directory)
 
-            restored = {(f"{row['series']},host={row['host']}".encode(), field.encode(), row["time"]):
-                        value.encode() if isinstance(value, str) else value
-                        for row in single.query("SELECT * FROM /./", DATABASE) for field, value in row.items()
-                        if field not in ("series", "host", "time") and value is not None}
-            self.assertEqual(len(restored), 6 * 30 * 4 + len(texts))
+            def read_all():
+                values = {(f"{row['series']},host={row['host']}".encode(), field.encode(), row["time"]):
+                          value.encode() if isinstance(value, str) else value
+                          for row in single.query("SELECT * FROM /./", DATABASE) for field, value in row.items()
+                          if field not in ("series", "host", "time") and value is not None}
+                return values if len(values) == 6 * 30 * 4 + len(texts) else None
+            # `influxd restore` returns before the server has opened the last shard.
+            restored = pc.wait_for("InfluxDB shows every value", read_all, 30, 0.1)
             self.assertEqual(restored, {place: value for shard, (owner,) in cluster.shards(DATABASE).items()
                                         for place, value in owner.read_shard(DATABASE, shard).items()})
 
