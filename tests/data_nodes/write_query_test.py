@@ -44,7 +44,7 @@ class WriteAndQuery(unittest.TestCase):
                 self.assertEqual(self.refused(first.write, "two", f"m v=1 {START + at}", consistency=level),
                                  (500, "partial write"))
             # With `any`, the queue can acknowledge a point before the local shard has it.
-            scenario.pc.wait_for("all four points are readable", lambda: first.count("two") == 4, 10)
+            pc.wait_for("all four points are readable", lambda: first.count("two") == 4, 10)
             first.write("one", data_node.points(8, START), consistency="any")
             self.assertEqual(self.refused(first.write, "one", data_node.points(8, START)), (500, "write failed"))
             self.refused(first.count, "one")

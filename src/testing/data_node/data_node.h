@@ -108,7 +108,6 @@ class DataNode {
   [[nodiscard]] const std::vector<std::string>& journal() const { return journal_; }
   [[nodiscard]] const std::vector<LeaseAnswer>& leases() const { return querier_.leases(); }
   [[nodiscard]] const ContinuousQuerier& querier() const { return querier_; }
-  [[nodiscard]] const HandoffQueues& handoff() const { return writer_.queues(); }
   [[nodiscard]] const ShardWriter& writer() const { return writer_; }
   [[nodiscard]] const Clock& clock() const { return effects_.clock(); }
   /// Nodes whose hinted handoff it dropped.

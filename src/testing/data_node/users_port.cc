@@ -220,7 +220,7 @@ void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
   runs["queryOk"] = node.querier().runs();
   std::string body =
       "{\n" + Statistic("httpd", "httpd", {}, {}) + ",\n" + Statistic("cq", "cq", {}, runs);
-  for (const auto& [key, lines] : node.handoff()) {
+  for (const auto& [key, lines] : node.writer().queues()) {
     const std::string target = std::to_string(key.node.value());
     const std::string shard = std::to_string(key.shard.value());
     boost::json::object values;
