@@ -94,15 +94,16 @@ void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
     text.append(" cannot deliver its queued points of ").append(FormatCount(shards, "shard"));
     text.append(" to ").append(target).append(", whose queries miss them");
     out->push_back({Verdict::kDegraded, "handoff-stalled", std::move(text),
-                    "check the target's log and disk, and the network between the two; the sender "
-                    "drops the points when its queue reaches max-size or max-age"});
+                    "check the receiving node's log and disk, and the network between the two; "
+                    "points are lost when the queue reaches the sender's max-size or max-age"});
   }
   count = 0;
   for (const auto& [node, reason] : facts.handoff.unknown) {
     if (address_if_up(node).empty() || ++count > kNodeReasonsMax) continue;
-    out->push_back({Verdict::kDegraded, "handoff-unknown", reason,
-                    "let the servers read that page; until then, points in the node's handoff "
-                    "queues go unnoticed, and moves delete no copies"});
+    out->push_back(
+        {Verdict::kDegraded, "handoff-unknown", reason,
+         "open that port to the meta servers, or set [shards] debug-user and debug-password; "
+         "until then, stalled handoff goes unnoticed, and moves keep the source's files"});
   }
 }
 

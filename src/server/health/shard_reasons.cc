@@ -61,7 +61,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   }
   add(tally.ownerless, "shards-ownerless", "no owner",
       "start the data node that holds the files, and the leader makes it the owner; if no node "
-      "has them, restore the points from a backup, or drop the retention policy");
+      "has them, restore the points from a backup");
   for (HealthReason& reason : reasons) reason.hides_points = true;
   const bool is_explained = down.empty() && tally.under_replicated == tally.incomplete;
   add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",
