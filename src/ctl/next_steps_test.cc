@@ -94,6 +94,8 @@ TEST_F(CtlNextStep, SaysWhichPortANodeIsAddedBy) {
             "add-meta: operation exited with error: " + target.address() +
                 " is not a meta node: it is the TCP port of a data node; use the HTTP port of a "
                 "meta node (default 8091)\n");
+  EXPECT_TRUE(NextOf(add("add-data", target.address()))
+                  .starts_with("read the log of " + target.address() + ": "));
 }
 
 TEST_F(CtlNextStep, TheClusterTokenIsSuggestedWithoutATerminal) {

@@ -65,7 +65,7 @@ class Rendered(unittest.TestCase):
 
     def test_bad_values_are_refused(self):
         for setting in ("meta.replicas=2", "data.replicas=0", "meta.replica=3", "backup.keep=0", "data.storage=big",
-                        "zones.nodeLabel=a|b", "adminUser=-x"):
+                        "zones.nodeLabel=a|b", "adminUser=-x", "backup.schedule=daily", "existingSecret=My_Secret"):
             with self.assertRaisesRegex(pc.ClusterError, "schema", msg=setting):
                 render(setting)
         with self.assertRaisesRegex(pc.ClusterError, "host names"):
