@@ -17,8 +17,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 
-/// As the route computes it, on a healthy leader.
-ClusterStatus StatusOf(World& world) {
+/// As the route gathers them, on a healthy leader.
+ClusterFacts FactsOf(World& world) {
   ClusterFacts facts;
   facts.queued = world.verifier().QueuedShards(*world.TakeCensus());
   facts.handoff = world.verifier().handoff_faults();
@@ -29,8 +29,10 @@ ClusterStatus StatusOf(World& world) {
   facts.health.readability = Member::Readability::kFresh;
   facts.health.leader_http = "meta";
   facts.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
-  return AssessCluster(facts);
+  return facts;
 }
+
+ClusterStatus StatusOf(World& world) { return AssessCluster(FactsOf(world)); }
 
 bool IsAllVerified(World& world) {
   const ClusterStatus status = StatusOf(world);
@@ -205,8 +207,8 @@ TEST(Verification, SizesAloneReportALargeGapBeforeAnyComparison) {
   EXPECT_FALSE(is_hollow(1000, 4000)) << "compaction can explain that";
 }
 
-TEST(Verification, AComparisonOnRequestOverturnsAVerdictThatListingsSupport) {
-  InWorld([](World& world) {
+void ExpectAComparisonToOverturnAVerdict(unsigned commands_to_lose) {
+  InWorld([&](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.Verify(false);
     world.RunFor(seconds(40));
@@ -215,11 +217,39 @@ TEST(Verification, AComparisonOnRequestOverturnsAVerdictThatListingsSupport) {
     points.insert(999);  // The size and the version stay.
     world.RunFor(minutes(20));
     ASSERT_TRUE(IsAllVerified(world));
+    world.on_step = [&](const model::AdvanceTask& step) {
+      if (step.result == model::TaskResult::kDiffers) world.commands_to_lose = commands_to_lose;
+    };
     world.Commit(
         model::StartJob{.kind = model::JobKind::kCompare, .tasks = {{shard, TaskKind::kCompare}}});
-    world.RunFor(seconds(45));
+    world.RunFor(seconds(45 + 10 * commands_to_lose));
+    EXPECT_EQ(world.commands_to_lose, 0U);
     EXPECT_EQ(StatusOf(world).verdict, Severity::kWarning);
     EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
+TEST(Verification, AComparisonOnRequestOverturnsAVerdictThatListingsSupport) {
+  ExpectAComparisonToOverturnAVerdict(0);
+}
+
+TEST(Verification, AnOverturnedVerdictIsForgottenAfterFailedCommits) {
+  ExpectAComparisonToOverturnAVerdict(3);
+}
+
+TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    world.Commit(model::RemoveShardOwner{shard, kB});
+    HealthFacts facts = FactsOf(world).health;
+    ASSERT_FALSE(Assess(facts).reasons.empty());
+    facts.readability = Member::Readability::kStale;
+    EXPECT_EQ(Assess(facts).reasons.size(), 1U);
+    EXPECT_EQ(Assess(facts).reasons.at(0).code, "catching-up");
+    facts.readability = Member::Readability::kFresh;
+    facts.raft->leadership = {};
+    EXPECT_EQ(Assess(facts).reasons.size(), 1U);
+    EXPECT_EQ(Assess(facts).reasons.at(0).code, "no-leader");
   });
 }
 

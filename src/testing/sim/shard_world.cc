@@ -81,6 +81,10 @@ class ShardWorld::Leader final : public server::JobStore {
   Result<store::Executed> Execute(const model::Command& command) override {
     world_.Pause(10);
     if (last_seen_) return Fail(ErrorCode::kNotLeader, "deposed");
+    if (world_.commands_to_lose > 0) {
+      --world_.commands_to_lose;
+      return Fail(ErrorCode::kUnknownOutcome, "outcome unknown");
+    }
     const model::Outcome outcome = world_.Commit(command);
     if (world_.random_.Chance(world_.lost_outcome_chance)) {
       return Fail(ErrorCode::kUnknownOutcome, "outcome unknown");

@@ -88,6 +88,7 @@ class ShardWorld final : public server::copies::ShardCopies {
 
   std::function<void(const model::AdvanceTask&)> on_step;  ///< After each committed step.
   double lost_outcome_chance = 0;  ///< A command is committed, but its proposer is not told.
+  unsigned commands_to_lose = 0;   ///< The leader's next commands fail without being committed.
   std::set<ShardId> unmergeable;
   unsigned most_copies_into_one_node = 0;
   std::uint64_t commits = 0;

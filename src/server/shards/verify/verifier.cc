@@ -213,20 +213,26 @@ void Verifier::ForgetVerdicts(const CensusReport& report) {
   const std::set<ShardId> contradicted = Contradicted(*cluster, report);
   for (const ShardId shard : contradicted) schedule_.Suspect(shard);
   model::RecordVerdicts command;
+  const auto commit = [&] {
+    // The next round must find the same contradictions.
+    if (!Commit(std::exchange(command, {}))) examined_.clear();
+  };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict&) {
     const model::ShardView shard = model::FindShard(*cluster, id);
     const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
     if (!is_needed || contradicted.contains(id)) command.forgotten.push_back(id);
-    if (command.forgotten.size() == kVerdictsPerEntry) Commit(std::exchange(command, {}));
+    if (command.forgotten.size() == kVerdictsPerEntry) commit();
   });
-  if (!command.forgotten.empty()) Commit(command);
+  if (!command.forgotten.empty()) commit();
 }
 
-void Verifier::Commit(const model::Command& command) {
+bool Verifier::Commit(const model::Command& command) {
   const auto done = env_.store.Execute(command);
-  if (done || done.error().code == ErrorCode::kNotLeader || stop_.stop_requested()) return;
-  log::Warn("Verification could not record its result; will retry",
-            {{"error", done.error().message}});
+  if (!done && done.error().code != ErrorCode::kNotLeader && !stop_.stop_requested()) {
+    log::Warn("Verification could not record its result; will retry",
+              {{"error", done.error().message}});
+  }
+  return done.has_value();
 }
 
 void Verifier::Dispatch(std::vector<ReplicaCheck> due) {

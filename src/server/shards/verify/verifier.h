@@ -96,7 +96,7 @@ class Verifier {
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
   void Repair(std::vector<model::ShardTask> tasks);
   void Dispatch(std::vector<ReplicaCheck> due);
-  void Commit(const model::Command& command);
+  bool Commit(const model::Command& command);
 
   void Work(Lane& lane);
   [[nodiscard]] Finished Compare(ReplicaCheck check, copies::ShardCopies& copies,
