@@ -95,15 +95,16 @@ void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
     text.append(" to ").append(target).append(", whose queries miss them");
     out->push_back({Verdict::kDegraded, "handoff-stalled", std::move(text),
                     "check the receiving node's log and disk, and the network between the two; "
-                    "points are lost when the queue reaches the sender's max-size or max-age"});
+                    "the sender drops queued points after its max-age, and queues no more once it "
+                    "reaches its max-size"});
   }
   count = 0;
   for (const auto& [node, reason] : facts.handoff.unknown) {
     if (address_if_up(node).empty() || ++count > kNodeReasonsMax) continue;
-    out->push_back(
-        {Verdict::kDegraded, "handoff-unknown", reason,
-         "open that port to the meta servers, or set [shards] debug-user and debug-password; "
-         "until then, stalled handoff goes unnoticed, and moves keep the source's files"});
+    out->push_back({Verdict::kDegraded, "handoff-unknown", reason,
+                    "open the node's HTTP port to the meta servers, or set [shards] debug-user and "
+                    "debug-password; until then, stalled handoff goes unnoticed, and moves keep "
+                    "the source's files"});
   }
 }
 
