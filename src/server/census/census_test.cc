@@ -132,16 +132,15 @@ TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
 }
 
 TEST(StrayCommands, MergeOnlyWhatTheMetadataKnows) {
-  using Commands = std::vector<std::string>;
   const UnownedCopy known{ShardId(1), 5, std::nullopt};
   const UnownedCopy swept{ShardId(2), 5, model::CopyOrigin::kFormerOwner};
   const UnownedCopy unknown{ShardId(70), 5, std::nullopt, false};
-  EXPECT_EQ(StrayCommands("b:1", {swept}), Commands{});
-  EXPECT_EQ(StrayCommands("b:1", {known, swept}), Commands{"influxd-ctl strays merge b:1"});
-  EXPECT_EQ(StrayCommands("b:1", {known, unknown}),
-            (Commands{"influxd-ctl strays merge b:1 1", "influxd-ctl strays delete b:1 70"}));
+  EXPECT_EQ(StrayMergeCommand("b:1", {swept}) + StrayDeleteCommand("b:1", {known, swept}), "");
+  EXPECT_EQ(StrayMergeCommand("b:1", {known, swept}), "influxd-ctl strays merge b:1");
+  EXPECT_EQ(StrayMergeCommand("b:1", {known, unknown}), "influxd-ctl strays merge b:1 1");
+  EXPECT_EQ(StrayDeleteCommand("b:1", {known, unknown}), "influxd-ctl strays delete b:1 70");
   EXPECT_EQ(AdviseOnStrays("b:1", {unknown}).find("merge"), std::string::npos);
-  EXPECT_EQ(StrayCommands("$(b)':1", {known}), Commands{"influxd-ctl strays merge '$(b)'\\'':1'"});
+  EXPECT_EQ(StrayMergeCommand("$(b)':1", {known}), "influxd-ctl strays merge '$(b)'\\'':1'");
 }
 
 TEST_F(ClassifyTest, TheTallyCountsEveryFaultAndListsABoundedNumber) {

@@ -44,19 +44,6 @@ std::vector<ShardId> StraysWhere(const std::vector<UnownedCopy>& copies, bool ca
   return shards;
 }
 
-/// These two are empty if they have nothing to do.
-std::string MergeCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
-  std::vector<ShardId> shards = StraysWhere(copies, true);
-  if (shards.empty()) return "";
-  if (StraysWhere(copies, false).empty()) shards.clear();
-  return StraysCommand("merge", address, shards);
-}
-
-std::string DeleteCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
-  const std::vector<ShardId> shards = StraysWhere(copies, false);
-  return shards.empty() ? "" : StraysCommand("delete", address, shards);
-}
-
 }  // namespace
 
 bool HasRegisteredOwner(const model::Cluster& cluster, const model::ShardOwners& owners) {
@@ -96,22 +83,25 @@ std::string DescribeStrays(const std::string& address, const std::vector<Unowned
          NameShards(strays) + ", which no query reads";
 }
 
-std::vector<std::string> StrayCommands(const std::string& address,
-                                       const std::vector<UnownedCopy>& copies) {
-  std::vector<std::string> commands;
-  for (std::string command : {MergeCommand(address, copies), DeleteCommand(address, copies)}) {
-    if (!command.empty()) commands.push_back(std::move(command));
-  }
-  return commands;
+std::string StrayMergeCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
+  std::vector<ShardId> shards = StraysWhere(copies, true);
+  if (shards.empty()) return "";
+  if (StraysWhere(copies, false).empty()) shards.clear();
+  return StraysCommand("merge", address, shards);
+}
+
+std::string StrayDeleteCommand(const std::string& address, const std::vector<UnownedCopy>& copies) {
+  const std::vector<ShardId> shards = StraysWhere(copies, false);
+  return shards.empty() ? "" : StraysCommand("delete", address, shards);
 }
 
 std::string AdviseOnStrays(const std::string& address, const std::vector<UnownedCopy>& copies) {
   std::string advice = "influxd-ctl strays lists them";
-  if (const std::string merge = MergeCommand(address, copies); !merge.empty()) {
+  if (const std::string merge = StrayMergeCommand(address, copies); !merge.empty()) {
     advice += "; run " + merge + " to add their points to the owners, deleted points included, " +
               "or " + StraysCommand("delete", address, {}) + " to discard them";
   }
-  if (const std::string erase = DeleteCommand(address, copies); !erase.empty()) {
+  if (const std::string erase = StrayDeleteCommand(address, copies); !erase.empty()) {
     advice += "; run " + erase + " to discard those that match no shard in the metadata";
   }
   return advice;

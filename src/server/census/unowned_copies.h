@@ -44,9 +44,11 @@ struct UnownedCopy {
 [[nodiscard]] std::string DescribeStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);
 /// Complete commands for a node's strays: one merges those that can be merged, and one deletes the
-/// others. A command names at most 200 shards.
-[[nodiscard]] std::vector<std::string> StrayCommands(const std::string& address,
-                                                     const std::vector<UnownedCopy>& copies);
+/// others. Each names at most 200 shards, and is empty if it has nothing to do.
+[[nodiscard]] std::string StrayMergeCommand(const std::string& address,
+                                            const std::vector<UnownedCopy>& copies);
+[[nodiscard]] std::string StrayDeleteCommand(const std::string& address,
+                                             const std::vector<UnownedCopy>& copies);
 /// The same as prose, with the consequences.
 [[nodiscard]] std::string AdviseOnStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);

@@ -10,6 +10,7 @@
 #include "model/events/event_history.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
+#include "server/health/losses.h"
 
 namespace almanac::server {
 namespace {
@@ -52,18 +53,19 @@ std::size_t SpareDataNodes(const CensusReport& census) {
 
 void AddDataNodes(const CensusReport& census, std::vector<HealthReason>* out) {
   std::map<std::string, std::size_t> counts;
-  const auto add = [&](HealthReason reason) {
-    if (++counts[reason.code] <= kNodeReasonsMax) out->push_back(std::move(reason));
-  };
   for (const DataNodeReport& node : census.nodes) {
+    const auto add = [&](HealthReason reason) {
+      reason.nodes = {node.node.id};
+      if (++counts[reason.code] <= kNodeReasonsMax) out->push_back(std::move(reason));
+    };
     const std::string name = "data node " + node.node.tcp_address;
     const std::string word = ShellWord(node.node.tcp_address);
     if (node.state == DataNodeState::kDown && !node.is_refused) {
-      add({Verdict::kDegraded,
-           "data-node-down",
-           name + " is down: " + node.problem,
-           "start it; only if it is lost permanently, restore its replicas and remove it",
-           {"influxd-ctl heal " + word, "influxd-ctl remove-data -force " + word}});
+      add({.code = "data-node-down",
+           .text = name + " is down: " + node.problem,
+           .advice = "start it; only if it is lost permanently, restore its replicas and remove it",
+           .commands = {"influxd-ctl heal " + word},
+           .dangerous = {DataNodeRemoval(census, node)}});
     } else if (node.state != DataNodeState::kDown && !node.problem.empty()) {
       add({Verdict::kDegraded, "data-node-unlisted", name + " responds, but " + node.problem,
            "check its log"});
@@ -97,6 +99,7 @@ void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
                     "check the receiving node's log and disk, and the network between the two; "
                     "the sender drops queued points after its max-age, and queues no more once it "
                     "reaches its max-size"});
+    out->back().nodes = {route.second};
   }
   count = 0;
   for (const auto& [node, reason] : facts.handoff.unknown) {
@@ -105,6 +108,7 @@ void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
                     "open the node's HTTP port to the meta servers, or set [shards] debug-user and "
                     "debug-password; until then, stalled handoff goes unnoticed, and moves keep "
                     "the source's files"});
+    out->back().nodes = {node};
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "http/error_body.h"
+#include "server/health/losses.h"
 #include "server/health/shard_reasons.h"
 
 namespace almanac::server {
@@ -27,11 +28,15 @@ std::string NameOf(const HealthFacts& facts, RaftId id) {
   return "member " + Count(id.value());
 }
 
-std::vector<std::string> RemovalCommands(const HealthFacts& facts, RaftId id) {
+HealthReason PeerDown(const HealthFacts& facts, RaftId id) {
+  HealthReason reason{
+      Verdict::kDegraded, "peer-down", NameOf(facts, id) + " is not responding",
+      "start it, or check its Raft port; only if it is lost permanently, remove it"};
   const auto member = std::ranges::find(facts.members, id, &MemberFact::id);
-  if (member == facts.members.end() || member->raft_address.empty()) return {};
-  return {"influxd-ctl remove-meta -force -tcpAddr " + ShellWord(member->raft_address) + " " +
-          ShellWord(member->http_address)};
+  if (member != facts.members.end() && !member->raft_address.empty()) {
+    reason.dangerous = {ServerRemoval(member->http_address, member->raft_address)};
+  }
+  return reason;
 }
 
 std::string Join(const std::vector<std::string>& items) {
@@ -113,11 +118,12 @@ HealthReason DirectoryGone(const HealthFacts& facts) {
       "the meta directory was deleted or replaced: this server's writes will be lost when it stops",
       "it is the only server, so keep it running and back up the metadata now"};
   if (facts.members.empty()) return reason;
-  const std::string tool = "influxd-ctl -bind " + ShellWord(facts.members.front().http_address);
+  const std::string& other = facts.members.front().http_address;
   reason.advice = "stop this server and remove it; then start it, and add it again";
-  reason.commands = {tool + " remove-meta -force -tcpAddr " + ShellWord(facts.self_raft) + " " +
-                         ShellWord(facts.self_http),
-                     tool + " add-meta " + ShellWord(facts.self_http)};
+  reason.dangerous = {ServerRemoval(facts.self_http, facts.self_raft, other),
+                      {"influxd-ctl -bind " + ShellWord(other) + " add-meta " +
+                           ShellWord(facts.self_http),
+                       "follows the removal, and adds the server as a new member"}};
   return reason;
 }
 
@@ -139,9 +145,7 @@ void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
                       "check its free disk space and its Raft port; other re-admissions wait until "
                       "it finishes or is stopped"});
     } else if (!peer.is_active) {
-      out->push_back({Verdict::kDegraded, "peer-down", name + " is not responding",
-                      "start it, or check its Raft port; only if it is lost permanently, remove it",
-                      RemovalCommands(facts, peer.id)});
+      out->push_back(PeerDown(facts, peer.id));
     } else if (peer.is_learner) {
       out->push_back({Verdict::kDegraded,
                       "learner",
@@ -197,7 +201,7 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
 
 std::string ReasonJson(const HealthReason& reason) {
   std::string commands;
-  for (const std::string& command : reason.commands) {
+  for (const std::string& command : reason.AllCommands()) {
     commands += (commands.empty() ? "" : ",") + http::JsonQuote(command);
   }
   return "{\"verdict\":" + http::JsonQuote(Name(reason.verdict)) +
@@ -217,6 +221,12 @@ std::string_view Name(Verdict verdict) {
       return "fail";
   }
   return "";
+}
+
+std::vector<std::string> HealthReason::AllCommands() const {
+  std::vector<std::string> all = commands;
+  for (const DangerousCommand& each : dangerous) all.push_back(each.command);
+  return all;
 }
 
 std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {

@@ -75,6 +75,12 @@ struct HealthFacts {
   std::vector<IdleRestore> idle_restores;
 };
 
+/// A command that gives up points or a member.
+struct DangerousCommand {
+  std::string command;
+  std::string loss;  ///< What it gives up, as a predicate: "deletes the only copy of shard 7".
+};
+
 struct HealthReason {
   Verdict verdict = Verdict::kDegraded;
   std::string code;                     ///< For programs: "no-leader".
@@ -82,6 +88,12 @@ struct HealthReason {
   std::string advice;                   ///< What to do.
   std::vector<std::string> commands{};  ///< Those that the advice refers to, ready for a shell.
   bool hides_points = false;            ///< Some points cannot be read.
+  /// The data nodes whose fault this reason reports or results from. Reasons are grouped by them.
+  std::vector<NodeId> nodes{};
+  std::vector<DangerousCommand> dangerous{};  ///< None of these is in `commands`.
+
+  /// `commands`, and then the dangerous ones.
+  [[nodiscard]] std::vector<std::string> AllCommands() const;
 };
 
 struct Health {

@@ -6,6 +6,8 @@
 #include <iterator>
 #include <string>
 
+#include "server/health/losses.h"
+
 namespace almanac::server {
 namespace {
 
@@ -80,12 +82,11 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
-    std::vector<std::string> commands = StrayCommands(node.node.tcp_address, node.unowned);
-    commands.insert(commands.begin(), "influxd-ctl strays");
     reasons.push_back({Verdict::kDegraded, "stray-copies", std::move(strays),
                        "merge the copies that may hold points which the owners lack, deleted "
                        "points included; delete the others",
-                       std::move(commands)});
+                       {"influxd-ctl strays"}});
+    AddStrayCommands(node, &reasons.back());
   }
   return reasons;
 }

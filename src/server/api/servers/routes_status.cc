@@ -43,7 +43,7 @@ boost::json::array StatusReasonsJson(const ClusterStatus& status) {
                                       {"code", reason.code},
                                       {"text", reason.text},
                                       {"do", reason.advice},
-                                      {"commands", boost::json::value_from(reason.commands)}});
+                                      {"commands", boost::json::value_from(reason.AllCommands())}});
   }
   return out;
 }

@@ -1,0 +1,53 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/losses.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text/quantities.h"
+
+namespace almanac::server {
+
+DangerousCommand ServerRemoval(const std::string& http_address, const std::string& raft_address,
+                               const std::string& through) {
+  return {"influxd-ctl" + (through.empty() ? "" : " -bind " + ShellWord(through)) +
+              " remove-meta -force -tcpAddr " + ShellWord(raft_address) + " " +
+              ShellWord(http_address),
+          "gives up the server " + http_address +
+              " and its copy of the metadata; it can return only as a new member"};
+}
+
+DangerousCommand DataNodeRemoval(const CensusReport& census, const DataNodeReport& node) {
+  const ShardTally& tally = *census.shards;
+  const auto stranded = static_cast<std::size_t>(
+      std::ranges::count_if(tally.faults, [&](const ShardFault& fault) {
+        return fault.standing.health == ShardHealth::kUnavailable &&
+               std::ranges::count(fault.standing.down, node.node.id) > 0;
+      }));
+  // The list of faults is bounded, and holds the ownerless and unavailable shards first.
+  const bool is_exact = tally.ownerless + tally.unavailable <= tally.faults.size();
+  std::string loss = "gives up " + node.node.tcp_address;
+  if (stranded > 0 || !is_exact) {
+    loss += std::string(" and the points of ") + (is_exact ? "" : "at least ") +
+            FormatCount(stranded, "shard") + (stranded == 1 ? " that has" : " that have") +
+            " no other readable replica";
+  } else {
+    loss += " and any points that it has not delivered yet; each of its shards has another replica";
+  }
+  return {"influxd-ctl remove-data -force " + ShellWord(node.node.tcp_address), std::move(loss)};
+}
+
+void AddStrayCommands(const DataNodeReport& node, HealthReason* reason) {
+  const std::string& address = node.node.tcp_address;
+  if (std::string merge = StrayMergeCommand(address, node.unowned); !merge.empty()) {
+    reason->commands.push_back(std::move(merge));
+  }
+  if (std::string erase = StrayDeleteCommand(address, node.unowned); !erase.empty()) {
+    reason->dangerous.push_back(
+        {std::move(erase),
+         "deletes these copies from " + address + ", with any points that only they hold"});
+  }
+}
+
+}  // namespace almanac::server

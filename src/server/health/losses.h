@@ -1,0 +1,28 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands that give up points or a member, each with what would be lost.
+//
+// Layer: server/health. Pure.
+#pragma once
+
+#include <string>
+
+#include "server/census/census_report.h"
+#include "server/health/health.h"
+
+namespace almanac::server {
+
+/// `remove-meta -force`, sent to the server `through` if one is named.
+[[nodiscard]] DangerousCommand ServerRemoval(const std::string& http_address,
+                                             const std::string& raft_address,
+                                             const std::string& through = "");
+
+/// `remove-data -force` of a node that is down.
+[[nodiscard]] DangerousCommand DataNodeRemoval(const CensusReport& census,
+                                               const DataNodeReport& node);
+
+/// Adds the merge of the node's stray copies and, as dangerous, the deletion of the other strays.
+void AddStrayCommands(const DataNodeReport& node, HealthReason* reason);
+
+}  // namespace almanac::server
