@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(datanode
-  SOURCES client.cc data_node_status.cc diagnosis.cc dialer.cc field_request.cc handoff.cc held_shards.cc node_json.cc
+  SOURCES client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc field_request.cc handoff.cc held_shards.cc node_json.cc
           point_encoder.cc shard_stream.cc throttle.cc upload.cc
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json)
