@@ -403,7 +403,7 @@ using Command =
                  StartJob, SetJobState, ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels,
                  RestoreNodeLabels, SetNodeDraining, SetZoneLabel, SetBarrier, ChangeAccess,
                  RestoreAccess, ForgetCopies, RefillReplica, BeginRestore, HoldRestore,
-                 FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode, NoteLeader>;
+                 FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode, NoteLeader, NoteShards, GiveUpShards>;
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;

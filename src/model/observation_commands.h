@@ -19,7 +19,7 @@ namespace almanac::model {
 /// The numbers are stored.
 enum class NodeCondition : std::uint32_t {
   kDown = 1,  ///< Does not respond to the leader.
-  kFull = 2,  ///< Had no space for a copy. Jobs send it no more.
+  kFull = 2,  ///< Had no space for a copy. Jobs send it no more, and new groups avoid it.
 };
 
 /// An owner whose copy lacks values that another owner has.
@@ -71,6 +71,44 @@ struct NoteLeader {
   static constexpr std::string_view kName = "NoteLeader";
   static constexpr FeatureLevel kLevel = FeatureLevel::kShardFiles;
   RaftId leader{};
+};
+
+/// The numbers are stored.
+enum class ShardPresence : std::uint32_t {
+  kWritten = 1,  ///< An owner has listed a copy.
+  kLost = 2,     ///< Then no owner listed one. A new write does not end this.
+  kGivenUp = 3,  ///< The operator has accepted the loss.
+};
+
+/// What a data node's listing cannot tell: it omits a lost shard like one that was never written.
+struct ShardNote {
+  ShardId shard{};
+  ShardPresence presence = ShardPresence::kWritten;
+  std::uint64_t bytes = 0;  ///< Of the largest copy before any loss, within a factor of two.
+  /// Its files were last modified then; once lost, before then. Unix nanoseconds on a data node.
+  std::int64_t modified_at = 0;
+  /// Handoff for it was dropped, and no later comparison has found its replicas equal.
+  bool has_dropped_handoff = false;
+  std::uint64_t new_bytes = 0;  ///< Like `bytes`, of what has been written since the loss.
+  friend bool operator==(const ShardNote&, const ShardNote&) = default;
+};
+
+/// Replaces the notes on these shards, and drops those of `forgotten`. A shard that was given up
+/// does not become lost again.
+struct NoteShards {
+  static constexpr int kType = 1083;
+  static constexpr std::string_view kName = "NoteShards";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kShardNotes;
+  std::vector<ShardNote> notes{};
+  std::vector<ShardId> forgotten{};
+};
+
+/// Accepts the loss of these shards. Rejected unless each is lost, or given up already.
+struct GiveUpShards {
+  static constexpr int kType = 1084;
+  static constexpr std::string_view kName = "GiveUpShards";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kShardNotes;
+  std::vector<ShardId> shards{};
 };
 
 }  // namespace almanac::model

@@ -21,6 +21,17 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
   return SequenceDigest(builder.Finish());
 }
 
+SequenceDigest ShardNoteTraits::Of(const ShardNote& note) {
+  return SequenceDigest(DigestBuilder()
+                            .Add(note.shard.value())
+                            .Add(std::uint64_t{static_cast<std::uint32_t>(note.presence)})
+                            .Add(note.bytes)
+                            .Add(static_cast<std::uint64_t>(note.modified_at))
+                            .Add(std::uint64_t{note.has_dropped_handoff})
+                            .Add(note.new_bytes)
+                            .Finish());
+}
+
 const NotedCondition* Observations::Find(NodeId node, NodeCondition condition) const {
   const auto found = std::ranges::find_if(conditions, [&](const NotedCondition& noted) {
     return noted.node == node && noted.condition == condition;
@@ -36,6 +47,8 @@ Digest StateDigest(const Observations& observations) {
         .Add(std::uint64_t{static_cast<std::uint32_t>(noted.condition)})
         .Add(static_cast<std::uint64_t>(noted.since));
   }
+  // Only where there are any, so that snapshots of earlier levels keep their digest.
+  if (!observations.notes.empty()) builder.Add("notes").Add(observations.notes.summary().Finish());
   return builder.Finish();
 }
 
@@ -54,6 +67,18 @@ std::string_view Name(NodeCondition condition) {
       return "down";
     case NodeCondition::kFull:
       return "full";
+  }
+  return "unknown";
+}
+
+std::string_view Name(ShardPresence presence) {
+  switch (presence) {
+    case ShardPresence::kWritten:
+      return "written";
+    case ShardPresence::kLost:
+      return "lost";
+    case ShardPresence::kGivenUp:
+      return "given-up";
   }
   return "unknown";
 }

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What leaders have observed: the conditions of data nodes, and the verdicts on replicas. It is
-// replicated so that a new leader neither repeats the work nor reports an event twice.
+// What leaders have observed: the conditions of data nodes, the verdicts on replicas, and notes on
+// shards. It is replicated so that a new leader neither repeats the work nor forgets a loss.
 //
 // Layer: model. Immutable values; changing a verdict costs O(log verdicts).
 #pragma once
@@ -25,6 +25,8 @@ struct PrivateState;
 
 /// Further shards get no verdict, so they count as not verified.
 inline constexpr std::size_t kVerdictsMax = 1'000'000;
+/// Further shards get no note, so only a server that saw them reports their loss.
+inline constexpr std::size_t kShardNotesMax = 1'000'000;
 
 struct NotedCondition {
   NodeId node{};
@@ -39,10 +41,17 @@ struct ShardVerdictTraits {
   static void Extend(Summary& run, const Summary& next) { run += next; }
 };
 
+struct ShardNoteTraits {
+  using Summary = SequenceDigest;
+  static Summary Of(const ShardNote& note);
+  static void Extend(Summary& run, const Summary& next) { run += next; }
+};
+
 struct Observations {
   RaftId leader{1};                          ///< A cluster's founder leads first.
   std::vector<NotedCondition> conditions{};  ///< Sorted.
   PersistentMap<ShardId, ShardVerdict, ShardVerdictTraits> verdicts{};
+  PersistentMap<ShardId, ShardNote, ShardNoteTraits> notes{};
 
   /// Null if the node is not in that condition.
   [[nodiscard]] const NotedCondition* Find(NodeId node, NodeCondition condition) const;
@@ -58,5 +67,7 @@ struct Observations {
 
 /// "down" or "full".
 [[nodiscard]] std::string_view Name(NodeCondition condition);
+/// "written", "lost" or "given-up".
+[[nodiscard]] std::string_view Name(ShardPresence presence);
 
 }  // namespace almanac::model

@@ -18,6 +18,7 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
+#include "model/observations.h"
 #include "model/restores.h"
 #include "testing/kits/samples.h"
 #include "wire/data_codec.h"
@@ -118,6 +119,18 @@ TEST(SnapshotCodec, KeepsOpenRestoresAndTheLastBackup) {
   for (const std::uint64_t id : {5U, 6U, 7U}) {
     EXPECT_EQ(model::IsReservedByRestore(cluster, ShardId(id)), id == 6);
   }
+}
+
+TEST(SnapshotCodec, KeepsNotesOnShards) {
+  const model::ShardNote note{ShardId(4), model::ShardPresence::kLost, 5, -6, true, 7};
+  model::Observations observations;
+  observations.notes.Set(note.shard, note);
+  model::PrivateState state;
+  state.feature_level = model::FeatureLevel::kShardNotes;
+  state.observations = std::make_shared<const model::Observations>(observations);
+  const model::Cluster cluster({}, state);
+  ExpectIdentity(cluster);
+  EXPECT_EQ(*model::ObservationsOf(**DecodeSnapshot(Encode(cluster))).notes.Find(note.shard), note);
 }
 
 TEST(SnapshotCodec, TheEpochIsATimeLikeAnyOther) {

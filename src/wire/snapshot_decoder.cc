@@ -79,6 +79,8 @@ class StateBuilder {
         return Decode(field.bytes, &observations_.emplace());
       case RecordKind::kShardVerdict:
         return TakeShardVerdict(field.bytes);
+      case RecordKind::kShardNote:
+        return TakeShardNote(field.bytes);
       case RecordKind::kLease:
         return TakeLease(field.bytes);
       case RecordKind::kRemovalJob:
@@ -255,6 +257,14 @@ class StateBuilder {
     model::RestorePlan plan;
     if (Status status = Decode(bytes, &plan); !status) return status;
     restores_->open.back().plan = model::Ref(std::move(plan));
+    return {};
+  }
+
+  [[nodiscard]] Status TakeShardNote(std::string_view bytes) {
+    if (!observations_) return Damaged("note on a shard before the observations");
+    model::ShardNote note;
+    if (Status status = Decode(bytes, &note); !status) return status;
+    observations_->notes.Set(note.shard, note);
     return {};
   }
 

@@ -111,6 +111,9 @@ void WriteObservations(const model::Observations& observations, RecordWriter& wr
   observations.verdicts.ForEach([&](ShardId, const model::ShardVerdict& verdict) {
     writer.Write(RecordKind::kShardVerdict, [&](auto& out) { EncodeMessage(verdict, out); });
   });
+  observations.notes.ForEach([&](ShardId, const model::ShardNote& note) {
+    writer.Write(RecordKind::kShardNote, [&](auto& out) { EncodeMessage(note, out); });
+  });
 }
 
 PrivateStateMessage MessageOf(const model::PrivateState& state) {

@@ -104,6 +104,7 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry)
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
+  DropShardNotes(draft);
   if (Outcome kept = KeepRestores(draft); !kept.ok()) return kept;
   KeepMetaNodeOrder(draft);
   return KeepAccess(draft, users_before);

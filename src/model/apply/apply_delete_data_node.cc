@@ -70,6 +70,7 @@ bool StrikeOwner(ShardOwners& all, NodeId node) {
 struct Removal {
   std::optional<ShardGroup> changed;   ///< Absent: the group had nothing to do with it.
   std::optional<ShardId> left_orphan;  ///< The shard for which there was no new owner.
+  std::vector<ShardId> emptied{};      ///< Shards that start again on a new owner.
 };
 
 Removal RemoveFromGroup(const ShardGroup& before, NodeId node, UnixNanos now) {
@@ -105,7 +106,7 @@ Removal RemoveFromGroup(const ShardGroup& before, NodeId node, UnixNanos now) {
     is_changed = true;
   }
   if (!is_changed) return {};
-  return Removal{std::move(group), std::nullopt};
+  return Removal{std::move(group), std::nullopt, std::move(orphans)};
 }
 
 }  // namespace
@@ -120,16 +121,19 @@ Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext&
   DropConditions(draft, command.id);
 
   std::optional<ShardId> left_orphan;
+  std::vector<ShardId> emptied;
   draft.TransformShardGroups(
       [&](const ShardGroupSummary&) { return left_orphan.has_value(); },
       [&](const Ref<ShardGroup>& group) {
         if (left_orphan) return Edit<Ref<ShardGroup>>::Keep();
         Removal removal = RemoveFromGroup(*group, command.id, DeletionTime(entry));
         left_orphan = removal.left_orphan;
+        emptied.insert(emptied.end(), removal.emptied.begin(), removal.emptied.end());
         if (!removal.changed) return Edit<Ref<ShardGroup>>::Keep();
         return Edit<Ref<ShardGroup>>::Replace(Ref<ShardGroup>(std::move(*removal.changed)));
       });
   if (left_orphan) return CannotReassignShard(*left_orphan);
+  GiveUpNoted(draft, emptied);
   return {};
 }
 

@@ -7,7 +7,9 @@
 // Layer: model.
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "model/apply/apply_to.h"
 #include "model/events/event.h"
@@ -82,6 +84,56 @@ Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext&) {
   observations.leader = command.leader;
   StoreObservations(draft, std::move(observations));
   return {};
+}
+
+Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext&) {
+  Observations observations = ObservationsOf(draft.internal);
+  for (const ShardId shard : command.forgotten) observations.notes.Erase(shard);
+  for (ShardNote note : command.notes) {
+    if (note.presence < ShardPresence::kWritten || note.presence > ShardPresence::kGivenUp) {
+      return Rejected("unknown presence");
+    }
+    const ShardNote* old = observations.notes.Find(note.shard);
+    if (old == nullptr && observations.notes.size() >= kShardNotesMax) continue;
+    if (old != nullptr && old->presence == ShardPresence::kGivenUp &&
+        note.presence == ShardPresence::kLost) {
+      note.presence = ShardPresence::kGivenUp;
+    }
+    observations.notes.Set(note.shard, note);
+  }
+  StoreObservations(draft, std::move(observations));
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext&) {
+  for (const ShardId shard : command.shards) {
+    const ShardNote* note = ObservationsOf(draft.internal).notes.Find(shard);
+    if (note == nullptr || note->presence == ShardPresence::kWritten) {
+      return Rejected("shard " + std::to_string(shard.value()) + " is not recorded as lost");
+    }
+  }
+  GiveUpNoted(draft, command.shards);
+  return {};
+}
+
+void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards) {
+  if (shards.empty() || ObservationsOf(draft.internal).notes.empty()) return;
+  Observations observations = ObservationsOf(draft.internal);
+  for (const ShardId shard : shards) {
+    const ShardNote* old = observations.notes.Find(shard);
+    if (old == nullptr) continue;
+    ShardNote note = *old;
+    note.presence = ShardPresence::kGivenUp;
+    observations.notes.Set(shard, note);
+  }
+  StoreObservations(draft, std::move(observations));
+}
+
+void DropShardNotes(Draft& draft) {
+  if (ObservationsOf(draft.internal).notes.empty()) return;
+  Observations observations = ObservationsOf(draft.internal);
+  observations.notes = {};
+  StoreObservations(draft, std::move(observations));
 }
 
 }  // namespace almanac::model

@@ -15,6 +15,7 @@
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
 #include "model/lookups.h"
+#include "model/observations.h"
 
 namespace almanac::model {
 namespace {
@@ -65,6 +66,16 @@ ShardGroup NewGroup(Draft& draft, const RetentionPolicy& policy, UnixNanos time,
   return group;
 }
 
+/// None below kShardNotes, so that earlier entries replay unchanged.
+std::vector<NodeId> AvoidedFullNodes(const PrivateState& state) {
+  std::vector<NodeId> full;
+  if (state.feature_level < FeatureLevel::kShardNotes) return full;
+  for (const NotedCondition& noted : ObservationsOf(state).conditions) {
+    if (noted.condition == NodeCondition::kFull) full.push_back(noted.node);
+  }
+  return full;
+}
+
 UnixNanos PruneCutOff(UnixNanos now) {
   return now < kMinTime + kDeletedGroupRetention ? kMinTime : now - kDeletedGroupRetention;
 }
@@ -86,6 +97,10 @@ Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContex
   std::vector<Node> heard;
   if (!entry.silent_data_nodes.empty()) {
     heard = NodesForNewShards(data_nodes, replicas, entry.silent_data_nodes);
+  }
+  // A full node is still a better owner than one that does not respond.
+  if (const std::vector<NodeId> full = AvoidedFullNodes(draft.internal); !full.empty()) {
+    heard = NodesForNewShards(heard.empty() ? data_nodes : heard, replicas, full);
   }
   const std::vector<Node>& nodes = heard.empty() ? data_nodes : heard;
   if (replicas * ShardCount(replicas, nodes.size()) > limits::kGroupOwnersMax) {

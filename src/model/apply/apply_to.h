@@ -66,6 +66,11 @@ struct NotedCondition;
 Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext& entry);
+/// For shards whose last owner the operator removes.
+void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards);
+void DropShardNotes(Draft& draft);
 void DropVerdict(Draft& draft, ShardId shard);
 void DropConditions(Draft& draft, NodeId node);
 void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&)>& is_dropped);

@@ -130,6 +130,8 @@ void Describe(EventScope& scope, const RecordBackup& command);
 // describe_observations.cc
 void Describe(EventScope& scope, const NoteNode& command);
 void Describe(EventScope& scope, const NoteLeader& command);
+void Describe(EventScope& scope, const NoteShards& command);
+void Describe(EventScope& scope, const GiveUpShards& command);
 
 template <typename T>
 concept DescribedCommand =

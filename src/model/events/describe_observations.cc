@@ -6,11 +6,30 @@
 // Layer: model.
 #include <algorithm>
 #include <string>
+#include <string_view>
 
 #include "model/events/describe.h"
+#include "model/lookups.h"
 #include "model/observations.h"
 
 namespace almanac::model {
+namespace {
+
+void DescribePresence(EventScope& scope, ShardId id) {
+  const ShardNote* was = ObservationsOf(scope.before).notes.Find(id);
+  const ShardNote* is = ObservationsOf(scope.after.internal).notes.Find(id);
+  const ShardPresence before = was == nullptr ? ShardPresence::kWritten : was->presence;
+  const ShardView shard = FindShard(scope.before, id);
+  if (!shard || is == nullptr || is->presence == before || before == ShardPresence::kGivenUp)
+    return;
+  const std::string_view action = is->presence == ShardPresence::kLost      ? "shard.lost"
+                                  : is->presence == ShardPresence::kGivenUp ? "shard.give-up"
+                                                                            : "shard.found";
+  scope.Add(action, shard.database->name, std::to_string(id.value()),
+            "policy " + shard.policy->name);
+}
+
+}  // namespace
 
 void Describe(EventScope& scope, const NoteNode& command) {
   if (ObservationsOf(scope.before).Has(command.node, command.condition) == command.holds) return;
@@ -34,6 +53,14 @@ void Describe(EventScope& scope, const NoteLeader& command) {
   // The founder is only assumed to have led.
   const bool knows_before = scope.before.private_state().observations != nullptr;
   scope.Add("leader.elect", "", named(command.leader), knows_before ? "was " + named(before) : "");
+}
+
+void Describe(EventScope& scope, const NoteShards& command) {
+  for (const ShardNote& note : command.notes) DescribePresence(scope, note.shard);
+}
+
+void Describe(EventScope& scope, const GiveUpShards& command) {
+  for (const ShardId shard : command.shards) DescribePresence(scope, shard);
 }
 
 }  // namespace almanac::model

@@ -194,6 +194,18 @@ void Read(Line& l, NoteNode& c) {
        l.MaybeText("cause").value_or("")};
 }
 void Read(Line& l, NoteLeader& c) { c = {RaftId(l.Number("leader"))}; }
+void Read(Line& l, NoteShards& c) {
+  const std::uint64_t bytes = l.NumberOr("bytes", 0);
+  for (const ShardPresence presence : {ShardPresence::kWritten, ShardPresence::kLost}) {
+    for (const std::string& id : l.Texts(presence == ShardPresence::kLost ? "lost" : "written")) {
+      c.notes.push_back({ShardId(ParseNumber(id)), presence, bytes});
+    }
+  }
+  for (const std::string& id : l.Texts("forget")) c.forgotten.emplace_back(ParseNumber(id));
+}
+void Read(Line& l, GiveUpShards& c) {
+  for (const std::string& id : l.Texts("shard")) c.shards.emplace_back(ParseNumber(id));
+}
 void Read(Line& l, RefillReplica& c) {
   c = {JobId(l.Number("job")), l.Number("task"), NodeId(l.Number("from")), NodeId(l.Number("to"))};
 }

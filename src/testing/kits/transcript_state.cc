@@ -228,6 +228,10 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
   for (const NotedCondition& noted : ObservationsOf(cluster).conditions) {
     lines.push_back(std::string(Name(noted.condition)) + Shown("node", noted.node.value()));
   }
+  ObservationsOf(cluster).notes.ForEach([&](ShardId shard, const ShardNote& note) {
+    lines.push_back(std::string(Name(note.presence)) + Shown("shard", shard.value()) +
+                    Shown("bytes", note.bytes));
+  });
   ObservationsOf(cluster).verdicts.ForEach([&](ShardId shard, const ShardVerdict& verdict) {
     std::string line = "verdict" + Shown("shard", shard.value()) + Shown("of", verdict.listings);
     for (const auto& copy : verdict.incomplete) line += Shown("incomplete", copy.node.value());

@@ -56,6 +56,32 @@ struct Layout<model::NoteLeader> {
 };
 
 template <>
+struct Value<model::ShardPresence> : Varint<model::ShardPresence> {};
+
+template <>
+struct Layout<model::ShardNote> {
+  using T = model::ShardNote;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "shard", &T::shard), Required(2, "presence", &T::presence),
+                 Required(3, "bytes", &T::bytes), Required(4, "modified_at", &T::modified_at),
+                 Required(5, "has_dropped_handoff", &T::has_dropped_handoff),
+                 Required(6, "new_bytes", &T::new_bytes)};
+};
+
+template <>
+struct Layout<model::NoteShards> {
+  using T = model::NoteShards;
+  static constexpr auto kRows =
+      std::tuple{Repeated(1, "notes", &T::notes), Repeated(2, "forgotten", &T::forgotten)};
+};
+
+template <>
+struct Layout<model::GiveUpShards> {
+  using T = model::GiveUpShards;
+  static constexpr auto kRows = std::tuple{Repeated(1, "shards", &T::shards)};
+};
+
+template <>
 struct Layout<model::NotedCondition> {
   using T = model::NotedCondition;
   static constexpr auto kRows =
@@ -63,7 +89,7 @@ struct Layout<model::NotedCondition> {
                  Required(3, "since", &T::since)};
 };
 
-/// In a snapshot, the verdicts are records of their own.
+/// In a snapshot, the verdicts and the notes are records of their own.
 template <>
 struct Layout<model::Observations> {
   using T = model::Observations;

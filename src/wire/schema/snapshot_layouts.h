@@ -53,6 +53,7 @@ enum class RecordKind : std::uint32_t {
   kRestorePlan = 52,
   kObservations = 55,
   kShardVerdict = 56,
+  kShardNote = 57,
 };
 
 template <>
