@@ -75,12 +75,15 @@ struct ShardsConfig {
   std::uint64_t merge_read_rate = 0;         ///< Bytes per second; zero is unlimited.
   std::uint64_t merge_write_rate = 100'000;  ///< Values per second; zero is unlimited.
   std::uint64_t capacity_percent = 85;       ///< Of a node's declared capacity that plans may fill.
-  /// How often the replicas of a shard that takes writes are compared. Zero: no verification.
-  Duration verify_interval = std::chrono::hours(1);
+  /// How often the replicas of a shard that takes writes are compared. Nothing ("auto"): only on
+  /// evidence of a loss. Zero: no verification.
+  std::optional<Duration> verify_interval;
   std::uint64_t verify_rate = 16 * 1024 * 1024;  ///< Bytes per second; zero is unlimited.
   bool auto_repair = false;
   std::string debug_user;
   std::string debug_password;
+
+  [[nodiscard]] bool verifies() const { return verify_interval != Duration::zero(); }
 };
 
 struct LoggingConfig {
@@ -125,8 +128,8 @@ struct Config {
 
 /// One key of the configuration: where it stands, and how text reaches the value.
 struct ConfigKey {
-  using Target =
-      std::variant<bool*, std::string*, Duration*, std::uint64_t*, std::vector<std::string>*>;
+  using Target = std::variant<bool*, std::string*, Duration*, std::uint64_t*,
+                              std::vector<std::string>*, std::optional<Duration>*>;
   std::string_view section;  ///< Empty at the top level.
   std::string_view name;
   std::function<Target(Config&)> target;

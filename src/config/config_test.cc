@@ -38,6 +38,20 @@ TEST(Config, WrongTypesAndBrokenFilesNameTheLine) {
   EXPECT_TRUE(broken.error().message.starts_with("line 3: ")) << broken.error().message;
 }
 
+TEST(Config, OnlyAnExplicitVerifyIntervalIsADuration) {
+  Config config;
+  Warnings warnings;
+  EXPECT_TRUE(config.shards.verifies());
+  EXPECT_NE(PrintToml(config).find("verify-interval = \"auto\""), std::string::npos);
+  ASSERT_TRUE(ApplyToml("[shards]\nverify-interval = \"1h\"\n", &config, &warnings));
+  EXPECT_EQ(config.shards.verify_interval, std::chrono::hours(1));
+  ASSERT_TRUE(ApplyToml("[shards]\nverify-interval = \"0s\"\n", &config, &warnings));
+  EXPECT_FALSE(config.shards.verifies());
+  EXPECT_FALSE(ApplyToml("[shards]\nverify-interval = \"often\"\n", &config, &warnings));
+  ASSERT_TRUE(ApplyToml("[shards]\nverify-interval = \"auto\"\n", &config, &warnings));
+  EXPECT_EQ(config.shards.verify_interval, std::nullopt);
+}
+
 TEST(Config, ByteOrderMarksAreHonoured) {
   Config config;
   Warnings warnings;

@@ -57,6 +57,13 @@ struct TextSetter {
     *target = *value;
     return {};
   }
+  Status operator()(std::optional<Duration>* target) const {
+    if (text == "auto") {
+      target->reset();
+      return {};
+    }
+    return ParseGoDuration(text).map([&](Duration value) { *target = value; });
+  }
   Status operator()(std::uint64_t* target) const {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *target);
     if (error != std::errc() || end != text.data() + text.size()) {
@@ -94,6 +101,9 @@ struct TomlPrinter {
   std::string operator()(const bool* value) const { return *value ? "true" : "false"; }
   std::string operator()(const std::string* value) const { return Quoted(*value); }
   std::string operator()(const Duration* value) const { return Quoted(FormatGoDuration(*value)); }
+  std::string operator()(const std::optional<Duration>* value) const {
+    return Quoted(*value ? FormatGoDuration(**value) : "auto");
+  }
   std::string operator()(const std::uint64_t* value) const { return std::to_string(*value); }
   std::string operator()(const std::vector<std::string>* value) const {
     std::string out = "[";
@@ -103,7 +113,8 @@ struct TomlPrinter {
 };
 
 std::string TypeName(const ConfigKey::Target& target) {
-  static constexpr const char* kNames[] = {"bool", "string", "duration", "uint64", "list"};
+  static constexpr const char* kNames[] = {"bool",   "string", "duration",
+                                           "uint64", "list",   "duration"};
   return kNames[target.index()];
 }
 

@@ -46,6 +46,13 @@ struct NodeSetter {
     *target = *duration;
     return {};
   }
+  Status operator()(std::optional<Duration>* target) const {
+    const auto value = node.value_exact<std::string>();
+    if (!value) return WrongType("\"auto\" or a duration in quotes, such as \"1m0s\"");
+    if (*value == "auto") target->reset();
+    if (*value == "auto" || value->empty()) return {};
+    return ParseGoDuration(*value).map([&](Duration duration) { *target = duration; });
+  }
   Status operator()(std::uint64_t* target) const {
     const auto value = node.value_exact<std::int64_t>();
     if (!value || *value < 0) return WrongType("a whole number of at least 0");

@@ -48,7 +48,7 @@ Status ValidateShards(const ShardsConfig& shards) {
   for (const auto& [what, value, minimum] :
        {std::tuple{"move-grace", shards.move_grace, milliseconds(1)},
         std::tuple{"heal-after", shards.heal_after, milliseconds(0)},
-        std::tuple{"verify-interval", shards.verify_interval, milliseconds(0)},
+        std::tuple{"verify-interval", shards.verify_interval.value_or(Duration()), milliseconds(0)},
         std::tuple{"sweep-interval", shards.sweep_interval, milliseconds(0)}}) {
     if (const Status ok = AtLeast(what, value, minimum); !ok) return ok;
     if (value > std::chrono::hours(24 * 365)) {
@@ -61,7 +61,7 @@ Status ValidateShards(const ShardsConfig& shards) {
   if (shards.capacity_percent < 1 || shards.capacity_percent > 100) {
     return Fail(ErrorCode::kInvalid, "capacity-percent must be between 1 and 100");
   }
-  if (shards.auto_repair && shards.verify_interval == Duration::zero()) {
+  if (shards.auto_repair && !shards.verifies()) {
     return Fail(ErrorCode::kInvalid, "auto-repair needs verification; verify-interval is 0");
   }
   return {};

@@ -57,7 +57,7 @@ void LogFinding(const model::ShardVerdict& verdict) {
 Verifier::Verifier(ShardsConfig config, VerifierEnvironment environment)
     : config_(std::move(config)),
       env_(std::move(environment)),
-      schedule_(config_.verify_interval),
+      schedule_(config_.verify_interval.value_or(std::chrono::hours(1))),
       tick_(is_enabled() ? schedule_.tick() : std::chrono::seconds(10)),
       pool_("verify", 3, 3) {}
 
@@ -97,7 +97,7 @@ void Verifier::Stop() {
 
 void Verifier::Round(Term term) {
   if (std::exchange(scheduled_term_, term) != term) {
-    schedule_ = CheckSchedule(config_.verify_interval);
+    schedule_ = CheckSchedule(config_.verify_interval.value_or(std::chrono::hours(1)));
   }
   std::vector<Finished> finished;
   {

@@ -55,7 +55,7 @@ class Verifier {
   /// Returns when no call is running.
   void Stop();
 
-  [[nodiscard]] bool is_enabled() const { return config_.verify_interval > Duration::zero(); }
+  [[nodiscard]] bool is_enabled() const { return config_.verifies(); }
   [[nodiscard]] std::uint64_t bytes_read() const { return progress_.bytes_read; }
 
   /// The shards for which a running node lists a handoff queue, as of some time after the call
