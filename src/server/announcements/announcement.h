@@ -27,6 +27,8 @@ struct Announcement {
   std::string status;
   std::string version;
   std::optional<WallTime> certificate_expiry{};  ///< Of a meta server with TLS.
+  /// A meta server's clock minus this server's, at its last own announcement. Never passed on.
+  std::optional<Duration> clock_offset{};
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };

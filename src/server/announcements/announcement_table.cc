@@ -42,6 +42,8 @@ bool AnnouncementTable::PutLocked(Announcement announcement, Instant at, Instant
   if (announcement.tcp_address.empty() || announcement.tcp_address == self_) return true;
   const auto found = by_address_.find(announcement.tcp_address);
   if (found != by_address_.end()) {
+    if (!announcement.clock_offset)
+      announcement.clock_offset = found->second.announcement.clock_offset;
     if (found->second.at <= at) found->second = Heard{std::move(announcement), at};
     return true;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/numbers.h"
 #include "server/announcements/announcement.h"
 #include "server/announcements/secret_marks.h"
 #include "server/api/access/access_table.h"
@@ -56,7 +57,9 @@ void Announce(const CallPtr& call) {
   }
   // Older servers, and data nodes, name no time of their own.
   if (const auto written = request->own.time) {
-    ToOwnClock(*written, call->context().clock.WallNow(), &request->heard);
+    const WallTime now = call->context().clock.WallNow();
+    ToOwnClock(*written, now, &request->heard);
+    request->own.clock_offset = Duration(ClampedSum(written->unix_nanos, -now.unix_nanos));
   }
   if (call->context().access.auth.IsSignedWithPreviousSecret(call->request())) {
     request->own.status = kPreviousSecretStatus;
