@@ -1489,7 +1489,8 @@ components:
         percent: {type: integer, description: "0 to 100. A running task counts by its step; 100 only when every task has finished."}
         bytes: {type: integer}
         bytes-done: {type: integer}
-        seconds-left: {type: [integer, "null"], description: An estimate; null until a task has finished.}
+        seconds-left: {type: [integer, "null"], description: "An estimate; null until a task has finished, and while the job is blocked."}
+        clears-strays: {type: boolean, description: Its first task merges or deletes a copy on a node that does not own it.}
         waiting: {type: string, description: What the first running task does or waits for.}
         next-offset: {type: [integer, "null"]}
         tasks:
@@ -1843,10 +1844,16 @@ components:
               verdict: {enum: [degraded, fail]}
               code: {type: string}
               text: {type: string}
-              do: {type: string}
+              do: {type: string, description: The next step with its commands.}
+              advice: {type: string, description: The next step without them.}
               commands: {type: array, items: {type: string}}
+              dangerous: {$ref: "#/components/schemas/Dangerous"}
             additionalProperties: false
       additionalProperties: false
+    Dangerous:
+      type: array
+      description: Those of `commands` that give up points or a member.
+      items: {required: [command, loss], additionalProperties: {type: string}}
     ClusterStatus:
       type: object
       required: [verdict, reasons, reported_by, servers, data_nodes, shards, verification, jobs, survives, open_restores]
@@ -1858,6 +1865,14 @@ components:
           items:
             required: [verdict, code, text, do, commands]
             properties: {verdict: {enum: [warning, critical]}, commands: {type: array, items: {type: string}}}
+        causes:
+          type: array
+          description: The reasons, grouped under their causes. The worst first.
+          items:
+            required: [verdict, code, text, advice, commands, dangerous, effects]
+            properties:
+              dangerous: {$ref: "#/components/schemas/Dangerous"}
+              effects: {type: array, items: {required: [verdict, code, text]}}
         reported_by: {type: string}
         servers:
           type: array

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "http/error_body.h"
+#include "server/health/advice_json.h"
 #include "server/health/losses.h"
 #include "server/health/shard_reasons.h"
 
@@ -120,10 +120,10 @@ HealthReason DirectoryGone(const HealthFacts& facts) {
   if (facts.members.empty()) return reason;
   const std::string& other = facts.members.front().http_address;
   reason.advice = "stop this server and remove it; then start it, and add it again";
-  reason.dangerous = {ServerRemoval(facts.self_http, facts.self_raft, other),
-                      {"influxd-ctl -bind " + ShellWord(other) + " add-meta " +
-                           ShellWord(facts.self_http),
-                       "follows the removal, and adds the server as a new member"}};
+  reason.dangerous = {
+      ServerRemoval(facts.self_http, facts.self_raft, other),
+      {"influxd-ctl -bind " + ShellWord(other) + " add-meta " + ShellWord(facts.self_http),
+       "follows the removal, and adds the server as a new member"}};
   return reason;
 }
 
@@ -197,16 +197,6 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
          "no announcement within announcement-expiration from " + Join(facts.silent_nodes),
          "start them, or check that they reach this server's HTTP port"});
   }
-}
-
-std::string ReasonJson(const HealthReason& reason) {
-  std::string commands;
-  for (const std::string& command : reason.AllCommands()) {
-    commands += (commands.empty() ? "" : ",") + http::JsonQuote(command);
-  }
-  return "{\"verdict\":" + http::JsonQuote(Name(reason.verdict)) +
-         ",\"code\":" + http::JsonQuote(reason.code) + ",\"text\":" + http::JsonQuote(reason.text) +
-         ",\"do\":" + http::JsonQuote(reason.advice) + ",\"commands\":[" + commands + "]}";
 }
 
 }  // namespace
@@ -310,16 +300,10 @@ Health Assess(const HealthFacts& facts) {
 
 std::string HealthJson(const HealthFacts& facts, bool with_reasons) {
   const Health health = Assess(facts);
-  std::string out = "{\"verdict\":" + http::JsonQuote(Name(health.verdict)) +
-                    ",\"ready\":" + (WhyNotReady(facts) ? "false" : "true");
-  if (with_reasons) {
-    std::string reasons;
-    for (const HealthReason& reason : health.reasons) {
-      reasons += (reasons.empty() ? "" : ",") + ReasonJson(reason);
-    }
-    out += ",\"reasons\":[" + reasons + "]";
-  }
-  return out + "}";
+  boost::json::object out{{"verdict", std::string(Name(health.verdict))},
+                          {"ready", !WhyNotReady(facts)}};
+  if (with_reasons) out["reasons"] = HealthReasonsJson(health.reasons);
+  return boost::json::serialize(out);
 }
 
 }  // namespace almanac::server

@@ -107,8 +107,8 @@ struct Health {
 
 [[nodiscard]] Health Assess(const HealthFacts& facts);
 
-/// {"verdict":"ok","ready":true,"reasons":[{"verdict":..,"code":..,"text":..,"do":..,
-/// "commands":[..]}]}; without the reasons for callers who have not said who they are.
+/// {"verdict":"ok","ready":true,"reasons":[..]}; without the reasons for callers who have not said
+/// who they are.
 [[nodiscard]] std::string HealthJson(const HealthFacts& facts, bool with_reasons);
 
 }  // namespace almanac::server

@@ -20,8 +20,8 @@ DangerousCommand ServerRemoval(const std::string& http_address, const std::strin
 
 DangerousCommand DataNodeRemoval(const CensusReport& census, const DataNodeReport& node) {
   const ShardTally& tally = *census.shards;
-  const auto stranded = static_cast<std::size_t>(
-      std::ranges::count_if(tally.faults, [&](const ShardFault& fault) {
+  const auto stranded =
+      static_cast<std::size_t>(std::ranges::count_if(tally.faults, [&](const ShardFault& fault) {
         return fault.standing.health == ShardHealth::kUnavailable &&
                std::ranges::count(fault.standing.down, node.node.id) > 0;
       }));
@@ -40,13 +40,13 @@ DangerousCommand DataNodeRemoval(const CensusReport& census, const DataNodeRepor
 
 void AddStrayCommands(const DataNodeReport& node, HealthReason* reason) {
   const std::string& address = node.node.tcp_address;
+  reason->nodes = {node.node.id};
   if (std::string merge = StrayMergeCommand(address, node.unowned); !merge.empty()) {
     reason->commands.push_back(std::move(merge));
   }
   if (std::string erase = StrayDeleteCommand(address, node.unowned); !erase.empty()) {
-    reason->dangerous.push_back(
-        {std::move(erase),
-         "deletes these copies from " + address + ", with any points that only they hold"});
+    reason->dangerous.push_back({std::move(erase), "deletes these copies from " + address +
+                                                       ", with any points that only they hold"});
   }
 }
 

@@ -15,6 +15,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
+#include "server/health/advice_json.h"
 #include "server/placement/capacity.h"
 #include "server/shards/job_advance.h"
 #include "server/shards/verify/verifier.h"
@@ -130,6 +131,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   boost::json::object out{
       {"verdict", std::string(Name(status.verdict))},
       {"reasons", StatusReasonsJson(status)},
+      {"causes", CausesJson(GroupByCause(status.reasons, *facts.health.census))},
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},
       {"data_nodes", StatusNodesJson(facts)},

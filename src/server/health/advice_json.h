@@ -1,0 +1,23 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reasons and causes as JSON. docs/openapi.yaml describes the fields.
+//
+// Layer: server/health. Pure.
+#pragma once
+
+#include <vector>
+
+#include <boost/json.hpp>
+
+#include "server/health/causes.h"
+
+namespace almanac::server {
+
+/// For GET /health. "do" includes the commands, because the first releases had no other key.
+[[nodiscard]] boost::json::array HealthReasonsJson(const std::vector<HealthReason>& reasons);
+
+/// For GET /cluster-status.
+[[nodiscard]] boost::json::array CausesJson(const std::vector<Cause>& causes);
+
+}  // namespace almanac::server

@@ -1,0 +1,178 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/causes.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <functional>
+#include <iterator>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace almanac::server {
+namespace {
+
+constexpr std::size_t kCauseNodesNamed = 5;
+
+/// A fault of a data node. It can explain the later rows, and other reasons about that node.
+struct NodeFault {
+  std::string_view code;
+  std::string_view of_several = {};          ///< "2 data nodes ..."; empty: each node is a cause.
+  std::string_view advice_for_several = {};  ///< Empty: that for one node.
+  bool stops_node = false;                   ///< It explains every other reason about the node.
+};
+
+constexpr auto kNodeFaults = std::to_array<NodeFault>({
+    {"token-refused", {}, {}, true},
+    {"data-node-down", "are down",
+     "start them; only if they are lost permanently, restore their replicas with heal", true},
+    {"data-node-hung", "hang", "restart them, one at a time", true},
+    {"data-node-full", "have run out of disk space"},
+    {"data-node-unlisted"},
+    {"writes-failing"},
+});
+constexpr NodeFault kStrayFault = {"stray-copies", "hold stray copies, which no query reads"};
+
+/// The nodes that explain a reason about shards. Empty if a shard has another fault as well.
+std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health) {
+  std::set<NodeId> absent;
+  for (const ShardFault& fault : census.shards->faults) {
+    const ShardStanding& shard = fault.standing;
+    if (shard.health != health) continue;
+    const std::size_t owners = shard.replicas.size() + shard.down.size() + shard.incomplete.size();
+    const bool lacks_owner = health == ShardHealth::kUnderReplicated && owners < shard.wanted;
+    if (!shard.missing.empty() || lacks_owner) return {};
+    absent.insert(shard.down.begin(), shard.down.end());
+  }
+  return {absent.begin(), absent.end()};
+}
+
+/// A status has reasons for the first few nodes only, so the census supplies the others.
+std::vector<NodeId> NodesOf(const HealthReason& reason, const CensusReport& census) {
+  if (reason.code == "shards-unavailable") return AbsentOwners(census, ShardHealth::kUnavailable);
+  if (reason.code == "shards-under-replicated") {
+    return AbsentOwners(census, ShardHealth::kUnderReplicated);
+  }
+  const bool wants_refused = reason.code == "token-refused";
+  if (!wants_refused && reason.code != "data-node-down") return reason.nodes;
+  std::vector<NodeId> nodes;
+  for (const DataNodeReport& node : census.nodes) {
+    const bool is_down = node.state == DataNodeState::kDown && !node.is_refused;
+    if (wants_refused ? node.is_refused : is_down) nodes.push_back(node.node.id);
+  }
+  return nodes;
+}
+
+const NodeFault* FindNodeFault(std::string_view code) {
+  if (code == kStrayFault.code) return &kStrayFault;
+  const auto* found = std::ranges::find(kNodeFaults, code, &NodeFault::code);
+  return found == kNodeFaults.end() ? nullptr : found;
+}
+
+std::size_t RankOf(const HealthReason& reason) {
+  const auto* found = std::ranges::find(kNodeFaults, reason.code, &NodeFault::code);
+  return static_cast<std::size_t>(found - kNodeFaults.begin());
+}
+
+/// Given that both are about one node.
+bool Explains(const HealthReason& fault, const HealthReason& reason) {
+  const std::size_t rank = RankOf(fault);
+  if (rank >= RankOf(reason)) return false;
+  return kNodeFaults.at(rank).stops_node || reason.code == "writes-failing" ||
+         reason.code == "handoff-stalled";
+}
+
+template <typename Item>
+void AddIfNew(const Item& item, std::vector<Item>* items) {
+  if (std::ranges::find(*items, item) == items->end()) items->push_back(item);
+}
+
+/// The cause with the best rank among those that together explain every node of `reason`, or null.
+Cause* FindExplanation(const HealthReason& reason, std::vector<Cause>& causes) {
+  Cause* best = nullptr;
+  for (const NodeId node : reason.nodes) {
+    const auto found = std::ranges::find_if(causes, [&](const Cause& cause) {
+      return Explains(cause.fault, reason) && std::ranges::count(cause.fault.nodes, node) > 0;
+    });
+    if (found == causes.end()) return nullptr;
+    if (best == nullptr || &*found < best) best = &*found;
+  }
+  return best;
+}
+
+void Absorb(const HealthReason& sibling, HealthReason* fault) {
+  for (const NodeId node : sibling.nodes) AddIfNew(node, &fault->nodes);
+  for (const std::string& command : sibling.commands) AddIfNew(command, &fault->commands);
+  std::ranges::copy(sibling.dangerous, std::back_inserter(fault->dangerous));
+}
+
+std::string NameSeveral(const HealthReason& fault, const NodeFault& kind,
+                        const CensusReport& census) {
+  std::string text = std::to_string(fault.nodes.size()) + " data nodes ";
+  text.append(kind.of_several).append(": ");
+  for (std::size_t i = 0; i < fault.nodes.size() && i < kCauseNodesNamed; ++i) {
+    const DataNodeReport* node = census.Find(fault.nodes[i]);
+    if (node != nullptr) text.append(i == 0 ? "" : ", ").append(node->node.tcp_address);
+  }
+  if (fault.nodes.size() > kCauseNodesNamed) {
+    text += " and " + std::to_string(fault.nodes.size() - kCauseNodesNamed) + " more";
+  }
+  return text;
+}
+
+void Reword(const CensusReport& census, Cause* cause) {
+  HealthReason& fault = cause->fault;
+  const NodeFault* kind = FindNodeFault(fault.code);
+  if (kind != nullptr && !kind->of_several.empty() && fault.nodes.size() > 1) {
+    fault.text = NameSeveral(fault, *kind, census);
+    if (!kind->advice_for_several.empty()) fault.advice = kind->advice_for_several;
+    // A heal for each node would refuse the shards on which the previous one works.
+    if (fault.code == "data-node-down") fault.commands = {"influxd-ctl heal"};
+  }
+  bool affects_shards = false;
+  for (HealthReason& effect : cause->effects) {
+    if (!effect.code.starts_with("shards-")) continue;
+    affects_shards = true;
+    // The rest names the nodes, as the cause does.
+    effect.text = effect.text.substr(0, effect.text.find("; "));
+  }
+  if (affects_shards) fault.commands.insert(fault.commands.begin(), "influxd-ctl show-shards -m");
+  std::ranges::stable_sort(cause->effects, std::greater<>(), SeverityOf);
+}
+
+}  // namespace
+
+std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
+                                const CensusReport& census) {
+  std::vector<HealthReason> ranked = reasons;
+  std::ranges::stable_sort(ranked, {}, RankOf);
+  std::vector<Cause> causes;
+  for (HealthReason& reason : ranked) {
+    reason.nodes = NodesOf(reason, census);
+    const Severity severity = SeverityOf(reason);
+    const NodeFault* kind = FindNodeFault(reason.code);
+    const auto sibling = std::ranges::find_if(
+        causes, [&](const Cause& cause) { return cause.fault.code == reason.code; });
+    Cause* cause = FindExplanation(reason, causes);
+    if (cause != nullptr) {
+      cause->effects.push_back(std::move(reason));
+    } else if (kind != nullptr && !kind->of_several.empty() && sibling != causes.end()) {
+      cause = &*sibling;
+      Absorb(reason, &cause->fault);
+    } else {
+      cause = &causes.emplace_back(Cause{severity, std::move(reason)});
+    }
+    cause->severity = std::max(cause->severity, severity);
+  }
+  for (Cause& cause : causes) Reword(census, &cause);
+  // At equal severity the servers come first: without a leader, no command for a data node works.
+  std::ranges::stable_sort(causes, std::greater<>(), [](const Cause& cause) {
+    return std::pair(cause.severity, cause.fault.verdict);
+  });
+  return causes;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,28 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Groups the reasons of a status under their causes, so that one fault gets one piece of advice.
+//
+// Layer: server/health. Pure.
+#pragma once
+
+#include <vector>
+
+#include "server/census/census_report.h"
+#include "server/health/cluster_status.h"
+
+namespace almanac::server {
+
+struct Cause {
+  Severity severity = Severity::kWarning;  ///< The worst of the fault and its effects.
+  /// A reason that no other explains, or one that stands for the same reason on several nodes.
+  HealthReason fault;
+  /// The reasons that end with the fault, the worst first. Their own advice does not apply.
+  std::vector<HealthReason> effects{};
+};
+
+/// Every reason is in exactly one cause. The worst cause comes first.
+[[nodiscard]] std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
+                                              const CensusReport& census);
+
+}  // namespace almanac::server

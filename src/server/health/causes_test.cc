@@ -1,0 +1,173 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/causes.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/health/advice_json.h"
+#include "server/health/losses.h"
+
+namespace almanac::server {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class Causes : public ::testing::Test {
+ protected:
+  Causes() {
+    census_.shards = tally_;
+    for (std::uint64_t id = 1; id <= 9; ++id) {
+      DataNodeReport& node = census_.nodes.emplace_back();
+      node.node.id = NodeId(id);
+      node.node.tcp_address = "d" + std::to_string(id) + ":8088";
+    }
+  }
+
+  HealthReason& Add(const std::string& code, std::vector<NodeId> nodes = {}) {
+    return reasons_.emplace_back(HealthReason{.code = code,
+                                              .text = "text of " + code + "; down: some",
+                                              .advice = "advice for " + code,
+                                              .nodes = std::move(nodes)});
+  }
+  void Stop(std::uint64_t id) {
+    DataNodeReport& node = census_.nodes.at(id - 1);
+    node.state = DataNodeState::kDown;
+    HealthReason& reason = Add("data-node-down", {NodeId(id)});
+    reason.commands = {"influxd-ctl heal " + node.node.tcp_address};
+    reason.dangerous = {DataNodeRemoval(census_, node)};
+  }
+  ShardStanding& AddShard(ShardHealth health, std::vector<NodeId> down) {
+    ShardStanding& standing = tally_->faults.emplace_back().standing;
+    standing.health = health;
+    standing.wanted = 2;
+    standing.down = std::move(down);
+    if (health == ShardHealth::kUnavailable) ++tally_->unavailable;
+    if (health == ShardHealth::kUnderReplicated) standing.replicas = {NodeId(9)};
+    return standing;
+  }
+  /// "code(effect,effect)" for each cause.
+  [[nodiscard]] std::vector<std::string> Outline() const {
+    std::vector<std::string> lines;
+    for (const Cause& cause : GroupByCause(reasons_, census_)) {
+      std::string effects;
+      for (const HealthReason& effect : cause.effects) {
+        effects.append(effects.empty() ? "" : ",").append(effect.code);
+      }
+      lines.push_back(cause.fault.code + "(" + effects + ")");
+    }
+    return lines;
+  }
+
+  std::shared_ptr<ShardTally> tally_ = std::make_shared<ShardTally>();
+  CensusReport census_;
+  std::vector<HealthReason> reasons_;
+};
+
+TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
+  for (int i = 0; i < 10; ++i) AddShard(ShardHealth::kUnavailable, {NodeId(1), NodeId(2)});
+  AddShard(ShardHealth::kUnderReplicated, {NodeId(2)});
+  Add("shards-unavailable").hides_points = true;
+  Add("shards-under-replicated");
+  Stop(1);
+  Stop(2);
+  const boost::json::array causes = CausesJson(GroupByCause(reasons_, census_));
+  EXPECT_EQ(boost::json::value(causes), boost::json::parse(R"([{
+    "verdict": "critical", "code": "data-node-down",
+    "text": "2 data nodes are down: d1:8088, d2:8088",
+    "advice": "start them; only if they are lost permanently, restore their replicas with heal",
+    "commands": ["influxd-ctl show-shards -m", "influxd-ctl heal",
+                 "influxd-ctl remove-data -force d1:8088", "influxd-ctl remove-data -force d2:8088"],
+    "dangerous": [
+      {"command": "influxd-ctl remove-data -force d1:8088",
+       "loss": "gives up d1:8088 and the points of 10 shards that have no other readable replica"},
+      {"command": "influxd-ctl remove-data -force d2:8088",
+       "loss": "gives up d2:8088 and the points of 10 shards that have no other readable replica"}],
+    "effects": [
+      {"verdict": "critical", "code": "shards-unavailable", "text": "text of shards-unavailable"},
+      {"verdict": "warning", "code": "shards-under-replicated",
+       "text": "text of shards-under-replicated"}]}])"));
+}
+
+TEST_F(Causes, AShardThatStartingTheNodeWouldNotRepairKeepsItsAdvice) {
+  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  AddShard(ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
+  AddShard(ShardHealth::kUnderReplicated, {NodeId(1)}).wanted = 3;
+  Add("shards-unavailable").hides_points = true;
+  Add("shards-under-replicated");
+  Stop(1);
+  EXPECT_THAT(Outline(),
+              ElementsAre("shards-unavailable()", "data-node-down()", "shards-under-replicated()"));
+}
+
+TEST_F(Causes, CountsTheNodesThatHaveNoReasonOfTheirOwn) {
+  Stop(1);
+  for (std::size_t i = 1; i < 7; ++i) census_.nodes[i].state = DataNodeState::kDown;
+  AddShard(ShardHealth::kUnderReplicated, {NodeId(7)});
+  Add("shards-under-replicated");
+  EXPECT_THAT(Outline(), ElementsAre("data-node-down(shards-under-replicated)"));
+  EXPECT_EQ(GroupByCause(reasons_, census_).at(0).fault.text,
+            "7 data nodes are down: d1:8088, d2:8088, d3:8088, d4:8088, d5:8088 and 2 more");
+}
+
+TEST_F(Causes, AFaultExplainsOnlyTheReasonsOfItsNode) {
+  Add("handoff-stalled", {NodeId(1)});
+  Add("handoff-stalled", {NodeId(2)});
+  Add("writes-failing", {NodeId(1)});
+  Add("stray-copies", {NodeId(1)});
+  Add("data-node-full", {NodeId(1)});
+  EXPECT_THAT(Outline(), ElementsAre("data-node-full(writes-failing,handoff-stalled)",
+                                     "handoff-stalled()", "stray-copies()"));
+}
+
+TEST_F(Causes, ALostQuorumComesFirstAndARefusedTokenExplainsItsShards) {
+  census_.nodes[0].is_refused = true;
+  census_.nodes[0].state = DataNodeState::kDown;
+  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  Add("no-leader").verdict = Verdict::kFail;
+  Add("shards-unavailable").hides_points = true;
+  Add("token-refused");
+  EXPECT_THAT(Outline(), ElementsAre("no-leader()", "token-refused(shards-unavailable)"));
+}
+
+TEST_F(Causes, StraysOfSeveralNodesAreOneCauseWithoutCommandsForANodeThatIsDown) {
+  for (std::size_t i = 0; i < 3; ++i) {
+    census_.nodes[i].unowned = {{ShardId(70), 5, std::nullopt, false}};
+    HealthReason& reason = Add("stray-copies");
+    reason.commands = {"influxd-ctl strays"};
+    AddStrayCommands(census_.nodes[i], &reason);
+  }
+  Stop(3);
+  EXPECT_THAT(Outline(), ElementsAre("data-node-down(stray-copies)", "stray-copies()"));
+  const HealthReason strays = GroupByCause(reasons_, census_).at(1).fault;
+  EXPECT_THAT(strays.commands, ElementsAre("influxd-ctl strays"));
+  EXPECT_THAT(strays.AllCommands(),
+              ElementsAre("influxd-ctl strays", "influxd-ctl strays delete d1:8088 70",
+                          "influxd-ctl strays delete d2:8088 70"));
+}
+
+TEST_F(Causes, TheLossOfARemovalIsNeverUnderstated) {
+  EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("has another replica"));
+  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("points of 1 shard that"));
+  tally_->unavailable = ShardTally::kFaultsMax + 1;
+  EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("at least 1 shard"));
+}
+
+TEST_F(Causes, TheAdviceOfHealthIncludesItsCommands) {
+  Stop(1);
+  const boost::json::value reason = HealthReasonsJson(reasons_).at(0);
+  EXPECT_EQ(reason.at("advice"), "advice for data-node-down");
+  EXPECT_EQ(reason.at("do"),
+            "advice for data-node-down; run influxd-ctl heal d1:8088; as a last resort, run "
+            "influxd-ctl remove-data -force d1:8088");
+}
+
+}  // namespace
+}  // namespace almanac::server
