@@ -263,6 +263,14 @@ std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
   return activity;
 }
 
+bool JobDriver::IsBlocked(model::JobId id) const {
+  const std::lock_guard lock(mutex_);
+  const auto first = runs_.lower_bound({id, 0});
+  const auto end = runs_.lower_bound({id.Next(), 0});
+  return first == end ||
+         std::any_of(first, end, [](const auto& entry) { return entry.second->is_blocked; });
+}
+
 JobMeasurements JobDriver::measurements() const {
   const std::lock_guard lock(mutex_);
   return measurements_;

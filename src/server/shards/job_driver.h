@@ -40,6 +40,8 @@ class JobDriver {
 
   /// What each task in progress does, or why it waits, by its position. Empty on a follower.
   [[nodiscard]] std::map<std::size_t, std::string> Activity(model::JobId id) const;
+  /// Whether a task fails again and again, or none can begin, so that no end is in sight.
+  [[nodiscard]] bool IsBlocked(model::JobId id) const;
   [[nodiscard]] JobMeasurements measurements() const;
 
   /// Returns when no worker runs.
@@ -62,6 +64,7 @@ class JobDriver {
     Instant due_at;
     bool is_working = false;
     bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
+    bool is_blocked = false;      ///< Its current step has failed repeatedly.
     bool is_interrupted = false;  ///< Its circumstances have changed since `memory` was begun.
     unsigned circumstances = 0;
     NodeId turn;          ///< Its entry in turns_, or 0.

@@ -13,6 +13,8 @@ namespace almanac::server {
 namespace {
 
 constexpr Duration kFirstTaskBackOff = std::chrono::milliseconds(200);
+/// About three seconds of pauses, which is more than a data node needs to learn of a change.
+constexpr unsigned kRetriesOfBlockedTask = 5;
 constexpr unsigned kTaskBackOffDoublingsMax = 4;
 /// A task gets at least this many attempts, however long each takes.
 constexpr int kAttemptsMin = 4;
@@ -88,6 +90,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
   ++measured.completed;
   measured.time += now - std::exchange(run.step_began, now);
   run.is_waiting = false;
+  run.is_blocked = false;
   if (run.step != model::TaskStep::kDelete) ReleaseTurn(run);
 }
 
@@ -193,6 +196,7 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, TaskRun& run, 
                                                     {"reason", retry.reason}});
   }
   run.activity = std::move(retry.reason);
+  run.is_blocked = run.retries >= kRetriesOfBlockedTask;
   run.is_waiting = true;
   return pause;
 }

@@ -98,6 +98,14 @@ boost::json::value SecondsLeft(const model::ShardJob& job, WallTime now) {
   return static_cast<std::uint64_t>(std::max(elapsed * (1 - done) / done, 0.0));
 }
 
+/// A job of `strays merge` or `strays delete`.
+bool ClearsStrays(const model::ShardJob& job) {
+  if (job.tasks.size() == 0) return false;
+  const model::TaskKind kind = job.tasks.at(0)->kind;
+  return kind == model::TaskKind::kErase ||
+         (kind == model::TaskKind::kRetire && job.kind == model::JobKind::kRepair);
+}
+
 /// Without the tasks that failed or were cancelled.
 std::uint64_t BytesDone(const model::ShardJob& job) {
   std::uint64_t bytes = job.progress().finished_bytes;
@@ -173,7 +181,7 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
 }
 
 boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                            WallTime now) {
+                            bool is_blocked, WallTime now) {
   const model::JobProgress& progress = job.progress();
   const JobAdvance advance = AdvanceOf(job);
   boost::json::object out = {
@@ -191,7 +199,8 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"percent", advance.percent},
       {"bytes", progress.bytes},
       {"bytes-done", BytesDone(job)},
-      {"seconds-left", SecondsLeft(job, now)},
+      {"seconds-left", is_blocked ? boost::json::value() : SecondsLeft(job, now)},
+      {"clears-strays", ClearsStrays(job)},
       {"waiting", WaitingText(job, activity)}};
   if (model::HasEnded(job.state)) out["finished"] = WholeSeconds(job.advanced_at);
   return out;

@@ -26,9 +26,9 @@ namespace almanac::server {
 /// What each running task does or waits for, by its position in the job.
 using TaskActivity = std::map<std::size_t, std::string>;
 
-/// Without its tasks.
+/// Without its tasks. A job that `is_blocked` has no estimate of the time left.
 [[nodiscard]] boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                                          WallTime now);
+                                          bool is_blocked, WallTime now);
 
 struct TaskPage {
   enum class Filter : std::uint8_t {

@@ -28,8 +28,9 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
     return call->Fail(404, "job " + std::to_string(id.value()) +
                                (is_past ? " has left the history" : " does not exist"));
   }
-  const TaskActivity activity = context.jobs.operations.driver().Activity(id);
-  boost::json::object out = JobJson(*job, activity, context.clock.WallNow());
+  const JobDriver& driver = context.jobs.operations.driver();
+  const TaskActivity activity = driver.Activity(id);
+  boost::json::object out = JobJson(*job, activity, driver.IsBlocked(id), context.clock.WallNow());
   AddTasksJson(*cluster, *job, activity, page, &out);
   call->Json(boost::json::serialize(out));
 }
@@ -37,10 +38,11 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
 void AnswerJobList(const CallPtr& call) {
   const ApiContext& context = call->context();
   const auto cluster = context.store.view()->cluster;
+  const JobDriver& driver = context.jobs.operations.driver();
   boost::json::array jobs;
   for (const auto& job : std::views::reverse(model::JobsOf(*cluster).jobs)) {
-    jobs.push_back(
-        JobJson(*job, context.jobs.operations.driver().Activity(job->id), context.clock.WallNow()));
+    jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.IsBlocked(job->id),
+                           context.clock.WallNow()));
   }
   call->Json(boost::json::serialize(boost::json::object{
       {"jobs", std::move(jobs)}, {"self-healing", context.jobs.healer.status()}}));
