@@ -13,6 +13,7 @@ almanac_library(ctl
           dry_run/absent_copies.cc dry_run/present_owners.cc
           restore/command.cc restore/loader.cc restore/points_restore.cc restore/prepared_shard.cc restore/restore_client.cc
           restore/review.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
+          help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
           jobs/shard_change.cc output/live_line.cc progress_report.cc status/command.cc status/screen.cc

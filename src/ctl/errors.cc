@@ -5,6 +5,7 @@
 #include <array>
 #include <ostream>
 
+#include "base/text/shell_word.h"
 #include "ctl/commands.h"
 #include "ctl/output/table.h"
 
@@ -33,7 +34,7 @@ constexpr std::array<std::string_view, 1> kProfileFlag = {"profile"};
 std::string TlsStep(const Invocation& invocation, const Refusal& refusal) {
   const std::string& program = invocation.environment().program;
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
-  const std::string rest = (is_admin ? " -admin " : " -bind ") + refusal.node +
+  const std::string rest = (is_admin ? " -admin " : " -bind ") + ShellWord(refusal.node) +
                            invocation.Given(kUserFlags) + " " + invocation.command_line();
   const http::Listener& found = refusal.found;
   if (found.service == http::Service::kNone || refusal.is_wrong_port) return "";

@@ -13,6 +13,7 @@
 #include "base/os/await.h"
 #include "base/os/thread.h"
 #include "base/text/base64.h"
+#include "base/text/shell_word.h"
 #include "credentials/saved_credential.h"
 #include "credentials/token.h"
 #include "ctl/json_answers.h"
@@ -334,7 +335,7 @@ std::string Invocation::Given(std::span<const std::string_view> names) const {
       if (flag.name == "pwd") {
         out += "<password>";
       } else {
-        out += flag.name == "secret" ? "<secret>" : flags_.**text;
+        out += flag.name == "secret" ? "<secret>" : ShellWord(flags_.**text);
       }
     }
   }
@@ -343,8 +344,10 @@ std::string Invocation::Given(std::span<const std::string_view> names) const {
 
 std::string Invocation::Run(std::string_view address, std::string_view command) const {
   const bool is_admin = uses_admin() && address == flags_.admin;
-  return environment_.program + (is_admin ? " -admin " : " -bind ") + std::string(address) +
-         Given(kTlsFlags) + Given(kUserFlags) + " " + std::string(command);
+  const bool is_placeholder = address.starts_with('<') && address.ends_with('>');
+  return environment_.program + (is_admin ? " -admin " : " -bind ") +
+         (is_placeholder ? std::string(address) : ShellWord(address)) + Given(kTlsFlags) +
+         Given(kUserFlags) + " " + std::string(command);
 }
 
 void Invocation::PrintAnswer() {

@@ -174,11 +174,6 @@ Result<ShownHealth> ParseHealth(std::string_view body) {
     return Fail(ErrorCode::kInvalid, error.empty() ? "the response is not a health report" : error);
   }
   health.is_ready = Flag(*object, "ready");
-  ForEachObject(*object, "reasons", [&](const json::object& item) {
-    health.reasons.push_back(ShownReason{Text(item, "verdict"), Text(item, "code"),
-                                         Text(item, "text"), Text(item, "do"),
-                                         Texts(item, "commands")});
-  });
   return health;
 }
 

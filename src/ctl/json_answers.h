@@ -45,18 +45,10 @@ struct ShownState {
   std::vector<ShownMember> members;
 };
 
-/// GET /health.
-struct ShownReason {
-  std::string verdict;
-  std::string code;
-  std::string text;
-  std::string advice;
-  std::vector<std::string> commands;
-};
+/// GET /health, without its reasons.
 struct ShownHealth {
   std::string verdict;
   bool is_ready = false;
-  std::vector<ShownReason> reasons;
 };
 
 /// A lease of GET /leases; `owner`: a data node's id.

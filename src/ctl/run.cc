@@ -10,6 +10,7 @@
 
 #include "base/os/named_file.h"
 #include "base/text/nearest_word.h"
+#include "base/text/shell_word.h"
 #include "ctl/commands.h"
 #include "ctl/commands/local_nodes.h"
 #include "ctl/connection/server_choice.h"
@@ -17,6 +18,7 @@
 #include "ctl/dry_run/confirm_loss.h"
 #include "ctl/dry_run/plans.h"
 #include "ctl/flag_order.h"
+#include "ctl/help.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
 #include "ctl/status/command.h"
@@ -52,42 +54,9 @@ bool HasUnrecordedFlag(const Command& command, const Arguments& rest) {
   });
 }
 
-void PrintUsage(const Environment& environment) {
-  std::ostream& out = environment.out;
-  out << "Usage: " << environment.program
-      << " [flags] <command> [command flags] [arguments]\n\nThe commands are:\n\n";
-  for (const Command& command : Commands()) {
-    PrintHelpLine(std::string(command.name) + (command.arguments.empty() ? "" : " ") +
-                      std::string(command.arguments),
-                  command.summary, out);
-  }
-  PrintHelpLine("help [command]", "print this help, or the help for one command", out);
-  out << "\nThe flags are:\n\n";
-  PrintFlags(GlobalFlagTable(), out);
-  out << "\nEach flag has a variable, such as INFLUXD_CTL_BIND_TLS for -bind-tls; \"config\" shows "
-         "the "
-         "settings.\nMost commands also take -o json; \"help <command>\" lists the flags of a "
-         "command.\n";
-}
-
-void PrintCommandUsage(const Command& command, const Environment& environment, std::ostream& out) {
-  out << "Usage: " << environment.program << " " << command.name
-      << (command.flags.empty() ? "" : " [flags]") << (command.arguments.empty() ? "" : " ")
-      << command.arguments << "\n\n  " << command.summary << "\n";
-  if (command.flags.empty()) return;
-  out << "\nThe flags are:\n\n";
-  PrintFlags(command.flags, out);
-}
-
-const Command* Find(std::string_view name) {
-  const auto& commands = Commands();
-  const auto found = std::ranges::find(commands, name, &Command::name);
-  return found == commands.end() ? nullptr : &*found;
-}
-
 /// Whether the line is meant to run `status`. `at` is the position of the command, if it has one.
 bool AsksForStatus(const Arguments& words, std::size_t at) {
-  if (at < words.size() && (words[at] == "help" || Find(words[at]) != nullptr)) {
+  if (at < words.size() && (words[at] == "help" || FindCommand(words[at]) != nullptr)) {
     return words[at] == kStatusName;
   }
   return std::ranges::find(words, kStatusName) != words.end();
@@ -127,7 +96,7 @@ Status ParseRest(const Command& command, const Arguments& rest, bool anywhere, C
 
 std::string CommandLine(const Command& command, const Arguments& rest) {
   std::string line(command.name);
-  for (const std::string& word : rest) line += " " + word;
+  for (const std::string& word : rest) line += " " + ShellWord(word);
   return line;
 }
 
@@ -315,7 +284,7 @@ bool IsNoName(const std::string& name) {
 /// command's help to stderr.
 bool IsHelpAboutOne(const Arguments& arguments, std::size_t at) {
   if (arguments.size() < at + 2 || arguments[at] != "help") return false;
-  return arguments.size() == at + 2 ? Find(arguments[at + 1]) != nullptr
+  return arguments.size() == at + 2 ? FindCommand(arguments[at + 1]) != nullptr
                                     : !IsNoName(arguments[at + 1]);
 }
 
@@ -377,7 +346,7 @@ int RunParsed(const Arguments& arguments, std::size_t at, GlobalFlags flags, Aut
     return 0;
   }
   const std::string& name = arguments[is_help ? at + 1 : at];
-  const Command* command = Find(name);
+  const Command* command = FindCommand(name);
   if (command == nullptr) return RefuseUnknown(name, !flags.admin.empty(), environment);
   if (is_help) {
     PrintCommandUsage(*command, environment,

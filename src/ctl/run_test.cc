@@ -9,6 +9,7 @@
 
 #include "credentials/token.h"
 #include "ctl/commands.h"
+#include "ctl/help.h"
 #include "testing/kits/run_test_kit.h"
 #include "testing/temporary_directory.h"
 
@@ -33,6 +34,16 @@ TEST(CtlHelp, NamesEveryCommandAndEveryFlag) {
   for (const auto& flag : GlobalFlagTable()) {
     EXPECT_NE(help.out.find("\n    -" + std::string(flag.name)), std::string::npos);
   }
+}
+
+TEST(CtlHelp, ListsEachCommandInOneGroupAndBeginsWithStatus) {
+  std::vector<std::string_view> grouped;
+  for (const CommandGroup& group : CommandGroups()) {
+    grouped.insert(grouped.end(), group.names.begin(), group.names.end());
+  }
+  EXPECT_EQ(grouped.front(), "status");
+  std::ranges::sort(grouped);
+  EXPECT_TRUE(std::ranges::equal(grouped, Commands(), {}, {}, &Command::name));
 }
 
 /// As roff writes it.

@@ -59,7 +59,8 @@ class Settings(WithProfiles):
         self.assertEqual(found["user"], ("ann", "profile prod"))
         self.assertEqual(found["pwd"], ("set", f"file {self.folder}/password"))
         self.assertEqual(found["k"], ("false", "default"))
-        self.assertEqual(self.settings("-profile", "test")["timeout"], ("1m15s for most requests", "default"))
+        self.assertEqual(self.settings("-profile", "test")["timeout"], ("0s", "default"))
+        self.assertIn("1m15s for most requests", self.ctl("-profile", "test", "config").stdout)
         self.assertEqual(self.settings("-profile", "prod", "-pwd", "other")["pwd"], ("set", "flag"))
 
     def test_every_flag_has_a_variable(self):

@@ -8,6 +8,7 @@
 #include "base/text/roff.h"
 #include "ctl/commands.h"
 #include "ctl/connection/layers.h"
+#include "ctl/help.h"
 
 namespace almanac::ctl {
 namespace {
@@ -43,8 +44,10 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
          "and an error is one line {\"error\": {\"command\", \"cause\", \"node\", \"status\", "
          "\"next\"}} on standard error; errors in flags are printed as text.\n.SH FLAGS\n";
   PrintManualFlags(GlobalFlagTable(), out);
-  out << ".SH COMMANDS\n";
-  for (const Command& command : Commands()) PrintManualCommand(command, out);
+  for (const CommandGroup& group : CommandGroups()) {
+    out << ".SH COMMANDS: " << RoffText(group.title) << "\n";
+    for (const std::string_view name : group.names) PrintManualCommand(*FindCommand(name), out);
+  }
   out << ".SH EXIT STATUS\n0 for success, 1 for failure, 2 for usage. The commands of "
          "chengshiwen/influxdb-cluster keep its statuses: 1 for a wrong argument and 0 for an "
          "unknown flag; join and leave exit with 0 when they find no node. The command status "

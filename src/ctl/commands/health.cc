@@ -1,26 +1,40 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl health: how the server of -bind is, and what to do about it. Not in the original.
+#include <limits>
 #include <ostream>
 #include <string>
 
 #include "ctl/commands.h"
+#include "ctl/jobs/job_client.h"
 #include "ctl/json_answers.h"
 #include "ctl/output/table.h"
+#include "ctl/status/advice.h"
 
 namespace almanac::ctl {
 namespace {
 
-void Print(const ShownHealth& health, Invocation& invocation) {
+std::vector<boost::json::object> HealthReasons(const std::string& body) {
+  boost::json::error_code error;
+  const boost::json::value report = boost::json::parse(body, error);
+  if (!report.is_object()) return {};
+  return JsonObjects(report.get_object(), "reasons");
+}
+
+void Print(const ShownHealth& health, const std::vector<boost::json::object>& reasons,
+           Invocation& invocation) {
   std::ostream& out = invocation.out();
-  out << health.verdict << ": " << (health.is_ready ? "ready" : "not ready") << "\n";
-  for (const ShownReason& reason : health.reasons) {
-    out << "  " << reason.verdict << " " << reason.code << ": " << PrintableText(reason.text)
+  out << PrintableText(health.verdict) << ": " << (health.is_ready ? "ready" : "not ready") << "\n";
+  for (const boost::json::object& reason : reasons) {
+    out << "  "
+        << PrintableText(http::JsonText(reason, "verdict") + " " + http::JsonText(reason, "code") +
+                         ": " + http::JsonText(reason, "text"))
         << "\n";
-    if (!reason.advice.empty()) out << "    " << PrintableText(reason.advice) << "\n";
-    for (const std::string& command : reason.commands) {
-      out << "      " << PrintableText(invocation.Connected(command)) << "\n";
-    }
+    const std::string advice = AdviceOf(reason);
+    if (!advice.empty()) out << "    " << PrintableText(advice) << "\n";
+    PrintCommands(
+        reason, [&](const std::string& line) { return invocation.Connected(line); },
+        std::numeric_limits<std::size_t>::max(), out);
   }
 }
 
@@ -40,9 +54,10 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
     return NewError(OperationError(question.address + ": " + health.error().message).value());
   }
   invocation.SetAnswer(*body);
-  Print(*health, invocation);
+  const std::vector<boost::json::object> reasons = HealthReasons(*body);
+  Print(*health, reasons, invocation);
   if (health->is_ready) return {};
-  if (health->reasons.empty()) {
+  if (reasons.empty()) {
     return NewError(
         {false, invocation.flags().bind + " is not ready",
          "authenticate to see the reason: " + invocation.RunHereAs(kByClusterToken, "health")});

@@ -3,6 +3,7 @@
 // influxd-ctl leave: takes the nodes of this machine out of their cluster.
 #include <ostream>
 
+#include "base/text/shell_word.h"
 #include "ctl/commands.h"
 #include "ctl/commands/local_nodes.h"
 #include "ctl/json_answers.h"
@@ -55,7 +56,7 @@ Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
     const bool has_only_copy = checked.error().node.empty();  // Else a server did not answer.
     if (has_only_copy) {
       checked.error().next = "copy the shards with copy-shard first, or discard them: " +
-                             invocation.Run(meta, "remove-data -force " + address);
+                             invocation.Run(meta, "remove-data -force " + ShellWord(address));
     }
     return PrintFailure(invocation, checked.error());
   }

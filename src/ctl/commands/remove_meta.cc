@@ -4,6 +4,7 @@
 // themselves, or by the admin service of one of them.
 #include <algorithm>
 
+#include "base/text/shell_word.h"
 #include "ctl/commands.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"
@@ -41,7 +42,7 @@ std::string NextStep(const Refusal& refusal, const Invocation& invocation,
              (invocation.flags().bind_tls ? "https://" : "http://") + address + "/remove-meta";
     case 502:
       return "start the node and retry, or, if it is permanently lost: " +
-             invocation.RunHere("remove-meta -force " + address);
+             invocation.RunHere("remove-meta -force " + ShellWord(address));
     default:
       return "";
   }

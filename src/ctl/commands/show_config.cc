@@ -32,7 +32,8 @@ std::vector<Setting> Settings(const Invocation& invocation) {
     const std::string name(flag.name);
     std::string value = FlagText(flag, flags);
     if (name == "pwd" || name == "secret") value = value.empty() ? "not set" : "set";
-    if (name == "timeout" && flags.timeout == Duration::zero()) {
+    if (name == "timeout" && flags.timeout == Duration::zero() &&
+        invocation.output() == Output::kText) {
       value = FormatGoDuration(kRequestPatience) + " for most requests";
     }
     out.push_back({name, value, source_of(name)});

@@ -9,6 +9,7 @@
 
 #include "base/numbers.h"
 #include "base/text/quantities.h"
+#include "base/text/shell_word.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/jobs/strays.h"
@@ -106,7 +107,7 @@ CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Argum
                                          .other_effect = "Give " + node + " no new shards"});
   if (!drained && !flags.dry_run && drained.error().message.starts_with("the plan leaves out")) {
     drained.error().next = node + " gets no new shards; to undo that, run: " +
-                           client.invocation().RunHere("drain " + node + " -cancel");
+                           client.invocation().RunHere("drain " + ShellWord(node) + " -cancel");
   }
   if (!drained || flags.dry_run || flags.wait == Duration::zero()) return drained;
   // An older job may have put a shard there in the meantime.

@@ -11,6 +11,8 @@
 namespace almanac::ctl {
 namespace {
 
+constexpr std::chrono::minutes kStrayJobPatience{10};
+
 CommandResult ListStrays(JobClient& client) {
   JsonReply reply = client.Get("/strays");
   if (!reply) return tl::unexpected(reply.error());
@@ -40,9 +42,31 @@ CommandResult ListStrays(JobClient& client) {
     for (const boost::json::value& node : *unlisted) {
       if (!node.is_string()) continue;
       PrintWrapped("warning: " + std::string(node.get_string()) +
-                       " is down or busy, so its copies may be missing here",
+                       " could not be listed, so its copies may be missing here",
                    invocation.err());
     }
+  }
+  return {};
+}
+
+/// Several nodes often hold strays of the same shard, and only one job may work on a shard. So
+/// that one command can follow another, this waits for the earlier ones if they are in the way.
+CommandResult AwaitEarlierStrayJobs(JobClient& client, const CommandFlags& flags,
+                                    const JobRequest& request) {
+  const JsonReply list = client.Get("/jobs");
+  if (!list) return tl::unexpected(list.error());
+  for (boost::json::object& job : JsonObjects(*list, "jobs")) {
+    if (job["clears-strays"] != true || job["state"] != "running") continue;
+    FormFields form = request.form;
+    form.insert(form.end(), {{"dry-run", "true"}, {"limit", "0"}});
+    const JsonReply plan = client.Post(request.path, std::move(form));
+    if (!plan) return tl::unexpected(plan.error());
+    if (http::JsonNumber(*plan, "refusal-count") == 0) break;
+    const JsonReply ended =
+        client.Await({.job = http::JsonNumber(job, "id"),
+                      .patience = flags.wait > Duration::zero() ? flags.wait : kStrayJobPatience,
+                      .uses_stderr = true});
+    if (!ended) return tl::unexpected(ended.error());
   }
   return {};
 }
@@ -66,6 +90,9 @@ CommandResult RunStrays(JobClient& client, const CommandFlags& flags, const Argu
     shards += (shards.empty() ? "" : ",") + words[i];
   }
   if (!shards.empty()) request.form.emplace_back("shards", shards);
+  if (!flags.dry_run) {
+    if (auto waited = AwaitEarlierStrayJobs(client, flags, request); !waited) return waited;
+  }
   return RunJobRequest(client, flags, request);
 }
 

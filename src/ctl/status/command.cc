@@ -175,7 +175,7 @@ Command StatusCommand() {
       kStatusName,
       "",
       "show the cluster's verdict; exit 0 ok, 1 warning, 2 critical, 3 unknown",
-      {{"v", "", "list every reason, node and job, not only a screenful", &CommandFlags::verbose}},
+      {{"v", "", "list every problem, node and job, not only a screenful", &CommandFlags::verbose}},
       ShowStatus};
 }
 

@@ -94,7 +94,7 @@ TEST_F(CtlStatus, TheVerdictIsTheExitStatusAndTheFirstLine) {
   AddReason("warning", "another", "influxd-ctl -bind m2:8091 health");
   ran = Ask();
   EXPECT_EQ(ran.status, 2);
-  EXPECT_THAT(ran.out, StartsWith("CRITICAL: points cannot be read [c] (and 1 more reason)\n"
+  EXPECT_THAT(ran.out, StartsWith("CRITICAL: points cannot be read [c] (and 1 more problem)\n"
                                   "  start the node\n      systemctl start influxdb\n"
                                   "warning: another [c]\n  start the node\n"
                                   "      influxd-ctl -bind m2:8091 health\n"));
@@ -104,6 +104,69 @@ TEST_F(CtlStatus, TheVerdictIsTheExitStatusAndTheFirstLine) {
   EXPECT_EQ(ran.err, "");
 }
 
+TEST_F(CtlStatus, ACauseHasItsEffectsAndSetsDangerousCommandsApart) {
+  status_["causes"] =
+      boost::json::parse(R"([{"verdict":"critical","code":"down","text":"d1 is down",
+      "advice":"start it","commands":["mend","wipe"],
+      "dangerous":[{"command":"wipe","loss":"gives up 10 shards"}],
+      "effects":[{"verdict":"critical","code":"unread","text":"10 shards cannot be read"}]}])");
+  AddReason("critical", "not grouped");
+  const Ran ran = Ask();
+  EXPECT_EQ(ran.status, 2);
+  EXPECT_THAT(ran.out, StartsWith(R"(CRITICAL: d1 is down [down]
+  - 10 shards cannot be read [unread]
+  start it
+      mend
+  LAST RESORT, cannot be undone:
+    this gives up 10 shards:
+      wipe
+
+)"));
+}
+
+TEST_F(CtlStatus, CommandsQuoteTheOperatorsFlags) {
+  AddReason("warning", "a replica is lost");
+  EXPECT_THAT(Ask({"-user", "ann o'hara", "-pwd", "word"}).out,
+              HasSubstr(" -user 'ann o'\\''hara'"));
+  node_.Set("/events", 401, R"({"error":"not you"})");
+  EXPECT_THAT(Call("influxd-ctl", {"-bind", node_.address(), "events", "-database", "a b;c"}).err,
+              HasSubstr(" events -database 'a b;c'\n"));
+}
+
+TEST_F(CtlStatus, ShowsTheWorkloadWithFailingNodesFirst) {
+  status_["data_nodes"] = boost::json::parse(R"([
+      {"tcp_address":"d1:8088","workload":{"points_per_second":12000.4,"failed_writes_per_second":0,
+       "queries_per_second":2.5,"query_seconds":0.012,"series":900,"handoff_bytes":0}},
+      {"tcp_address":"d2:8088","workload":{"points_per_second":0,"failed_writes_per_second":0.03,
+       "queries_per_second":0,"query_seconds":0,"series":7,"handoff_bytes":2048,"age_seconds":95}},
+      {"tcp_address":"d3:8088","workload":{"series":0}},
+      {"tcp_address":"d4:8088"}])");
+  Serve();
+  EXPECT_THAT(Ask().out, HasSubstr(R"(
+Workload     12000 points/s, <0.1 failed writes/s, 2.5 queries/s
+  node     points/s  failed writes/s  queries/s  per query  series  handoff
+  d2:8088  0         <0.1             0          -          7       2.0 KiB  95 s old
+  d1:8088  12000     0                2.5        12 ms      900     0 B
+  d3:8088  -         -                -          -          0       0 B
+Shards )"));
+}
+
+TEST_F(CtlStatus, ShowsTheBacklogOfVerification) {
+  status_["verification_backlog"] = boost::json::parse(
+      R"({"shards":3,"bytes":4096,"seconds":600,"verified_at_rest_percent":70,"busy_shards":2})");
+  Serve();
+  EXPECT_THAT(Ask().out, HasSubstr("  70% of those at rest; 3 shards to compare (4.0 KiB, about 10 "
+                                   "minutes), 2 taking writes\n"));
+}
+
+TEST_F(CtlStatus, SaysWhatItDidNotCheckWithoutAWarning) {
+  status_["unchecked"] = boost::json::array{"failed writes", "hinted handoff", "clocks"};
+  Serve();
+  const Ran ran = Ask();
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_THAT(ran.out, HasSubstr("\nNot checked  failed writes, hinted handoff, clocks;"));
+}
+
 TEST_F(CtlStatus, AHundredNodesInTroubleFitOneScreen) {
   boost::json::array& nodes = status_["data_nodes"].as_array();
   for (int id = 2; id <= 100; ++id) {
@@ -111,6 +174,7 @@ TEST_F(CtlStatus, AHundredNodesInTroubleFitOneScreen) {
                                         {"state", id > 60   ? "down"
                                                   : id > 50 ? "draining"
                                                             : "up"},
+                                        {"workload", boost::json::object{{"series", 1}}},
                                         {"problem", std::string(500, 'p')}});
     status_["jobs"].as_array().push_back(boost::json::object{{"id", id}});
   }

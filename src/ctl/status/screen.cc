@@ -3,6 +3,7 @@
 #include "ctl/status/screen.h"
 
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <set>
 #include <sstream>
@@ -13,6 +14,7 @@
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/output/table.h"
+#include "ctl/status/workload.h"
 
 namespace almanac::ctl {
 namespace {
@@ -23,24 +25,15 @@ using StatusItems = std::vector<boost::json::object>;
 
 // Without -v, these keep a cluster of any size to one screen.
 constexpr std::size_t kScreenColumns = 100;
-constexpr std::size_t kReasonLinesMax = 18;
+constexpr std::size_t kReasonLinesMax = 16;
 constexpr std::size_t kReasonColumnsMax = 300;
-constexpr std::size_t kCommandsPerReasonMax = 3;
+constexpr std::size_t kCommandsPerReasonMax = 5;
+constexpr std::size_t kEffectsMax = 4;
 constexpr std::size_t kNodesListedWhole = 6;
 constexpr std::size_t kFaultyNodesMax = 4;
 constexpr std::size_t kActivitiesMax = 2;
 
 constexpr std::size_t kLabelColumns = 13;
-
-std::vector<std::string> StringsAt(const boost::json::object& object, std::string_view key) {
-  std::vector<std::string> out;
-  const boost::json::value* list = object.if_contains(key);
-  if (list == nullptr || !list->is_array()) return out;
-  for (const boost::json::value& item : list->get_array()) {
-    if (item.is_string()) out.emplace_back(std::string_view(item.get_string()));
-  }
-  return out;
-}
 
 const boost::json::object* ObjectAt(const boost::json::object& object, std::string_view key) {
   const boost::json::value* value = object.if_contains(key);
@@ -122,6 +115,23 @@ std::string CountIfAny(const boost::json::object& object, std::string_view key,
   return count == 0 ? "" : ", " + std::to_string(count) + " " + std::string(words);
 }
 
+/// Empty if every replicated shard is verified.
+std::string BacklogText(const boost::json::object& backlog) {
+  std::vector<std::string> parts;
+  if (const std::uint64_t shards = JsonNumber(backlog, "shards"); shards > 0) {
+    const std::uint64_t seconds = JsonNumber(backlog, "seconds");
+    parts.push_back(FormatCount(shards, "shard") + " to compare (" +
+                    FormatBytes(JsonNumber(backlog, "bytes")) +
+                    (seconds == 0 ? "" : ", about " + AgeText(seconds)) + ")");
+  }
+  if (const std::uint64_t busy = JsonNumber(backlog, "busy_shards"); busy > 0) {
+    parts.push_back(std::to_string(busy) + " taking writes");
+  }
+  if (parts.empty()) return "";
+  return NumberText(backlog, "verified_at_rest_percent") + "% of those at rest; " +
+         CommaList(parts);
+}
+
 std::string StatusJobText(const boost::json::object& job) {
   return "job " + NumberText(job, "id") + " is " + JsonText(job, "state") + ": " +
          (job.contains("percent") ? NumberText(job, "percent") + "%, " : "") +
@@ -134,7 +144,7 @@ std::string OpenRestoreText(const boost::json::object& restore) {
   const boost::json::value* is_idle = restore.if_contains("is_idle");
   return "restore " + NumberText(restore, "id") + " of " + JsonText(restore, "backup") +
          (is_idle != nullptr && *is_idle == true ? " was left open: " : " is running: ") +
-         CommaList(StringsAt(restore, "databases"));
+         CommaList(JsonTexts(restore, "databases"));
 }
 
 class StatusScreen {
@@ -145,13 +155,15 @@ class StatusScreen {
   void Print() {
     const StatusItems servers = JsonObjects(status_, "servers");
     const StatusItems nodes = JsonObjects(status_, "data_nodes");
-    const StatusItems reasons = JsonObjects(status_, "reasons");
-    if (reasons.empty()) {
+    // A server of release 0.2.0 does not group its reasons.
+    const StatusItems causes =
+        JsonObjects(status_, status_.contains("causes") ? "causes" : "reasons");
+    if (causes.empty()) {
       out_ << VerdictLine(JsonText(status_, "verdict"),
                           "servers: " + StatesText(servers) + "; data nodes: " + StatesText(nodes))
            << "\n";
     }
-    PrintReasons(reasons);
+    PrintCauses(causes);
     out_ << "\n";
     const auto leader = std::ranges::find_if(
         servers, [](const auto& server) { return JsonText(server, "role") == "leader"; });
@@ -161,6 +173,7 @@ class StatusScreen {
     std::uint64_t bytes = 0;
     for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
     PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
+    PrintWorkload(nodes);
     if (const boost::json::object* shards = ObjectAt(status_, "shards")) PrintShardCounts(*shards);
     if (const boost::json::object* survives = ObjectAt(status_, "survives")) {
       Line("Survives", "the failure of " +
@@ -191,49 +204,68 @@ class StatusScreen {
     out_ << Fit(label + text, kScreenColumns) << "\n";
   }
 
-  static std::string MoreText(std::size_t count) {
-    return "... and " + std::to_string(count) + " more; -v lists them";
-  }
-
-  /// The worst reason is the first line, so that a monitor's notification names it.
-  [[nodiscard]] std::string ReasonText(const StatusItems& reasons, std::size_t at) const {
-    const boost::json::object& reason = reasons[at];
-    const std::string text =
-        Fit(JsonText(reason, "text"), kReasonColumnsMax) + " [" + JsonText(reason, "code") + "]";
+  /// The worst cause is the first line, so that a monitor's notification names it.
+  [[nodiscard]] std::string CauseText(const StatusItems& causes, std::size_t at) const {
+    const boost::json::object& cause = causes[at];
+    const auto text_of = [this](const boost::json::object& reason) {
+      return Fit(JsonText(reason, "text"), kReasonColumnsMax) + " [" + JsonText(reason, "code") +
+             "]";
+    };
     std::ostringstream block;
     if (at == 0) {
       const std::string others =
-          reasons.size() == 1 ? ""
-                              : " (and " + FormatCount(reasons.size() - 1, "more reason") + ")";
-      block << VerdictLine(JsonText(status_, "verdict"), text + others) << "\n";
+          causes.size() == 1 ? "" : " (and " + FormatCount(causes.size() - 1, "more problem") + ")";
+      block << VerdictLine(JsonText(status_, "verdict"), text_of(cause) + others) << "\n";
     } else {
-      PrintWrapped(JsonText(reason, "verdict") + ": " + text, block);
+      PrintWrapped(JsonText(cause, "verdict") + ": " + text_of(cause), block);
     }
-    PrintWrapped(Fit(JsonText(reason, "do"), kReasonColumnsMax), block, 2);
-    const std::vector<std::string> commands = StringsAt(reason, "commands");
-    const std::size_t shown = Limit(commands.size(), kCommandsPerReasonMax);
-    // A command is neither wrapped nor cut, so that it can be copied.
-    for (std::size_t i = 0; i < shown; ++i) {
-      block << "      " << PrintableText(options_.adapt_command(commands[i])) << "\n";
-    }
-    if (shown < commands.size()) block << "      " << MoreText(commands.size() - shown) << "\n";
+    const StatusItems effects = JsonObjects(cause, "effects");
+    const std::size_t shown = Limit(effects.size(), kEffectsMax);
+    for (std::size_t i = 0; i < shown; ++i) PrintWrapped("- " + text_of(effects[i]), block, 2);
+    if (shown < effects.size()) block << "  " << MoreText(effects.size() - shown) << "\n";
+    PrintWrapped(Fit(AdviceOf(cause), kReasonColumnsMax), block, 2);
+    PrintCommands(cause, options_.adapt_command,
+                  Limit(std::numeric_limits<std::size_t>::max(), kCommandsPerReasonMax), block);
     return block.str();
   }
 
-  void PrintReasons(const StatusItems& reasons) {
+  void PrintCauses(const StatusItems& causes) {
     std::size_t lines = 0;
-    for (std::size_t at = 0; at < reasons.size(); ++at) {
-      const std::string block = ReasonText(reasons, at);
+    for (std::size_t at = 0; at < causes.size(); ++at) {
+      const std::string block = CauseText(causes, at);
       lines += static_cast<std::size_t>(std::ranges::count(block, '\n'));
       if (at == 0 || options_.lists_all || lines <= kReasonLinesMax) {
         out_ << block;
         continue;
       }
       std::vector<std::string> codes;
-      codes.reserve(reasons.size() - at);
-      for (; at < reasons.size(); ++at) codes.push_back(JsonText(reasons[at], "code"));
+      codes.reserve(causes.size() - at);
+      for (; at < causes.size(); ++at) codes.push_back(JsonText(causes[at], "code"));
       out_ << Fit(MoreText(codes.size()) + ": " + CommaList(codes), kScreenColumns) << "\n";
     }
+  }
+
+  void PrintRows(const std::vector<TableRow>& rows, std::size_t omitted) {
+    std::stringstream table;
+    PrintSpaceTable(rows, table);
+    for (std::string line; std::getline(table, line);) {
+      out_ << Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns) << "\n";
+    }
+    if (omitted > 0) out_ << "  " << MoreText(omitted) << "\n";
+  }
+
+  void PrintWorkload(const StatusItems& nodes) {
+    WorkloadTable table = WorkloadOf(nodes);
+    if (const std::size_t count = table.rows.size(); count > 0) {
+      Line("Workload", table.total);
+      const std::size_t shown = count <= kNodesListedWhole ? count : Limit(count, kFaultyNodesMax);
+      table.rows.resize(shown);
+      table.rows.insert(table.rows.begin(), table.headings);
+      PrintRows(table.rows, count - shown);
+    }
+    const std::vector<std::string> unchecked = JsonTexts(status_, "unchecked");
+    if (unchecked.empty()) return;
+    Line("Not checked", CommaList(unchecked) + "; see [shards] node-statistics");
   }
 
   /// Lists every node of a small cluster. Of a large one it lists those that are not up.
@@ -252,12 +284,7 @@ class StatusScreen {
     std::vector<TableRow> rows;
     rows.reserve(shown);
     for (std::size_t i = 0; i < shown; ++i) rows.push_back(row_of(nodes[i]));
-    std::stringstream table;
-    PrintSpaceTable(rows, table);
-    for (std::string line; std::getline(table, line);) {
-      out_ << Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns) << "\n";
-    }
-    if (shown < nodes.size()) out_ << "  " << MoreText(nodes.size() - shown) << "\n";
+    PrintRows(rows, nodes.size() - shown);
   }
 
   void PrintShardCounts(const boost::json::object& shards) {
@@ -274,6 +301,9 @@ class StatusScreen {
     Line("Verified",
          (replicated == 0 ? "no shard has several replicas" : share) +
              (JsonText(status_, "verification") == "off" ? "; verification is off" : ""));
+    if (const boost::json::object* backlog = ObjectAt(status_, "verification_backlog")) {
+      if (const std::string text = BacklogText(*backlog); !text.empty()) Line("", text);
+    }
   }
 
   void PrintActivities(const std::string& label, const StatusItems& items,

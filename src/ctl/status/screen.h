@@ -6,12 +6,13 @@
 // Layer: ctl.
 #pragma once
 
-#include <functional>
 #include <ostream>
 #include <string>
 #include <string_view>
 
 #include <boost/json.hpp>
+
+#include "ctl/status/advice.h"
 
 namespace almanac::ctl {
 
@@ -20,8 +21,7 @@ namespace almanac::ctl {
 
 struct ScreenOptions {
   bool lists_all = false;
-  /// Turns a command of the server's into the one to print.
-  std::function<std::string(const std::string&)> adapt_command;
+  CommandAdapter adapt_command;
 };
 
 /// Accepts any object; a part that is missing is left out.
