@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The frame of the console: navigation, sign-in, and the banners that qualify everything below them.
+import { forgetHiddenCauses, sentence } from './advice.js';
 import { access, databases, events } from './catalog.js';
 import { currentLogin, dropUnused, signIn, start, use } from './data.js';
 import { h, patch } from './dom.js';
@@ -9,7 +10,7 @@ import { jobs } from './jobs.js';
 import { overview } from './overview.js';
 import { ago, aimCommands, badge, command, linkTo, name, place, state } from './parts.js';
 import { shards } from './shards.js';
-import { sentence, useHealth, useStatus } from './status.js';
+import { useHealth, useStatus } from './status.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {ReturnType<typeof useHealth>} HealthSource */
@@ -106,6 +107,7 @@ const render = () => {
   const root = document.getElementById('app');
   if (root) patch(root, frame());
   dropUnused();
+  forgetHiddenCauses();
 };
 
 let isScheduled = false;

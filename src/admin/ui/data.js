@@ -120,6 +120,9 @@ export const use = (view, query = {}, polling = {}) => {
   return entry;
 };
 
+/** Renders the page again, after a change that no response or address announces. */
+export const renderAgain = () => changed();
+
 /** Forgets the views that nothing has used since the last call. */
 export const dropUnused = () => {
   entries = new Map(Array.from(entries).filter(([, entry]) => entry.used));

@@ -17,20 +17,30 @@ const append = (parent, child) => {
   else if (child !== false && child !== null && child !== undefined && child !== '') parent.append(String(child));
 };
 
-/**
- * h('td.number', {title: 'Bytes'}, 'text') is a td element with the class "number".
- * @type {(selector: string, attributes?: Attributes, ...children: Child[]) => HTMLElement}
- */
-export const h = (selector, attributes = {}, ...children) => {
-  const [tag, ...classes] = selector.split('.');
-  const element = document.createElement(tag);
-  if (classes.length > 0) element.className = classes.join(' ');
+/** @type {<T extends Element>(element: T, classes: string[], attributes: Attributes, children: Child[]) => T} */
+const fill = (element, classes, attributes, children) => {
+  if (classes.length > 0) element.classList.add(...classes);
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === 'function') Object.assign(element, { [name]: value });
     else if (value !== false && value !== undefined) element.setAttribute(name, value === true ? '' : String(value));
   }
   append(element, children);
   return element;
+};
+
+/**
+ * h('td.number', {title: 'Bytes'}, 'text') is a td element with the class "number".
+ * @type {(selector: string, attributes?: Attributes, ...children: Child[]) => HTMLElement}
+ */
+export const h = (selector, attributes = {}, ...children) => {
+  const [tag, ...classes] = selector.split('.');
+  return fill(document.createElement(tag), classes, attributes, children);
+};
+
+/** @type {(selector: string, attributes?: Attributes, ...children: Child[]) => SVGElement} The same for a drawing. */
+export const svg = (selector, attributes = {}, ...children) => {
+  const [tag, ...classes] = selector.split('.');
+  return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), classes, attributes, children);
 };
 
 /**

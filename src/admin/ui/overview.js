@@ -2,12 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The overview: the cluster's status, active jobs, data nodes, meta servers and the largest databases.
+import { causeItem } from './advice.js';
 import { faults } from './catalog.js';
 import { use } from './data.js';
 import { h } from './dom.js';
 import { jobsTable } from './jobs.js';
 import { ago, bytes, count, linkTo, name, section, span, state, table } from './parts.js';
-import { reasonItem, statusReport, useDataNodes, useHealth, useStatus } from './status.js';
+import { statusReport, useDataNodes, useHealth, useStatus } from './status.js';
+import { workload } from './workload.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./status.js').DataNode} DataNode */
@@ -51,11 +53,13 @@ const metaTable = (nodes, servers, self) => {
 /** @type {(nodes: DataNode[]) => Child} */
 const dataTable = (nodes) => {
   const mostShards = Math.max(...nodes.map((node) => node.shards));
-  const mostBytes = Math.max(...nodes.map((node) => node.bytes));
+  /** @type {(node: DataNode) => number} Without _internal, which no job moves. A gauge counts all that is on the disk. */
+  const sizeOf = (node) => node.user_bytes ?? node.bytes;
+  const mostBytes = Math.max(...nodes.map(sizeOf));
   // Beside a gauge, a bar on another scale would mislead.
   const hasGauges = nodes.some((node) => node.capacity);
   /** @type {(node: DataNode) => number} */
-  const rank = (node) => (['down', 'refused', 'full'].includes(node.state) ? 0 : 1);
+  const rank = (node) => (['down', 'hung', 'refused', 'full'].includes(node.state) ? 0 : 1);
   const rows = [...nodes].sort((a, b) => rank(a) - rank(b)).map((node) => [
     [name(node.tcpAddr), h('div.muted', {}, `id ${node.id}, HTTP `, name(node.httpAddr))],
     [state(node.state), node.state === 'down' && node['last-contact'] &&
@@ -64,20 +68,24 @@ const dataTable = (nodes) => {
     node.zone ? name(node.zone) : h('span.muted', {}, '–'),
     node.version ? name(node.version) : unknown(),
     bar(node.shards, mostShards, count(node.shards)),
-    node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : node.bytes, mostBytes, bytes(node.bytes)),
+    node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : sizeOf(node), mostBytes, bytes(sizeOf(node))),
   ]);
   return table(['Node', 'State', nodes.some((node) => node.zone) && 'Zone', 'Version', 'Shards', 'Size'], rows,
     ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);
 };
 
 /** @type {(page: {total: number, databases: import('./catalog.js').Database[]}) => Child} */
-const databaseTable = ({ total, databases }) => [
-  table(['Database', 'Size of all replicas'], databases.slice(0, DATABASES_SHOWN).map((database) => [
-    [h('a', { href: linkTo('databases', { search: database.name }) }, name(database.name)), faults(database.policies)],
-    bar(database.bytes, databases[0].bytes, bytes(database.bytes)),
-  ]), 'This server knows no databases yet.'),
-  total > DATABASES_SHOWN && h('p', {}, `The largest ${DATABASES_SHOWN} of `, h('a', { href: linkTo('databases') }, `${count(total)} databases`), '.'),
-];
+const databaseTable = ({ total, databases }) => {
+  const largest = databases.filter((database) => database.name !== '_internal');
+  return [
+    table(['Database', 'Size of all replicas'], largest.slice(0, DATABASES_SHOWN).map((database) => [
+      [h('a', { href: linkTo('databases', { search: database.name }) }, name(database.name)), faults(database.policies)],
+      bar(database.bytes, largest[0].bytes, bytes(database.bytes)),
+    ]), 'This server knows no databases yet.'),
+    largest.length > DATABASES_SHOWN &&
+      h('p', {}, `The largest ${DATABASES_SHOWN} of `, h('a', { href: linkTo('databases') }, `${count(total)} databases`), '.'),
+  ];
+};
 
 /** @type {() => Child} */
 export const overview = () => {
@@ -88,10 +96,11 @@ export const overview = () => {
   // Without a status, for example before it has joined a cluster, this server's own reasons say what to do.
   const own = status.error && !health.error && health.data ? health.data.reasons : [];
   return [
-    h('div', {}, own.length > 0 && section('This server', health, () => h('ul.reasons', {}, own.map(reasonItem)))),
+    h('div', {}, own.length > 0 && section('This server', health, () => h('ul.reasons', {}, own.map(causeItem)))),
     section('Status', status, statusReport),
     h('div', {}, active.length > 0 && section('Active jobs', jobs, () => jobsTable(active))),
     section('Data nodes', useDataNodes(), dataTable),
+    h('div', {}, status.data && workload(status.data)),
     section('Meta servers', use('meta-nodes'),
       ({ nodes }) => metaTable(nodes, status.data ? status.data.servers : [], self ? self.httpAddr : '')),
     section('Databases', use('databases', { order: 'size' }, { every: 5000 }), databaseTable),

@@ -53,7 +53,7 @@ const TONES = {
   'ok': 'ok', 'up': 'ok', 'healthy': 'ok', 'done': 'ok',
   'warning': 'warn', 'degraded': 'warn', 'incomplete': 'warn', 'full': 'warn',
   'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn',
-  'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
+  'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'hung': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
   'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',
   'busy': 'busy', 'draining': 'busy', 'running': 'busy',
 };

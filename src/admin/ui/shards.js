@@ -87,7 +87,7 @@ const grid = (columns, nodes) => {
     h('thead', {}, h('tr', {}, h('th.corner', { scope: 'col' }, 'UTC'), labels)),
     h('tbody', {}, rows.map((row) => {
       const tabStop = columns.findIndex((column) => column.cells[row.id]);
-      return h(['down', 'refused'].includes(row.state) ? 'tr.down' : 'tr', {}, h('th', { scope: 'row' }, name(row.label), row.state !== 'up' && [' ', state(row.state)]),
+      return h(['down', 'hung', 'refused'].includes(row.state) ? 'tr.down' : 'tr', {}, h('th', { scope: 'row' }, name(row.label), row.state !== 'up' && [' ', state(row.state)]),
         columns.map((column, i) => h('td', {}, column.cells[row.id] && cellLink(column, i, row, i === tabStop))));
     }))));
 };

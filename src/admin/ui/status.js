@@ -2,29 +2,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The cluster's status as the server states it: the verdict, its reasons, and the key figures.
+import { causeItem } from './advice.js';
 import { use } from './data.js';
 import { h } from './dom.js';
-import { badge, commandLine, count, linkTo, name, plural, span, state, toneOf } from './parts.js';
+import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {{verdict: string, code: string, text: string, do: string, commands?: string[]}} Reason */
+/** @typedef {import('./advice.js').Cause} Cause */
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
-/** @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number, capacity?: number}} NodeStatus */
+/**
+ * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
+ *            user_bytes?: number, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
+ */
+/** @typedef {{shards: number, bytes: number, seconds?: number, verified_at_rest_percent: number, busy_shards: number}} Backlog */
 /**
  * @typedef {{total: number, healthy: number, under_replicated: number, unavailable: number, ownerless: number,
  *            replicated: number, verified: number, incomplete: number, conflicting: number, verified_percent: number}} Shards
  */
 /**
- * @typedef {{verdict: string, reasons: Reason[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
+ * @typedef {{verdict: string, reasons: Cause[], causes?: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
  *            shards: Shards, verification: string, survives: {servers: number, data_nodes: number},
- *            last_backup?: {age_seconds: number}}} Status
+ *            statistics?: string, unchecked?: string[], verification_backlog?: Backlog, last_backup?: {age_seconds: number}}} Status
  */
 /** @typedef {NodeStatus & {tcpAddr: string, httpAddr: string, zone: string, 'last-contact': string | null}} DataNode */
 
 /** @type {() => import('./data.js').Source<Status>} The window's title shows the verdict, also in a hidden tab. */
 export const useStatus = () => use('cluster-status', { refresh: 'false' }, { whenHidden: true });
 
-/** @type {() => import('./data.js').Source<{reasons: Reason[]}>} Of this server alone, which needs no leader to state it. */
+/** @type {() => import('./data.js').Source<{reasons: Cause[]}>} Of this server alone, which needs no leader to state it. */
 export const useHealth = () => use('health', {}, { whenHidden: true });
 
 /** @type {() => import('./data.js').Source<DataNode[]>} This server's list, with the states of a current status. */
@@ -36,17 +41,6 @@ export const useDataNodes = () => {
   return { ...own, data: own.data && own.data.nodes.map(merged) };
 };
 
-/** @type {(text: string) => string} */
-export const sentence = (text) => (/^[a-z]+\b(?![-.:])/.test(text) ? text[0].toUpperCase() + text.slice(1) : text);
-
-/** @type {(reason: Reason) => HTMLElement} */
-export const reasonItem = (reason) => h(`li.reason.${toneOf(reason.verdict)}`, {},
-  h('p', {}, state(reason.verdict), ' ', h('strong', {}, name(sentence(reason.text))),
-    /^(shards-|replicas-incomplete)/.test(reason.code) && [' ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')]),
-  h('p.advice', {}, name(sentence(reason.do)),
-    ['no-leader', 'left-behind'].includes(reason.code) && '. Read "Recover from a lost quorum" in the manual before you recover.'),
-  (reason.commands || []).map(commandLine));
-
 /** @type {(label: string, value: Child, ...details: Child[]) => HTMLElement} */
 const figure = (label, value, ...details) => h('div.figure', {}, h('dt', {}, label), h('dd.value', {}, value), h('dd', {}, details));
 
@@ -54,12 +48,16 @@ const figure = (label, value, ...details) => h('div.figure', {}, h('dt', {}, lab
 const finding = (tone, number, word) => number > 0 && [badge(tone, `${count(number)} ${word}`), ' '];
 
 /** @type {(status: Status) => HTMLElement} */
-const verified = ({ shards, verification }) => {
+const verified = ({ shards, verification, 'verification_backlog': backlog }) => {
   const findings = [finding('warn', shards.incomplete, 'incomplete'), finding('warn', shards.conflicting, 'conflicting')];
   if (verification === 'off') return figure('Replicas verified', 'off', findings, h('div', {}, '[shards] verify-interval is 0'));
   if (shards.replicated === 0) return figure('Replicas verified', '–', 'No shard has several owners');
   return figure('Replicas verified', `${shards.verified_percent}%`, findings,
-    h('div', {}, `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}`));
+    h('div', {}, `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}`),
+    backlog && backlog.shards > 0 && h('div', {}, `${count(backlog.shards)} to compare: ${bytes(backlog.bytes)}`,
+      Boolean(backlog.seconds) && `, about ${span(backlog.seconds || 0)}`),
+    backlog && backlog.busy_shards > 0 &&
+      h('div', {}, `${count(backlog.busy_shards)} taking writes; ${backlog.verified_at_rest_percent}% of the others`));
 };
 
 /** @type {(status: Status) => HTMLElement} */
@@ -73,9 +71,11 @@ const figures = (status) => {
     figure('Last backup', backup ? `${span(backup.age_seconds)} ago` : 'none'));
 };
 
-/** @type {(status: Status) => Child} */
+/** @type {(status: Status) => Child} A leader of release 0.2.0 does not group its reasons. */
 export const statusReport = (status) => [
-  h('ul.reasons', {}, status.reasons.length > 0 ? status.reasons.map(reasonItem) :
+  h('ul.reasons', {}, status.reasons.length > 0 ? (status.causes || status.reasons).map(causeItem) :
     h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem.'))),
+  status.unchecked && status.unchecked.length > 0 &&
+    h('p.muted', {}, `Not checked: ${status.unchecked.join(', ')}. See [shards] node-statistics.`),
   figures(status),
 ];
