@@ -592,6 +592,21 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /workload:
+    get:
+      operationId: workload
+      summary: The data nodes' workload in the last hour, oldest first, from the leader's memory.
+      x-right: authenticated
+      responses:
+        "200":
+          description: From the leader.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/WorkloadHistory"}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /shard-health:
     get:
       operationId: shardHealth
@@ -1527,7 +1542,7 @@ components:
       required: [total, copies, unlisted-nodes]
       properties:
         total: {type: integer}
-        unlisted-nodes: {type: array, items: {type: string}, description: Nodes that are down or busy.}
+        unlisted-nodes: {type: array, items: {type: string}, description: Nodes that are down or did not list their shards.}
         copies:
           type: array
           items:
@@ -1570,7 +1585,7 @@ components:
               id: {type: integer}
               tcpAddr: {type: string}
               httpAddr: {type: string}
-              state: {enum: [up, busy, draining, full, refused, down]}
+              state: {enum: [up, busy, hung, draining, full, refused, down]}
               draining: {type: boolean}
               last-contact: {type: [string, "null"], description: RFC 3339; null if there was none since this server started.}
               labels: {type: object}
@@ -1888,14 +1903,19 @@ components:
           items:
             required: [id, tcp_address, http_address, state, shards, bytes]
             properties:
-              state: {enum: [up, busy, draining, full, refused, down]}
+              state: {enum: [up, busy, hung, draining, full, refused, down]}
               problem: {type: string}
               version: {type: string}
               capacity: {type: integer, description: "Bytes, from the label."}
+              user_bytes: {type: integer, description: Without _internal.}
+              listing_age_seconds: {type: integer, description: Absent before the first listing.}
+              workload: {$ref: "#/components/schemas/Workload"}
         shards:
           required: [total, healthy, under_replicated, unavailable, ownerless, replicated, verified, incomplete, conflicting, verified_percent]
           additionalProperties: {type: integer}
         verification: {enum: ["on", "off"]}
+        statistics: {enum: ["on", "off"], description: Whether the leader reads the data nodes' /debug/vars periodically.}
+        unchecked: {type: array, items: {type: string}, description: What the verdict does not cover.}
         jobs:
           type: array
           description: Those that have not ended.
@@ -1905,6 +1925,34 @@ components:
           required: [servers, data_nodes]
         last_backup: {required: [finished_at, age_seconds], description: Absent before the first complete backup.}
         open_restores: {type: array, items: {required: [id, backup, databases, is_idle]}}
+      additionalProperties: false
+    Workload:
+      type: object
+      description: Of one data node. The rates are absent until it has responded twice.
+      required: [series, handoff_bytes, handoff_queues]
+      properties:
+        time: {type: string, description: "RFC 3339; in /workload."}
+        age_seconds: {type: integer, description: In /cluster-status.}
+        series: {type: integer}
+        handoff_bytes: {type: integer}
+        handoff_queues: {type: integer}
+        points_per_second: {type: number}
+        failed_writes_per_second: {type: number}
+        queries_per_second: {type: number}
+        query_seconds: {type: number, description: The mean duration of a query.}
+      additionalProperties: false
+    WorkloadHistory:
+      type: object
+      required: [statistics, reported_by, interval_seconds, data_nodes]
+      properties:
+        statistics: {enum: ["on", "off"]}
+        reported_by: {type: string}
+        interval_seconds: {type: integer}
+        data_nodes:
+          type: array
+          items:
+            required: [id, tcp_address, samples]
+            properties: {samples: {type: array, items: {$ref: "#/components/schemas/Workload"}}}
       additionalProperties: false
     Users:
       type: object

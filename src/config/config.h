@@ -80,6 +80,9 @@ struct ShardsConfig {
   std::optional<Duration> verify_interval;
   std::uint64_t verify_rate = 16 * 1024 * 1024;  ///< Bytes per second; zero is unlimited.
   bool auto_repair = false;
+  /// Whether the leader reads /debug/vars periodically: on, off, or auto, which follows
+  /// verification.
+  std::string node_statistics = "auto";
   std::string debug_user;
   std::string debug_password;
 

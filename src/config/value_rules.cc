@@ -109,6 +109,11 @@ std::optional<ValueProblem> FindValueProblem(std::string_view section, std::stri
     if (rights == "admin" || rights == "none") return std::nullopt;
     return ValueProblem{InQuotes(rights) + R"( is not one of "admin", "none")"};
   }
+  if (section == "shards" && name == "node-statistics") {
+    const std::string& choice = config.shards.node_statistics;
+    if (choice == "auto" || choice == "on" || choice == "off") return std::nullopt;
+    return ValueProblem{InQuotes(choice) + R"( is not one of "auto", "on", "off")"};
+  }
   if (section == "meta" && name == "previous-shared-secrets" &&
       std::ranges::any_of(config.meta.previous_shared_secrets, &std::string::empty)) {
     return ValueProblem{"has an empty item, which would admit peers without a secret; remove it"};

@@ -33,6 +33,20 @@ http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
   return {config.data_use_tls, TlsOf(config), kConnectTimeout};
 }
 
+server::CensusRole CensusRoleOf(const server::Member& member) {
+  const consensus::Leadership leadership = member.leadership();
+  if (leadership.leader == RaftId() ||
+      member.readability() != server::Member::Readability::kFresh) {
+    return server::CensusRole::kOutdated;
+  }
+  return leadership.role == consensus::Role::kLeader ? server::CensusRole::kLeader
+                                                     : server::CensusRole::kFollower;
+}
+
+bool WatchesActivity(const server::ShardsConfig& shards) {
+  return shards.node_statistics == "auto" ? shards.verifies() : shards.node_statistics == "on";
+}
+
 }  // namespace
 
 server::DepartedHosts::Addresses AddressesOf(const std::string& host) {
@@ -71,13 +85,20 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
       files_(rpc_, handoff_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
       job_store_(env.store, env.clock),
-      jobs_(env.shards, {job_store_, files_, env.clock, env.random}),
+      jobs_(env.shards,
+            {job_store_, files_, env.clock, env.random, [this] { return census_.report(); }}),
       probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
       adopter_({env.store, files_, env.clock, stop_.get_token()}),
       census_({env.store, env.announcements, rpc_,
                [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
                [this](const server::CensusReport& report) { adopter_.Observe(report); },
-               [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); }}),
+               [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
+               [&member = env.member] { return CensusRoleOf(member); },
+               [this](NodeId node) { return jobs_.IsUploadingTo(node); },
+               [this](const std::string& address) {
+                 return handoff_.ReadStatistics(address, stop_.get_token());
+               },
+               WatchesActivity(env.shards)}),
       verified_files_(rpc_, handoff_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
       verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,

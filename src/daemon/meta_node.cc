@@ -193,8 +193,7 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.is_directory_gone,
           [this] { return upgrade.blockers(); },
           data_nodes.census(),
-          [this] { return OwnAnnouncement(options, environment); },
-          [this] { return data_nodes.verifier().handoff_faults(); }};
+          [this] { return OwnAnnouncement(options, environment); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

@@ -44,12 +44,14 @@ Result<http::ClientResponse> FetchUnlessStopped(http::Sender& sender, http::Clie
   return std::move(*outcome);
 }
 
-HandoffQueues UnknownQueues(HandoffQueues::State state, const std::string& address,
-                            const std::string& why) {
-  return {state, {}, "cannot read /debug/vars of " + address + ": " + why};
+tl::unexpected<HandoffQueues> UnknownQueues(HandoffQueues::State state, const std::string& address,
+                                            const std::string& why) {
+  return tl::unexpected(
+      HandoffQueues{state, {}, "cannot read /debug/vars of " + address + ": " + why});
 }
 
-HandoffQueues QueuesIn(const http::ClientResponse& response, const std::string& address) {
+tl::expected<std::string, HandoffQueues> BodyOf(const http::ClientResponse& response,
+                                                const std::string& address) {
   using enum HandoffQueues::State;
   if (response.status == 401 || response.status == 403) {
     return UnknownQueues(kHidden, address,
@@ -59,15 +61,35 @@ HandoffQueues QueuesIn(const http::ClientResponse& response, const std::string& 
     return UnknownQueues(response.status >= 500 ? kUnreachable : kHidden, address,
                          "HTTP " + std::to_string(response.status));
   }
-  auto queues = ParseHandoffQueues(response.body);
-  if (!queues) return UnknownQueues(kHidden, address, queues.error().message);
-  return {kListed, std::move(*queues), ""};
+  return response.body;
+}
+
+HandoffQueues UnparsedQueues(const std::string& address, const Error& error) {
+  return UnknownQueues(HandoffQueues::State::kHidden, address, error.message).value();
 }
 
 }  // namespace
 
 HandoffQueues HandoffProbe::ListQueues(const std::string& http_address,
                                        const std::stop_token& stop) const {
+  const auto body = ReadDebugVars(http_address, stop);
+  if (!body) return body.error();
+  auto queues = ParseHandoffQueues(*body);
+  if (!queues) return UnparsedQueues(http_address, queues.error());
+  return {HandoffQueues::State::kListed, std::move(*queues), ""};
+}
+
+NodeStatistics HandoffProbe::ReadStatistics(const std::string& http_address,
+                                            const std::stop_token& stop) const {
+  const auto body = ReadDebugVars(http_address, stop);
+  if (!body) return {body.error()};
+  auto statistics = ParseNodeStatistics(*body);
+  if (!statistics) return {UnparsedQueues(http_address, statistics.error())};
+  return std::move(*statistics);
+}
+
+tl::expected<std::string, HandoffQueues> HandoffProbe::ReadDebugVars(
+    const std::string& http_address, const std::stop_token& stop) const {
   using enum HandoffQueues::State;
   if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
     return UnknownQueues(kHidden, http_address, valid.error().message);
@@ -77,16 +99,16 @@ HandoffQueues HandoffProbe::ListQueues(const std::string& http_address,
   const bool may_be_wrong_scheme = use_tls ? !first && first.error().code == ErrorCode::kUnavailable
                                            : first && first->status == kPlainHttpRefused;
   if (!may_be_wrong_scheme) {
-    if (first) return QueuesIn(*first, http_address);
+    if (first) return BodyOf(*first, http_address);
     const bool is_too_large = first.error().code == ErrorCode::kExhausted;
     return UnknownQueues(is_too_large ? kHidden : kUnreachable, http_address,
                          first.error().message);
   }
   const auto second = GetDebugVars(http_address, !use_tls, stop);
-  if (second && second->status != kPlainHttpRefused) return QueuesIn(*second, http_address);
+  if (second && second->status != kPlainHttpRefused) return BodyOf(*second, http_address);
   const auto& with_tls = use_tls ? first : second;
   const auto& without_tls = use_tls ? second : first;
-  if (with_tls) return QueuesIn(*with_tls, http_address);
+  if (with_tls) return BodyOf(*with_tls, http_address);
   // A port that refuses plain HTTP is up, so its certificate is the problem.
   const bool is_untrusted = without_tls && with_tls.error().code == ErrorCode::kUnavailable;
   return UnknownQueues(is_untrusted ? kHidden : kUnreachable, http_address,

@@ -1,13 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The hinted handoff queues of a data node, from /debug/vars on its HTTP port.
+// The statistics of a data node, with its hinted handoff queues, from /debug/vars on its HTTP port.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -23,6 +24,11 @@ namespace almanac::datanode {
 struct Deliveries {
   std::uint64_t succeeded = 0;
   std::uint64_t failed = 0;
+  std::uint64_t dropped = 0;  ///< Writes that it refused, because it was full or overloaded.
+  /// It also delivers what it held when it was opened, so more can be read than written.
+  std::uint64_t bytes_written = 0;
+  std::uint64_t bytes_read = 0;
+  std::uint64_t disk_bytes = 0;  ///< Includes delivered points, until their segment is deleted.
 };
 
 /// By (target node, shard).
@@ -40,6 +46,36 @@ struct HandoffQueues {
   QueueList queues;
   /// Why the state is not kListed.
   std::string reason;
+};
+
+/// Of one copy, since the node opened it.
+struct ShardCounters {
+  std::uint64_t requests = 0;
+  std::uint64_t stored = 0;         ///< Requests that succeeded, even if they dropped bad points.
+  std::uint64_t engine_errors = 0;  ///< Include the next two, and some type conflicts.
+  std::uint64_t log_errors = 0;
+  std::uint64_t cache_errors = 0;  ///< Requests beyond cache-max-memory-size.
+  std::uint64_t fields_created = 0;
+  std::uint64_t points = 0;       ///< Stored.
+  std::uint64_t cache_bytes = 0;  ///< Not flushed yet.
+  std::uint64_t file_bytes = 0;   ///< Of its TSM files.
+  bool is_internal = false;       ///< It belongs to `_internal`.
+};
+
+/// The counters start when the node starts, or leaves a cluster.
+struct NodeStatistics {
+  HandoffQueues handoff{};  ///< The other fields are set only if its state is kListed.
+  std::map<ShardId, ShardCounters> shards{};
+  std::optional<WallTime> clock{};
+  std::optional<WallTime> started{};
+  std::uint64_t series = 0;          ///< Without `_internal`.
+  std::uint64_t points_offered = 0;  ///< For this node's copies, by clients and by other nodes.
+  std::uint64_t write_errors = 0;    ///< Of any cause, the clients' own included.
+  std::uint64_t write_timeouts = 0;
+  std::uint64_t points_undelivered = 0;  ///< That another owner did not take at once.
+  std::uint64_t handoff_writes = 0;      ///< Stays 0 if hinted handoff is disabled.
+  std::uint64_t queries = 0;             ///< Finished.
+  std::uint64_t query_nanos = 0;
 };
 
 struct HandoffAccess {
@@ -61,8 +97,14 @@ class HandoffProbe {
   /// the TCP port uses TLS, the password is never sent without it.
   [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,
                                          const std::stop_token& stop) const;
+  /// The same request, but all of the response is parsed.
+  [[nodiscard]] NodeStatistics ReadStatistics(const std::string& http_address,
+                                              const std::stop_token& stop) const;
 
  private:
+  /// The body, or the state and the reason of the failure.
+  [[nodiscard]] tl::expected<std::string, HandoffQueues> ReadDebugVars(
+      const std::string& http_address, const std::stop_token& stop) const;
   [[nodiscard]] Result<http::ClientResponse> GetDebugVars(const std::string& address, bool use_tls,
                                                           const std::stop_token& stop) const;
 

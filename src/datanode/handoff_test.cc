@@ -4,10 +4,13 @@
 #include "datanode/handoff.h"
 
 #include <functional>
+#include <tuple>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/os/waiting.h"
+#include "datanode/fan_out.h"
 #include "datanode/throttle.h"
 
 namespace almanac::datanode {
@@ -72,6 +75,29 @@ TEST_F(ListQueuesTest, FindsTheQueuesOfEachCopy) {
   EXPECT_EQ(std::pair(deliveries.succeeded, deliveries.failed), std::pair(2UL, 7UL));
 }
 
+TEST_F(ListQueuesTest, ReadsTheCountersOfANodeThatHasLeftAndJoinedAgain) {
+  body_ = R"({
+"system": {"currentTime":"1970-01-01T00:00:09Z","started":"1970-01-01T00:00:02Z","uptime":7},
+"queryExecutor": {"name":"queryExecutor","tags":null,"values":{"queriesFinished":4,"queryDurationNs":80}},
+"database:_internal": {"name":"database","tags":{"database":"_internal"},"values":{"numSeries":50}},
+"database:db": {"name":"database","tags":{"database":"db"},"values":{"numSeries":6}},
+"shard:/d/9:9": {"name":"shard","tags":{"database":"db","id":"9"},"values":{"writeReq":5,"writeReqOk":3,"writePointsOk":30}},
+"tsm1_cache:/d/9:9": {"name":"tsm1_cache","tags":{"id":"9"},"values":{"memBytes":11,"writeDropped":2,"writeErr":3}},
+"tsm1_wal:/w/9:9": {"name":"tsm1_wal","tags":{"id":"9"},"values":{"writeErr":1}},
+"hh:/hh": {"name":"hh","tags":{"path":"/hh"},"values":{"writeShardReq":0}}
+}
+)";
+  const NodeStatistics read = HandoffProbe(clock_, *this, {}).ReadStatistics("d:8086", {});
+  ASSERT_EQ(read.handoff.state, State::kListed) << read.handoff.reason;
+  EXPECT_EQ(read.clock.value_or(WallTime()).unix_nanos, 9'000'000'000);
+  EXPECT_EQ(read.started.value_or(WallTime()).unix_nanos, 2'000'000'000);
+  EXPECT_EQ(std::tuple(read.series, read.queries, read.query_nanos), std::tuple(6U, 4U, 80U));
+  const ShardCounters& shard = read.shards.at(ShardId(9));
+  EXPECT_EQ(std::tuple(shard.requests, shard.stored, shard.points), std::tuple(5U, 3U, 30U));
+  EXPECT_EQ(std::tuple(shard.cache_bytes, shard.cache_errors, shard.log_errors),
+            std::tuple(11U, 1U, 1U));
+}
+
 TEST_F(ListQueuesTest, NeverTakesAnotherOrAnIncompleteDocumentForNoQueues) {
   for (std::size_t length = 0; length < kDebugVars.size() - 1; ++length) {
     body_ = kDebugVars.substr(0, length);
@@ -114,6 +140,25 @@ TEST_F(ListQueuesTest, SendsThePasswordOnlyWhenAskedAndNeverAfterADowngrade) {
 TEST_F(ListQueuesTest, ReturnsAtAStopWithoutTheResponse) {
   on_request_ = [this] { stop_.request_stop(); };
   EXPECT_THAT(List().reason, ::testing::HasSubstr("stopped"));
+}
+
+TEST(AskEach, CallsAsManyNodesAtOnceAsItMayAndNoMore) {
+  std::mutex mutex;
+  Condition changed;
+  int running = 0;
+  int most = 0;
+  const Deadline deadline = SystemClock().Now() + 30s;
+  const auto ask = [&](int node) {
+    std::unique_lock lock(mutex);
+    most = std::max(most, ++running);
+    changed.NotifyAll();
+    EXPECT_TRUE(changed.WaitUntil(lock, deadline, [&] { return most >= 3; }));
+    --running;
+    return node * 10;
+  };
+  EXPECT_THAT(AskEach(std::vector{1, 2, 3, 4, 5}, ask, 3),
+              ::testing::ElementsAre(10, 20, 30, 40, 50));
+  EXPECT_EQ(most, 3);
 }
 
 TEST(Throttle, SpreadsUnitsOverTimeAndDoesNotSaveUpIdleTime) {

@@ -2,58 +2,159 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "datanode/node_json.h"
 
+#include <algorithm>
+
 #include <boost/json.hpp>
 
+#include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "http/json.h"
 
 namespace almanac::datanode {
 namespace {
 
-/// A queue's statistics take about 500 bytes, and its path.
-constexpr std::size_t kQueueEntryBytesMax = 8192;
+/// An entry takes about 500 bytes, and its paths.
+constexpr std::size_t kStatisticBytesMax = 16384;
+constexpr std::string_view kStatisticStart = R"({"name":")";
+constexpr std::string_view kInternalDatabase = "_internal";
 
-Deliveries DeliveriesIn(const boost::json::object& entry) {
-  const boost::json::value* values = entry.if_contains("values");
-  if (values == nullptr || !values->is_object()) return {};
-  return {http::JsonNumber(values->as_object(), "writeNodeReq"),
-          http::JsonNumber(values->as_object(), "writeNodeReqFail")};
+/// One entry of the document. Empty if it is malformed.
+class Statistic {
+ public:
+  explicit Statistic(std::string_view text) {
+    auto entry = http::ReadFirstJson(text.substr(0, kStatisticBytesMax), {});
+    if (entry && entry->is_object()) entry_ = std::move(entry->as_object());
+  }
+  [[nodiscard]] std::string Tag(std::string_view key) const {
+    const boost::json::object* tags = Part("tags");
+    return tags == nullptr ? "" : http::JsonText(*tags, key);
+  }
+  [[nodiscard]] std::uint64_t Value(std::string_view key) const {
+    const boost::json::object* values = Part("values");
+    return values == nullptr ? 0 : http::JsonNumber(*values, key);
+  }
+  [[nodiscard]] std::optional<WallTime> Time(std::string_view key) const {
+    return ParseGoTime(http::JsonText(entry_, key)).value_or(std::nullopt);
+  }
+
+ private:
+  [[nodiscard]] const boost::json::object* Part(std::string_view key) const {
+    const boost::json::value* part = entry_.if_contains(key);
+    return part == nullptr ? nullptr : part->if_object();
+  }
+
+  boost::json::object entry_;
+};
+
+// The document is not parsed as a whole. It has several entries for each shard, and it is invalid
+// JSON if a database name has a control character, because the top-level keys use Go escapes.
+template <typename Visit>
+void ForEachStatistic(std::string_view text, std::string_view name, const Visit& visit) {
+  const std::string start = std::string(kStatisticStart).append(name).append("\"");
+  for (std::size_t at = text.find(start); at != std::string_view::npos;
+       at = text.find(start, at + 1)) {
+    visit(Statistic(text.substr(at)));
+  }
 }
 
-Result<QueueList::value_type> ParseQueueEntry(std::string_view text) {
-  const auto entry = http::ReadFirstJson(text, {});
-  const boost::json::value* tags =
-      entry && entry->is_object() ? entry->as_object().if_contains("tags") : nullptr;
-  if (tags != nullptr && tags->is_object()) {
-    const auto node = ParseUnsigned(http::JsonText(tags->as_object(), "node"));
-    const auto shard = ParseUnsigned(http::JsonText(tags->as_object(), "shardID"));
-    if (node && shard) {
-      return QueueList::value_type({NodeId(*node), ShardId(*shard)},
-                                   DeliveriesIn(entry->as_object()));
-    }
+/// A node that has left a cluster omits `httpd` until it restarts, even if it joins again.
+bool IsWholeDocument(std::string_view debug_vars) {
+  const std::string_view text = debug_vars.substr(0, debug_vars.find_last_not_of("\r\n ") + 1);
+  return text.starts_with('{') && text.ends_with("\n}") &&
+         (text.find(R"({"name":"hh")") != std::string_view::npos ||
+          text.find(R"({"name":"httpd")") != std::string_view::npos);
+}
+
+void ReadShardCounters(std::string_view text, NodeStatistics* out) {
+  const auto read = [&](std::string_view name, const auto& set) {
+    ForEachStatistic(text, name, [&](const Statistic& entry) {
+      if (const auto id = ParseUnsigned(entry.Tag("id"))) set(entry, out->shards[ShardId(*id)]);
+    });
+  };
+  read("shard", [](const Statistic& entry, ShardCounters& shard) {
+    shard.requests = entry.Value("writeReq");
+    shard.stored = entry.Value("writeReqOk");
+    shard.engine_errors = entry.Value("writeReqErr");
+    shard.fields_created = entry.Value("fieldsCreate");
+    shard.points = entry.Value("writePointsOk");
+    shard.is_internal = entry.Tag("database") == kInternalDatabase;
+  });
+  read("tsm1_wal", [](const Statistic& entry, ShardCounters& shard) {
+    shard.log_errors = entry.Value("writeErr");
+  });
+  read("tsm1_filestore", [](const Statistic& entry, ShardCounters& shard) {
+    shard.file_bytes = entry.Value("diskBytes");
+  });
+  read("tsm1_cache", [](const Statistic& entry, ShardCounters& shard) {
+    shard.cache_bytes = entry.Value("memBytes");
+    // A type conflict raises both counters.
+    const std::uint64_t errors = entry.Value("writeErr");
+    shard.cache_errors = errors - std::min(errors, entry.Value("writeDropped"));
+  });
+}
+
+void ReadNodeCounters(std::string_view text, NodeStatistics* out) {
+  ForEachStatistic(text, "database", [&](const Statistic& entry) {
+    if (entry.Tag("database") != kInternalDatabase) out->series += entry.Value("numSeries");
+  });
+  ForEachStatistic(text, "write", [&](const Statistic& entry) {
+    out->points_offered += entry.Value("pointReqLocal");
+    out->points_undelivered += entry.Value("pointReqHH");
+    out->write_errors += entry.Value("writeError");
+    out->write_timeouts += entry.Value("writeTimeout");
+  });
+  ForEachStatistic(text, "coordinator", [&](const Statistic& entry) {
+    out->points_offered += entry.Value("writeShardPointsReq");
+    out->write_errors += entry.Value("writeShardFail");
+  });
+  ForEachStatistic(text, "hh", [&](const Statistic& entry) {
+    out->handoff_writes += entry.Value("writeShardReq");
+  });
+  ForEachStatistic(text, "queryExecutor", [&](const Statistic& entry) {
+    out->queries += entry.Value("queriesFinished");
+    out->query_nanos += entry.Value("queryDurationNs");
+  });
+  constexpr std::string_view kSystem = "\n\"system\": ";
+  if (const std::size_t at = text.find(kSystem); at != std::string_view::npos) {
+    const Statistic system(text.substr(at + kSystem.size()));
+    out->clock = system.Time("currentTime");
+    out->started = system.Time("started");
   }
-  return Fail(ErrorCode::kCorrupt, "a handoff queue lacks its node or shard id");
 }
 
 }  // namespace
 
-// The document is not parsed as a whole. It has several entries for each shard, and it is invalid
-// JSON if a database name has a control character, because the top-level keys use Go escapes.
 Result<QueueList> ParseHandoffQueues(std::string_view debug_vars) {
-  constexpr std::string_view kEntryStart = R"({"name":"hh_processor")";
-  const std::string_view text = debug_vars.substr(0, debug_vars.find_last_not_of("\r\n ") + 1);
-  if (!text.starts_with('{') || !text.ends_with("\n}") ||
-      text.find(R"({"name":"httpd")") == std::string_view::npos) {
+  if (!IsWholeDocument(debug_vars)) {
     return Fail(ErrorCode::kCorrupt, "the response is not the statistics of a data node");
   }
   QueueList queues;
-  for (std::size_t at = text.find(kEntryStart); at != std::string_view::npos;
-       at = text.find(kEntryStart, at + 1)) {
-    const auto queue = ParseQueueEntry(text.substr(at, kQueueEntryBytesMax));
-    if (!queue) return tl::unexpected(queue.error());
-    queues.insert(*queue);
+  bool are_all_named = true;
+  ForEachStatistic(debug_vars, "hh_processor", [&](const Statistic& entry) {
+    const auto node = ParseUnsigned(entry.Tag("node"));
+    const auto shard = ParseUnsigned(entry.Tag("shardID"));
+    are_all_named = are_all_named && node && shard;
+    queues[{NodeId(node.value_or(0)), ShardId(shard.value_or(0))}] = {
+        .succeeded = entry.Value("writeNodeReq"),
+        .failed = entry.Value("writeNodeReqFail"),
+        .dropped = entry.Value("writeDropped") + entry.Value("writeBlocked"),
+        .bytes_written = entry.Value("bytesWritten"),
+        .bytes_read = entry.Value("bytesRead"),
+        .disk_bytes = entry.Value("queueBytes")};
+  });
+  if (!are_all_named) {
+    return Fail(ErrorCode::kCorrupt, "a handoff queue lacks its node or shard id");
   }
   return queues;
+}
+
+Result<NodeStatistics> ParseNodeStatistics(std::string_view debug_vars) {
+  auto queues = ParseHandoffQueues(debug_vars);
+  if (!queues) return tl::unexpected(queues.error());
+  NodeStatistics statistics{{HandoffQueues::State::kListed, std::move(*queues), ""}};
+  ReadShardCounters(debug_vars, &statistics);
+  ReadNodeCounters(debug_vars, &statistics);
+  return statistics;
 }
 
 }  // namespace almanac::datanode

@@ -16,5 +16,7 @@ namespace almanac::datanode {
 /// The handoff queues in the body of /debug/vars. kCorrupt for another
 /// document or an incomplete one.
 [[nodiscard]] Result<QueueList> ParseHandoffQueues(std::string_view debug_vars);
+/// The same with the node's counters. One that is missing counts as 0.
+[[nodiscard]] Result<NodeStatistics> ParseNodeStatistics(std::string_view debug_vars);
 
 }  // namespace almanac::datanode

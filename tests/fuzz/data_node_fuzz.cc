@@ -48,7 +48,7 @@ void RunOne(std::string_view input) {
   ReadTwice(input, DecodeRemoveHintedHandoffRequest, request);
   ReadTwice(input, DecodeJoinClusterRequest, request);
   (void)datanode::ParseHeldShards(input);
-  (void)datanode::ParseHandoffQueues(input);
+  (void)datanode::ParseNodeStatistics(input);
   (void)datanode::DecodeIsField(input);
   (void)datanode::KeyParts::Of(input).Measurement();
   if (auto encoder = datanode::PointEncoder::For(input, tsm::ValueType::kString)) {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/announcements/gossip.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log.h"
@@ -40,17 +41,23 @@ void Gossip::Tick(bool has_leader) {
     has_seen_leader_ = true;
     next_round_ = now + options_.frequency;  // As the reference: the first round is not at once.
   }
-  if (!has_seen_leader_ || now < next_round_) return;
-  next_round_ = now + options_.frequency;
+  if (!has_seen_leader_) return;
+  const auto consensus = store_.consensus();
+  const RaftId leader = consensus == nullptr ? RaftId() : consensus->leadership().leader;
+  const bool is_due = now >= next_round_;
+  // A server that has restarted would be silent in the status until its first round.
+  if (!is_due && (leader == told_leader_ || leader == RaftId())) return;
+  if (is_due) next_round_ = now + options_.frequency;
   if (is_running_.exchange(true)) return;  // The last round still tries.
-  const bool submitted = pool_.Submit([this] {
-    Round();
+  told_leader_ = leader;
+  const bool submitted = pool_.Submit([this, leader, is_due] {
+    Round(leader, !is_due);
     is_running_.store(false);
   });
   if (!submitted) is_running_.store(false);
 }
 
-void Gossip::Round() {
+void Gossip::Round(RaftId leader, bool is_for_leader_only) {
   const std::vector<std::string> targets = Targets();
   if (targets.empty()) return;
   // The time tells the receiver what this node's clock says now: its own may say something else.
@@ -58,9 +65,21 @@ void Gossip::Round() {
   self.time = clock_.WallNow();
   const std::string body = FormatAnnounceRequest(AnnounceRequest{std::move(self), table_.All()});
   const Deadline deadline = clock_.Now() + kRoundTimeout;
-  for (const std::string& target : targets) {
-    if (Send(target, body) || clock_.Now() >= deadline) return;
+  // Data nodes announce themselves to one server. By chance alone, the leader could miss them for
+  // longer than an announcement lives, and the status would call them silent.
+  std::string untold;
+  const auto view = store_.view();
+  for (const model::Member& member : MembersOf(*view->cluster)) {
+    if (member.raft_id == leader && std::ranges::count(targets, member.http_address) > 0) {
+      untold = member.http_address;
+    }
   }
+  for (const std::string& target : targets) {
+    if (is_for_leader_only) break;
+    if (target == untold) untold.clear();
+    if (Send(target, body) || clock_.Now() >= deadline) break;
+  }
+  if (!untold.empty()) static_cast<void>(Send(untold, body));
 }
 
 std::vector<std::string> Gossip::Targets() {

@@ -54,7 +54,8 @@ class Gossip {
   [[nodiscard]] Instant next_round() const { return next_round_; }
 
  private:
-  void Round();
+  /// Tells one member at random, unless `is_for_leader_only`, and the leader.
+  void Round(RaftId leader, bool is_for_leader_only);
   /// In the order in which they are tried.
   [[nodiscard]] std::vector<std::string> Targets();
   /// Whether `address` answered, no matter what.
@@ -72,6 +73,7 @@ class Gossip {
   std::atomic<bool> is_running_{false};
   // Confined to the thread of Tick().
   bool has_seen_leader_ = false;
+  RaftId told_leader_;
   Instant next_round_{};
   Instant next_upkeep_{};
 };

@@ -97,6 +97,7 @@ const std::vector<Route>& Routes() {
       {"GET", "/data-nodes", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShowDataNodes},
       {"GET", "/dry-run", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::DryRun},
+      {"GET", "/workload", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowWorkload},
       {"GET", "/shard-health", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShowShardHealth},
       {"POST", "/add-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::AddData},

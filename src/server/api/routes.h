@@ -46,6 +46,7 @@ void GetEvents(const CallPtr& call);
 // routes_census.cc
 void ShowDataNodes(const CallPtr& call);
 void ShowShardHealth(const CallPtr& call);
+void ShowWorkload(const CallPtr& call);
 void DryRun(const CallPtr& call);
 
 // routes_execute.cc

@@ -9,6 +9,7 @@
 #include "model/lookups.h"
 #include "model/observations.h"
 #include "model/placement.h"
+#include "model/restores.h"
 #include "server/announcements/secret_marks.h"
 
 namespace almanac::server {
@@ -20,10 +21,18 @@ using std::chrono::seconds;
 constexpr seconds kBetweenRounds{3};
 /// The pause is at least this many times the duration of the last pass over all groups.
 constexpr int kPausePerPass = 10;
-/// A round does not wait longer for slow nodes. Their responses count in a later round.
+/// A round does not wait longer for slow nodes.
 constexpr seconds kRoundPatience{3};
+/// When the steps of a refresh for the status end: the listing, the statistics, and the listing
+/// after them. With the barrier and the tally, a verdict then takes less than 3 s.
+constexpr std::chrono::milliseconds kStatusListedBy{1400};
+constexpr std::chrono::milliseconds kStatusReadBy{1900};
+constexpr std::chrono::milliseconds kStatusDoneBy{2250};
+constexpr seconds kActivityPatience{10};
 /// A node that responds to pings, but not to ListShards within this time, is busy.
 constexpr seconds kBusyAfter{2};
+/// With kListingLife and two rounds, a deadlock is then reported within a minute.
+constexpr seconds kHungAfter{20};
 /// ListShards makes a node look at the files of every shard.
 constexpr seconds kListingLife{30};
 constexpr seconds kListingLifeWithFaults{10};
@@ -44,11 +53,31 @@ Duration ListingLife(const CensusReport& report) {
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
-           x.problem.empty() == y.problem.empty() && x.unowned == y.unowned;
+           x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
+           x.unowned == y.unowned;
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
+}
+
+/// The tool that restores uploads shards, to nodes that this server cannot name.
+bool IsRestoreRunning(const model::Cluster& cluster, WallTime now) {
+  return std::ranges::any_of(model::RestoresOf(cluster).open, [&](const model::OpenRestore& open) {
+    return now.unix_nanos < open.held_until_wall;
+  });
+}
+
+/// Whether the last statistics are too old for what `report` says.
+bool NeedsNewActivity(const CensusReport& report) {
+  const auto has_fault = [](const DataNodeReport& node) {
+    return node.state != DataNodeState::kDown &&
+           (!node.activity_problem.empty() ||
+            (node.activity && (node.activity->write_fault || !node.activity->stalled.empty())));
+  };
+  const ShardTally& tally = *report.shards;
+  return (tally.replicated > 0 && tally.verified == tally.replicated) ||
+         std::ranges::any_of(report.nodes, has_fault);
 }
 
 }  // namespace
@@ -58,40 +87,73 @@ Census::Census(CensusEnvironment environment)
       report_(std::make_shared<const CensusReport>(
           CensusReport{model::EmptyCluster(), {}, std::make_shared<const ShardTally>()})),
       rounds_("census", 1, 1),
-      calls_("census-call", kCensusThreads, kCensusCallsMax) {}
+      calls_("census-call", kCensusThreads, kCensusCallsMax),
+      reads_("census-read", kCensusThreads, kCensusCallsMax) {}
 
 std::shared_ptr<const CensusReport> Census::report() const {
   const std::lock_guard lock(mutex_);
   return report_;
 }
 
-Result<std::shared_ptr<const CensusReport>> Census::Refresh() {
-  const Instant called = env_.clock.Now();
-  const std::lock_guard turn(turn_);
-  if (full_round_began_ <= called) {
-    full_round_began_ = env_.clock.Now();
-    Round(Scope::kEverything);
-    if (report()->shards->doubtful > 0) {
-      SleepFor(env_.clock, kFirstWriteSpread);
-      Round(Scope::kEverything);
-    }
-  }
+CensusRole Census::role() const { return env_.role ? env_.role() : CensusRole::kFollower; }
+
+Census::ReportResult Census::Outcome() const {
   if (is_stopped_) return Fail(ErrorCode::kClosed, "this server is stopping");
   return report();
 }
 
+void Census::ListEverything(Duration patience, Deadline deadline) {
+  const auto list = [&] {
+    const Instant now = env_.clock.Now();
+    AskNodes(true, now, std::min<Deadline>(deadline, now + patience));
+    Publish();
+  };
+  list();
+  if (report()->shards->doubtful > 0 && env_.clock.Now() + kFirstWriteSpread < deadline) {
+    SleepFor(env_.clock, kFirstWriteSpread);
+    list();
+  }
+}
+
+Census::ReportResult Census::Refresh() {
+  ListEverything(kRoundPatience, Deadline::max());
+  return Outcome();
+}
+
+Census::ReportResult Census::RefreshForStatus() {
+  const Instant called = env_.clock.Now();
+  ListEverything(kStatusListedBy, called + kStatusReadBy);
+  if (!env_.watches_activity) return Outcome();
+  const Instant not_before = NeedsNewActivity(*report()) ? called : Instant::min();
+  // A queue that is delivered before its node responds shows in the next listing.
+  if (AskActivity(not_before, called + kStatusReadBy)) {
+    ListEverything(kStatusListedBy, called + kStatusDoneBy);
+  }
+  return Outcome();
+}
+
+Census::ReportResult Census::RefreshActivity(Instant not_before) {
+  AskActivity(not_before, env_.clock.Now() + kActivityPatience);
+  Publish();
+  return Outcome();
+}
+
 void Census::Tick() {
   Instant due = next_round_.load();
-  if (env_.clock.Now() < due) return;
+  if (due == Instant::max()) return;
+  const auto view = env_.store.view();
+  const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
   const auto last = report();
-  const bool has_nodes = !env_.store.view()->cluster->public_state().data_nodes->nodes.empty();
-  if (!has_nodes && last->nodes.empty() && last->shards->total == 0) return;
-  if (!next_round_.compare_exchange_strong(due, Instant::max())) return;
-  const bool is_submitted = rounds_.Submit([this] {
-    const std::lock_guard turn(turn_);
-    Round(Scope::kDue);
+  if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
+  const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
+  const bool has_changed = std::exchange(circumstances_, now) != now;
+  if (!has_changed && env_.clock.Now() < due) return;
+  next_round_ = Instant::max();
+  const bool is_submitted = rounds_.Submit([this, has_changed] {
+    if (has_changed) Publish();
+    BackgroundRound();
     next_round_ =
-        env_.clock.Now() + std::max<Duration>(kBetweenRounds, tally_took_ * kPausePerPass);
+        env_.clock.Now() + std::max<Duration>(kBetweenRounds, tally_took_.load() * kPausePerPass);
   });
   if (!is_submitted) next_round_ = env_.clock.Now() + kBetweenRounds;
 }
@@ -104,127 +166,83 @@ void Census::Stop() {
   answered_.NotifyAll();
   rounds_.Stop();
   calls_.Stop();
+  reads_.Stop();
 }
 
-void Census::Round(Scope scope) {
-  AskNodes(scope);
-  if (is_stopped_) return;
-  Publish();
-  if (env_.on_round) env_.on_round(*report());
-}
-
-void Census::AskNodes(Scope scope) {
-  const auto view = env_.store.view();
+void Census::BackgroundRound() {
   const Instant began = env_.clock.Now();
-  std::vector<ContactPtr> asked;
-  std::unique_lock lock(mutex_);
-  const bool lists_all = is_hurried_.exchange(false) || scope == Scope::kEverything;
-  const Instant stale_before = lists_all ? began : began - ListingLife(*report_);
-  std::map<NodeId, ContactPtr> current;
-  for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
-    ContactPtr contact = contacts_[node.id];
-    if (!contact || contact->address != node.tcp_address) {
-      contact = std::make_shared<Contact>();
-      contact->id = node.id;
-      contact->address = node.tcp_address;
-    }
-    current[node.id] = contact;
-    const bool is_known = contact->last_contact || env_.announcements.Find(node.tcp_address) ||
-                          env_.announcements.Find(RefusalMark(node.tcp_address).tcp_address) ||
-                          env_.announcements.Find(RefusedPollMark(node.tcp_address).tcp_address);
-    if (scope == Scope::kDue && !is_known) continue;
-    if (!contact->is_pinging) {
-      contact->is_pinging =
-          calls_.Submit([this, contact, stale_before] { Ask(contact, stale_before); });
-    }
-    asked.push_back(std::move(contact));
-  }
-  contacts_ = std::move(current);
-  const auto is_awaited = [&](const ContactPtr& contact) {
-    return contact->is_pinging ||
-           contact->listing_since.value_or(Instant::min()) + kBusyAfter >= began;
-  };
-  (void)answered_.WaitUntil(lock, began + kRoundPatience,
-                            [&] { return is_stopped_ || std::ranges::none_of(asked, is_awaited); });
+  const Deadline deadline = began + kRoundPatience;
+  AskNodes(false, is_hurried_.exchange(false) ? began : began - ListingLife(*report()), deadline);
+  AskActivity(Instant::min(), deadline);
+  Publish();
 }
 
-void Census::Ask(const ContactPtr& contact, Instant stale_before) {
-  if (is_stopped_) return;
-  const Status pinged = env_.ping(contact->address);
-  auto listing = std::make_shared<ShardListing>();
-  listing->cluster = env_.store.view()->cluster;
-  listing->asked_at = env_.clock.Now();
-  std::unique_lock lock(mutex_);
-  // A node that was down may have come back with an empty disk.
-  const bool was_down = !contact->has_responded.value_or(true);
-  const auto previous = contact->listing;
-  contact->is_pinging = false;
-  contact->has_responded = pinged.has_value();
-  contact->has_hung = !pinged && pinged.error().code == ErrorCode::kTimeout;
-  if (pinged) {
-    contact->last_contact = env_.clock.WallNow();
-    if (was_down) contact->returned_at = listing->asked_at;
-  } else {
-    contact->problem = pinged.error().message;
-  }
-  // A move or a restore changes which copies a node should have.
-  const bool is_stale = was_down || !previous || previous->asked_at <= stale_before ||
-                        previous->cluster->index() != listing->cluster->index();
-  if (pinged && is_stale && !contact->listing_since) {
-    contact->listing_since = listing->asked_at;
-    contact->problem.clear();
-    lock.unlock();
-    const auto listed = env_.rpc.ListShards(contact->address);
-    if (listed) listing->Fill(contact->id, *listed, previous.get(), env_.clock.Now());
-    lock.lock();
-    contact->listing_since.reset();
-    if (listed) {
-      contact->listing = std::move(listing);
-    } else {
-      contact->problem = "cannot list its shards: " + listed.error().message;
-    }
-  }
-  lock.unlock();
-  answered_.NotifyAll();
-}
-
-DataNodeReport Census::Describe(const model::Node& node) {
+DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   DataNodeReport out;
   out.node = node;
   const auto found = contacts_.find(node.id);
   // It was added or readdressed during this round.
-  if (found == contacts_.end() || found->second->address != node.tcp_address) return out;
+  if (found == contacts_.end() || found->second->node.tcp_address != node.tcp_address) return out;
   Contact& contact = *found->second;
   const Instant now = env_.clock.Now();
-  out.problem = contact.problem;
+  if (is_receiving) contact.uploaded_at = now;
   if (!contact.has_responded.value_or(!env_.announcements.IsSilent(node.tcp_address))) {
     out.state = DataNodeState::kDown;
+    out.problem = contact.ping_problem;
     if (out.problem.empty()) out.problem = "no announcement within announcement-expiration";
     // A starting node accepts connections, but serves none before it has the metadata.
-    out.is_refused =
-        contact.has_hung && env_.announcements.Find(RefusedPollMark(node.tcp_address).tcp_address);
+    out.is_refused = contact.has_ping_timed_out &&
+                     env_.announcements.Find(RefusedPollMark(node.tcp_address).tcp_address);
     if (out.is_refused) out.problem = "it cannot start, because its cluster token is refused";
     contact.down_since = contact.down_since.value_or(now);
   } else {
-    if (now - contact.listing_since.value_or(now) >= kBusyAfter) out.state = DataNodeState::kBusy;
+    const Instant blocked = contact.blocked_since.value_or(now);
+    if (now - blocked >= kBusyAfter) out.state = DataNodeState::kBusy;
+    out.is_hung = now - std::max(blocked, contact.uploaded_at.value_or(blocked)) >= kHungAfter;
+    out.problem = out.is_hung ? "does not list its shards" : contact.listing_problem;
     contact.down_since.reset();
   }
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.returned_at = contact.returned_at;
+  out.uploaded_at = contact.uploaded_at;
   out.listing = contact.listing;
   return out;
 }
 
 void Census::Publish() {
-  CensusReport next{env_.store.view()->cluster, {}, nullptr};
-  {
+  const std::lock_guard turn(publishing_);
+  if (is_stopped_) return;
+  // The role is read first: the metadata is then at least as new as the role says.
+  const CensusRole current_role = role();
+  CensusReport next{env_.store.view()->cluster, {}, nullptr, env_.clock.Now()};
+  next.is_current = current_role != CensusRole::kOutdated;
+  const bool is_restoring = IsRestoreRunning(*next.cluster, env_.clock.WallNow());
+  std::map<NodeId, decltype(Contact::responses)> responses;
+  for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
+    const bool is_receiving = is_restoring || (env_.is_uploading && env_.is_uploading(node.id));
     const std::lock_guard lock(mutex_);
-    for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
-      next.nodes.push_back(Describe(node));
-    }
+    next.nodes.push_back(Describe(node, is_receiving));
+    if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
   }
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
+  for (auto& [node, received] : responses) {
+    for (auto& [statistics, timing] : received) {
+      watch_.Observe(node, std::move(statistics), timing, next);
+    }
+  }
+  if (current_role == CensusRole::kLeader) watch_.Fill(&next);
+  ClassifyShards(&next);
+  const auto published = std::make_shared<const CensusReport>(std::move(next));
+  {
+    const std::lock_guard lock(mutex_);
+    report_ = published;
+  }
+  if (env_.on_round) env_.on_round(*published);
+}
+
+void Census::ClassifyShards(CensusReport* draft) {
+  CensusReport& next = *draft;
   const auto last = report();
   const Instant began = env_.clock.Now();
   for (DataNodeReport& node : next.nodes) {
@@ -252,9 +270,6 @@ void Census::Publish() {
         model::ObservationsOf(*next.cluster).Has(node.node.id, model::NodeCondition::kFull);
     for (const model::NodeLabel& label : marks.labels) node.labels[label.key] = label.value;
   }
-  auto published = std::make_shared<const CensusReport>(std::move(next));
-  const std::lock_guard lock(mutex_);
-  report_ = std::move(published);
 }
 
 }  // namespace almanac::server

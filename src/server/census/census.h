@@ -1,19 +1,23 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps a CensusReport current: pings the data nodes, lists their shards and classifies every
-// shard, on its own threads. Every server runs one.
+// Makes every periodic call to the data nodes, in parallel and on its own threads, and keeps a
+// CensusReport current. Every server pings the nodes and lists their shards; the leader also reads
+// their statistics.
 //
 // Layer: server/census.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <tuple>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -21,12 +25,19 @@
 #include "base/os/waiting.h"
 #include "datanode/data_node_rpc.h"
 #include "server/announcements/announcement_table.h"
+#include "server/census/activity_watch.h"
 #include "server/census/census_report.h"
 #include "store/store.h"
 
 namespace almanac::server {
 
-/// Borrowed for the life of the census.
+enum class CensusRole : std::uint8_t {
+  kOutdated,  ///< The server has no leader, or has not caught up.
+  kFollower,
+  kLeader,
+};
+
+/// Borrowed for the life of the census. The functions with a default may be empty.
 struct CensusEnvironment {
   store::Store& store;
   const AnnouncementTable& announcements;
@@ -34,16 +45,25 @@ struct CensusEnvironment {
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Status(const std::string&)> ping;
   const Clock& clock;
-  /// Called with the report of each round, on the round's thread. Must not block. May be empty.
+  /// Called with the report of each round, on the round's thread. Must not block.
   std::function<void(const CensusReport&)> on_round = nullptr;
-  /// For UnownedCopy::is_refused. Must not block. May be empty.
+  /// For UnownedCopy::is_refused. Must not block.
   std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
+  std::function<CensusRole()> role = nullptr;  ///< Must not block.
+  /// Whether a job of this server is uploading to the node. Must not block.
+  std::function<bool(NodeId)> is_uploading = nullptr;
+  /// Reads /debug/vars at this HTTP address. Blocks until its own deadline at most.
+  std::function<datanode::NodeStatistics(const std::string&)> read_statistics = nullptr;
+  bool watches_activity = false;  ///< The leader calls `read_statistics` periodically.
 };
 
 /// Thread-safe. Background rounds contact only nodes that have announced themselves, even
-/// in vain, or have responded before, because any user can register any address.
+/// in vain, or have responded before, because any user can register any address. A call that
+/// outlasts its round counts in a later one, and no node gets a second call of its kind meanwhile.
 class Census {
  public:
+  using ReportResult = Result<std::shared_ptr<const CensusReport>>;
+
   explicit Census(CensusEnvironment environment);
   ~Census() { Stop(); }
   Census(const Census&) = delete;
@@ -51,62 +71,104 @@ class Census {
 
   /// The result of the last round. Never blocks, and is never null.
   [[nodiscard]] std::shared_ptr<const CensusReport> report() const;
-  /// Asks every data node now. Blocks for a few seconds if one is slow, so call it on a worker.
-  /// Simultaneous callers share a round. kClosed after Stop().
-  [[nodiscard]] Result<std::shared_ptr<const CensusReport>> Refresh();
+  [[nodiscard]] bool watches_activity() const { return env_.watches_activity; }
+
+  // These three block, so call them on a worker. Simultaneous callers share their calls to the
+  // nodes. kClosed after Stop().
+
+  /// Lists every data node now. Takes a few seconds if one is slow.
+  [[nodiscard]] ReportResult Refresh();
+  /// The same within 2.3 s, whatever the nodes do. It also reads the statistics, if the report
+  /// would otherwise show an old fault or claim that all points are on all their owners.
+  [[nodiscard]] ReportResult RefreshForStatus();
+  /// On the leader: reads the statistics that were last asked for before `not_before`, even if the
+  /// periodic calls are off. Takes 10 s at most.
+  [[nodiscard]] ReportResult RefreshActivity(Instant not_before);
 
   /// Makes the next background round list the shards of every node that it contacts.
   void Hurry() { is_hurried_ = true; }
 
   /// Starts a background round if one is due. Cheap; call it a few times a second.
   void Tick();
-  /// Returns when no call is running. Stop `rpc` and `ping` first.
+  /// Returns when no call is running. Stop `rpc`, `ping` and `read_statistics` first.
   void Stop();
 
  private:
-  enum class Scope { kDue, kEverything };
-
   struct Contact {
-    NodeId id;
-    std::string address;
+    model::Node node;
     bool is_pinging = false;
     std::optional<Instant> listing_since;  ///< Set while ListShards is outstanding.
+    std::optional<Instant> reading_since;  ///< The same for the statistics.
+    Instant pinged_at = Instant::min();    ///< When the last finished ping began.
+    Instant listed_at = Instant::min();    ///< The same for ListShards, even if it failed.
+    Instant read_at = Instant::min();      ///< The same for the statistics.
     std::optional<bool> has_responded;     ///< To the last ping; nothing before the first.
-    bool has_hung = false;                 ///< The last ping timed out.
-    std::string problem;
+    bool has_ping_timed_out = false;
+    /// Since then the node has responded to pings, but to no ListShards.
+    std::optional<Instant> blocked_since;
+    Instant read_until = Instant::min();  ///< When that call ended.
+    bool is_unreadable = false;           ///< It got no response.
+    bool needs_listing = false;
+    std::string ping_problem;
+    std::string listing_problem;
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
     std::optional<Instant> returned_at;
+    std::optional<Instant> uploaded_at;
     std::shared_ptr<const ShardListing> listing;
+    /// Statistics that no report has taken yet.
+    std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
   };
   using ContactPtr = std::shared_ptr<Contact>;
+  /// What a report becomes outdated by: the role, and the data nodes' number and highest id.
+  using Circumstances = std::tuple<CensusRole, std::size_t, NodeId>;
 
-  /// These three need turn_.
-  void Round(Scope scope);
-  void AskNodes(Scope scope);
+  // census.cc
+  [[nodiscard]] CensusRole role() const;
+  void BackgroundRound();
+  /// Lists every node, and again if that leaves shards in doubt.
+  void ListEverything(Duration patience, Deadline deadline);
+  [[nodiscard]] ReportResult Outcome() const;
   void Publish();
-  /// On a thread of calls_. Lists the shards if the last listing began before `stale_before`.
-  void Ask(const ContactPtr& contact, Instant stale_before);
+  /// Sets what follows from the listings and the metadata.
+  void ClassifyShards(CensusReport* draft);
   /// Needs mutex_.
-  [[nodiscard]] DataNodeReport Describe(const model::Node& node);
+  [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
+
+  // census_calls.cc
+  /// These two need mutex_.
+  void UpdateContacts();
+  [[nodiscard]] bool IsKnown(const Contact& contact) const;
+  /// Pings the nodes, lists those with a listing from before `stale_before`, and waits for both.
+  void AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline);
+  /// Reads the statistics that are due, or were asked for before `not_before`, and waits for them.
+  /// Returns whether it had any to wait for.
+  bool AskActivity(Instant not_before, Deadline deadline);
+  /// Needs mutex_.
+  [[nodiscard]] bool IsActivityDue(const Contact& contact, Instant now) const;
+  /// On threads of calls_ and reads_.
+  void Ask(const ContactPtr& contact, Instant stale_before);
+  void Read(const ContactPtr& contact);
 
   const CensusEnvironment env_;
   std::atomic<bool> is_stopped_{false};
   std::atomic<bool> is_hurried_{false};
   /// Instant::max() while a background round is queued or running.
   std::atomic<Instant> next_round_{Instant::min()};
+  Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
-  WaitableMutex turn_;                         ///< Held for a whole round. Guards the next two.
-  Instant full_round_began_ = Instant::min();  ///< The last round with Scope::kEverything.
-  Duration tally_took_{};
+  WaitableMutex publishing_;  ///< Never held while a node is awaited. Guards the next one.
+  ActivityWatch watch_;
+  std::atomic<Duration> tally_took_{};
 
-  mutable std::mutex mutex_;  ///< Guards the next two, and the fields of each Contact.
+  mutable std::mutex mutex_;  ///< Guards the next two, and the fields of each Contact but `node`.
   std::map<NodeId, ContactPtr> contacts_;
   std::shared_ptr<const CensusReport> report_;
   Condition answered_;
 
   WorkerPool rounds_;
   WorkerPool calls_;
+  WorkerPool reads_;  ///< Apart, so that HTTP ports that hang delay no ping.
 };
 
 }  // namespace almanac::server

@@ -79,7 +79,7 @@ void ApplyVerdict(const CensusReport& report, const model::Shard& shard, bool is
   }
 }
 
-void CountStanding(const ShardStanding& standing, ShardTally* tally) {
+void CountStanding(const CensusReport& report, const ShardStanding& standing, ShardTally* tally) {
   ++tally->total;
   if (standing.is_doubtful) ++tally->doubtful;
   if (standing.is_replicated) ++tally->replicated;
@@ -91,7 +91,12 @@ void CountStanding(const ShardStanding& standing, ShardTally* tally) {
   if (standing.health == ShardHealth::kUnavailable) ++tally->unavailable;
   // If the replicas cannot be compared, one of them is probably damaged.
   const std::size_t doubted = standing.problem.empty() || standing.replicas.empty() ? 0 : 1;
-  const std::size_t replicas = standing.replicas.size() - doubted;
+  const auto responsive = static_cast<std::size_t>(std::ranges::count_if(
+      standing.replicas, [&](NodeId node) { return !report.Find(node)->is_hung; }));
+  if (responsive == 0) {
+    for (const NodeId node : standing.replicas) ++tally->stranded[node];
+  }
+  const std::size_t replicas = responsive - std::min(responsive, doubted);
   tally->fewest_replicas = std::min(tally->fewest_replicas.value_or(replicas), replicas);
   for (const auto* owners :
        {&standing.replicas, &standing.down, &standing.missing, &standing.incomplete}) {
@@ -112,6 +117,8 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
                       before == nullptr ? now : before->seen_since, version.value,
                       held.state != "cold"});
     bytes += held.size_bytes;
+    const model::ShardView known = model::FindShard(*cluster, shard);
+    if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;
   }
   if (previous == nullptr) return;
   const auto check = [&](ShardId shard) {
@@ -137,6 +144,7 @@ const ListedCopy* ShardListing::Find(ShardId shard) const {
 std::string_view DataNodeReport::state_name() const {
   if (is_refused) return "refused";
   if (state == DataNodeState::kDown) return "down";
+  if (is_hung) return "hung";
   if (is_full) return "full";
   if (state == DataNodeState::kBusy) return "busy";
   return is_draining ? "draining" : "up";
@@ -162,6 +170,18 @@ const DataNodeReport* CensusReport::Find(NodeId node) const {
   return found != nodes.end() && found->node.id == node ? &*found : nullptr;
 }
 
+std::set<std::pair<ShardId, NodeId>> CensusReport::QueuedCopies() const {
+  std::set<std::pair<ShardId, NodeId>> queued;
+  for (const DataNodeReport& node : nodes) {
+    if (node.state == DataNodeState::kDown || !node.activity) continue;
+    for (const auto& [queue, deliveries] : node.activity->statistics.handoff.queues) {
+      const model::ShardView shard = model::FindShard(*cluster, queue.second);
+      if (shard && shard.owners->Contains(queue.first)) queued.emplace(queue.second, queue.first);
+    }
+  }
+  return queued;
+}
+
 std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) const {
   const DataNodeReport* holder = Find(node);
   if (holder == nullptr || !holder->listing) return std::nullopt;
@@ -175,9 +195,7 @@ std::optional<std::uint64_t> CensusReport::ListingsOf(const model::Shard& shard)
   for (const model::ShardOwner& owner : shard.owners) {
     const DataNodeReport* node = Find(owner.node_id);
     if (node == nullptr) continue;
-    if (node->state != DataNodeState::kUp || !node->listing || !node->problem.empty()) {
-      return std::nullopt;
-    }
+    if (!node->is_listed()) return std::nullopt;
     const ListedCopy* copy = node->listing->Find(shard.id);
     listings.Add(owner.node_id.value()).Add(copy == nullptr ? 0 : copy->version);
   }
@@ -250,7 +268,7 @@ ShardTally TallyShards(const CensusReport& report, WallTime now) {
   const auto count = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
     ShardStanding standing = report.Classify(shard, policy.replica_n);
-    CountStanding(standing, &tally);
+    CountStanding(report, standing, &tally);
     if (standing.health == ShardHealth::kHealthy && standing.conflicts == 0 &&
         standing.problem.empty()) {
       return;

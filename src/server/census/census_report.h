@@ -13,14 +13,17 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "model/cluster.h"
+#include "server/census/activity.h"
 #include "server/census/unowned_copies.h"
 
 namespace almanac::server {
@@ -48,6 +51,7 @@ struct ShardListing {
   std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
   /// Shards that the node owns, listed earlier, and lists no more. By rising id.
   std::vector<ShardId> lost{};
+  std::uint64_t internal_bytes = 0;  ///< The part of `bytes` in `_internal`.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
@@ -75,9 +79,23 @@ struct DataNodeReport {
   std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
   std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
   std::vector<UnownedCopy> unowned;             ///< Of `listing`.
+  /// It is kBusy, and has listed nothing for too long, although it receives no upload of ours.
+  bool is_hung = false;
+  std::optional<Instant> uploaded_at;  ///< When it was last seen to receive an upload of ours.
+  /// On the leader: the newest; kept while down. Null: none yet.
+  std::shared_ptr<const NodeActivity> activity;
+  std::string activity_problem;  ///< Why the last call for its statistics failed.
 
+  /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
+  [[nodiscard]] bool is_listed() const {
+    return state == DataNodeState::kUp && listing && problem.empty();
+  }
+  /// Whether `activity` describes the present.
+  [[nodiscard]] bool has_workload() const {
+    return activity && activity_problem.empty() && state != DataNodeState::kDown && !is_hung;
+  }
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
-  /// "refused", "down", "full", "busy", "draining" or "up": the first that applies.
+  /// "refused", "down", "hung", "full", "busy", "draining" or "up": the first that applies.
   [[nodiscard]] std::string_view state_name() const;
 };
 
@@ -135,6 +153,8 @@ struct ShardTally {
   std::vector<ShardFault> faults;              ///< The worst kinds first, then by shard id.
   std::map<NodeId, std::size_t> owned;         ///< Shards by owner.
   std::map<ShardId, NodeId> ownerless_files;   ///< The live node with the largest copy of each.
+  /// By hung node: its shards that have no replica on a node that is not hung.
+  std::map<NodeId, std::size_t> stranded;
 };
 
 /// Immutable once published.
@@ -142,7 +162,15 @@ struct CensusReport {
   std::shared_ptr<const model::Cluster> cluster;  ///< What it was computed from; never null.
   std::vector<DataNodeReport> nodes;              ///< By rising id.
   std::shared_ptr<const ShardTally> shards;       ///< Never null.
+  Instant taken_at{};
+  /// The server had a leader and had caught up. Old metadata makes live replicas look like strays.
+  bool is_current = true;
+  /// Shards whose handoff queue has dropped a write, and when that was last seen. An entry ends
+  /// when the replicas are found equal afterwards.
+  std::map<ShardId, WallTime> dropped_handoff{};
 
+  /// The owners' copies for which a running node lists a handoff queue, even an empty one.
+  [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
   [[nodiscard]] const DataNodeReport* Find(NodeId node) const;
   /// The size of that copy. Nothing: not listed, which means unknown, not empty.
   [[nodiscard]] std::optional<std::uint64_t> BytesOf(NodeId node, ShardId shard) const;

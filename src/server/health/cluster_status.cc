@@ -3,14 +3,14 @@
 #include "server/health/cluster_status.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/go/go_time.h"
-#include "base/text/quantities.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
-#include "server/health/losses.h"
+#include "server/health/node_reasons.h"
 
 namespace almanac::server {
 namespace {
@@ -18,8 +18,8 @@ namespace {
 constexpr Duration kCertificateNotice = std::chrono::hours(14 * 24);
 /// A node that is told to leave waits this long for its removal, and announces itself meanwhile.
 constexpr Duration kLeavingTime = std::chrono::seconds(10);
-/// Of one kind. The list of data nodes has the others.
-constexpr std::size_t kNodeReasonsMax = 5;
+/// A data node that has started announces itself to one server, which then tells the leader.
+constexpr Duration kAnnouncingTime = std::chrono::seconds(30);
 
 std::vector<ServerStatus> ServersOf(const HealthFacts& facts) {
   const consensus::MemberStatus raft = facts.raft.value_or(consensus::MemberStatus());
@@ -49,67 +49,6 @@ std::size_t SpareDataNodes(const CensusReport& census) {
   const auto up = static_cast<std::size_t>(std::ranges::count_if(
       census.nodes, [](const DataNodeReport& node) { return node.state != DataNodeState::kDown; }));
   return std::max<std::size_t>(census.shards->fewest_replicas.value_or(up), 1) - 1;
-}
-
-void AddDataNodes(const CensusReport& census, std::vector<HealthReason>* out) {
-  std::map<std::string, std::size_t> counts;
-  for (const DataNodeReport& node : census.nodes) {
-    const auto add = [&](HealthReason reason) {
-      reason.nodes = {node.node.id};
-      if (++counts[reason.code] <= kNodeReasonsMax) out->push_back(std::move(reason));
-    };
-    const std::string name = "data node " + node.node.tcp_address;
-    const std::string word = ShellWord(node.node.tcp_address);
-    if (node.state == DataNodeState::kDown && !node.is_refused) {
-      add({.code = "data-node-down",
-           .text = name + " is down: " + node.problem,
-           .advice = "start it; only if it is lost permanently, restore its replicas and remove it",
-           .commands = {"influxd-ctl heal " + word},
-           .dangerous = {DataNodeRemoval(census, node)}});
-    } else if (node.state != DataNodeState::kDown && !node.problem.empty()) {
-      add({Verdict::kDegraded, "data-node-unlisted", name + " responds, but " + node.problem,
-           "check its log"});
-    }
-    if (node.is_full) {
-      add({Verdict::kDegraded,
-           "data-node-full",
-           name + " has run out of disk space, and gets no more copies",
-           "free space or enlarge its disk; restart it, because writes to a shard that met the "
-           "full disk fail until then; then clear the mark",
-           {"influxd-ctl clear-full " + word}});
-    }
-  }
-}
-
-/// A node that is down has a reason of its own.
-void AddHandoff(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const auto address_if_up = [&](NodeId id) {
-    const DataNodeReport* node = facts.health.census->Find(id);
-    return node == nullptr || node->state == DataNodeState::kDown ? "" : node->node.tcp_address;
-  };
-  std::size_t count = 0;
-  for (const auto& [route, shards] : facts.handoff.stalled) {
-    const std::string sender = address_if_up(route.first);
-    const std::string target = address_if_up(route.second);
-    if (sender.empty() || target.empty() || ++count > kNodeReasonsMax) continue;
-    std::string text = "data node " + sender;
-    text.append(" cannot deliver its queued points of ").append(FormatCount(shards, "shard"));
-    text.append(" to ").append(target).append(", whose queries miss them");
-    out->push_back({Verdict::kDegraded, "handoff-stalled", std::move(text),
-                    "check the receiving node's log and disk, and the network between the two; "
-                    "the sender drops queued points after its max-age, and queues no more once it "
-                    "reaches its max-size"});
-    out->back().nodes = {route.second};
-  }
-  count = 0;
-  for (const auto& [node, reason] : facts.handoff.unknown) {
-    if (address_if_up(node).empty() || ++count > kNodeReasonsMax) continue;
-    out->push_back({Verdict::kDegraded, "handoff-unknown", reason,
-                    "open the node's HTTP port to the meta servers, or set [shards] debug-user and "
-                    "debug-password; until then, stalled handoff goes unnoticed, and moves keep "
-                    "the source's files"});
-    out->back().nodes = {node};
-  }
 }
 
 /// The last announcement of a node that was removed outlives the removal.
@@ -160,7 +99,10 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
 std::size_t CountVerified(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
   std::size_t verified = census.shards->verified;
-  for (const ShardId id : facts.queued) {
+  if (!facts.watches_activity) return verified;
+  std::set<ShardId> queued;
+  for (const auto& [shard, owner] : census.QueuedCopies()) queued.insert(shard);
+  for (const ShardId id : queued) {
     const model::ShardView shard = model::FindShard(*census.cluster, id);
     if (shard && shard.is_live && shard.database->name != kMonitorDatabaseName && verified > 0 &&
         census.Classify({id, shard.owners->list(), {}}, 1).is_verified) {
@@ -188,14 +130,15 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   // A node that is down has a reason of its own.
   HealthFacts health = facts.health;
   for (const DataNodeReport& node : census.nodes) {
-    if (node.state == DataNodeState::kDown) std::erase(health.silent_nodes, node.node.http_address);
+    if (node.state == DataNodeState::kDown || node.returned_at > facts.instant - kAnnouncingTime) {
+      std::erase(health.silent_nodes, node.node.http_address);
+    }
   }
   for (const ServerStatus& server : status.servers) {
     if (!server.is_up) std::erase(health.silent_nodes, server.http_address);
   }
   status.reasons = Assess(health).reasons;
-  AddDataNodes(census, &status.reasons);
-  AddHandoff(facts, &status.reasons);
+  for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);

@@ -11,13 +11,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/announcements/announcement.h"
-#include "server/census/handoff_watch.h"
+#include "server/census/census_report.h"
 #include "server/health/health.h"
 
 namespace almanac::server {
@@ -34,8 +33,8 @@ struct ClusterFacts {
   std::shared_ptr<const model::Cluster> cluster;
   WallTime now;
   std::map<std::string, Announcement> announced{};  ///< By TCP address.
-  std::set<ShardId> queued{};                       ///< Shards with a handoff queue, if known.
-  HandoffFaults handoff{};
+  Instant instant{};                                ///< `now`, for the ages of the census's facts.
+  bool watches_activity = false;  ///< Otherwise writes and handoff are not checked.
 };
 
 struct ServerStatus {

@@ -100,7 +100,8 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
     facts.announced.emplace(address, std::move(heard));
   }
   facts.announced[facts.health.self_raft] = sources.own_announcement();
-  facts.handoff = sources.handoff_faults();
+  facts.instant = sources.clock.Now();
+  facts.watches_activity = sources.census.watches_activity();
   return facts;
 }
 

@@ -35,7 +35,6 @@ struct HealthSources {
   std::function<std::string()> upgrade_blockers;
   const Census& census;
   std::function<Announcement()> own_announcement;
-  std::function<HandoffFaults()> handoff_faults;
 };
 
 /// Never blocks.

@@ -284,7 +284,7 @@ Health Assess(const HealthFacts& facts) {
   // Old metadata would make live shards look like stray copies.
   const bool is_current = facts.raft && facts.raft->leadership.leader != RaftId() &&
                           facts.readability == Member::Readability::kFresh;
-  if (facts.census && is_current) {
+  if (facts.census && facts.census->is_current && is_current) {
     for (HealthReason& reason : ShardReasons(*facts.census)) {
       health.reasons.push_back(std::move(reason));
     }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "model/observations.h"
+#include "server/census/activity_watch.h"
 #include "server/health/cluster_status.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
@@ -20,9 +21,18 @@ using std::chrono::minutes;
 /// As the route gathers them, on a healthy leader.
 ClusterFacts FactsOf(World& world) {
   ClusterFacts facts;
-  facts.queued = world.verifier().QueuedShards(*world.TakeCensus());
-  facts.handoff = world.verifier().handoff_faults();
-  facts.health.census = world.TakeCensus();
+  ActivityWatch watch;
+  const auto before = world.TakeCensus();
+  for (const DataNodeReport& node : before->nodes) {
+    if (node.state == DataNodeState::kDown) continue;
+    watch.Observe(node.node.id, {world.ListQueues(node.node.http_address, {})},
+                  {world.now(), {}, {}}, *before);
+  }
+  CensusReport report = *world.TakeCensus();
+  watch.Fill(&report);
+  facts.health.census = std::make_shared<const CensusReport>(std::move(report));
+  facts.instant = world.now();
+  facts.watches_activity = true;
   facts.cluster = facts.health.census->cluster;
   facts.health.has_started = true;
   facts.health.state = NodeState::kMember;
@@ -189,7 +199,6 @@ TEST(Verification, ANodeThatHidesItsQueuesIsAWarningUntilItShowsThem) {
     EXPECT_EQ(StatusOf(world).reasons.at(0).code, "handoff-unknown");
     world.node(kC).hides_queues = false;
     world.RunFor(seconds(15));
-    EXPECT_TRUE(world.verifier().handoff_faults().empty()) << "without a request for the status";
     EXPECT_TRUE(IsAllVerified(world));
   });
 }

@@ -234,24 +234,79 @@ void AddCensus(const CensusReport& report, Families& to) {
   to.Value(Number(tally.incomplete), {{"result", "incomplete"}});
   to.Value(Number(tally.conflicting), {{"result", "conflict"}});
   to.Value(Number(tally.incomparable), {{"result", "incomparable"}});
+}
+
+/// `value_of` gives nothing for a node whose value is unknown.
+template <typename ValueOf>
+void AddByNode(const CensusReport& report, std::string_view name, std::string_view help,
+               const ValueOf& value_of, Families& to) {
+  bool has_begun = false;
+  for (const DataNodeReport& node : report.nodes) {
+    const std::optional<double> value = value_of(node);
+    if (!value) continue;
+    if (!std::exchange(has_begun, true)) to.Begin(name, help, MetricType::Gauge);
+    to.Value(*value,
+             {{"id", std::to_string(node.node.id.value())}, {"address", node.node.tcp_address}});
+  }
+}
+
+void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   const auto by_node = [&](std::string_view name, std::string_view help, const auto& value_of) {
-    to.Begin(name, help, MetricType::Gauge);
-    for (const DataNodeReport& node : report.nodes) {
-      to.Value(Number(value_of(node)),
-               {{"id", std::to_string(node.node.id.value())}, {"address", node.node.tcp_address}});
-    }
+    AddByNode(report, name, help, value_of, to);
   };
-  by_node("data_node_up", "1 unless the data node is down.",
-          [](const DataNodeReport& each) { return each.state == DataNodeState::kDown ? 0U : 1U; });
+  by_node("data_node_up", "1 unless the data node is down.", [](const DataNodeReport& each) {
+    return each.state == DataNodeState::kDown ? 0.0 : 1.0;
+  });
+  by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
+          [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
   by_node("data_node_shards", "Shards that the data node owns, without _internal.",
-          [](const DataNodeReport& each) { return each.shard_count; });
+          [](const DataNodeReport& each) { return Number(each.shard_count); });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",
-          [](const DataNodeReport& each) { return each.bytes(); });
+          [](const DataNodeReport& each) { return Number(each.bytes()); });
+  by_node("data_node_listing_age_seconds", "Age of the data node's last listing of its shards.",
+          [&](const DataNodeReport& each) {
+            return each.listing ? std::optional(Seconds(now - each.listing->asked_at))
+                                : std::nullopt;
+          });
+  if (!report.is_current) return;
   by_node("data_node_stray_copies", "Copies on the data node that only an operator can clear.",
           [](const DataNodeReport& each) {
-            return static_cast<std::size_t>(
-                std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
+            return static_cast<double>(std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
           });
+}
+
+void AddWorkload(const CensusReport& report, Instant now, Families& to) {
+  const auto amount = [&](std::string_view name, std::string_view help, auto member) {
+    const auto value_of = [&](const DataNodeReport& each) {
+      return each.has_workload() ? std::optional(Number(each.activity->workload.*member))
+                                 : std::nullopt;
+    };
+    AddByNode(report, name, help, value_of, to);
+  };
+  const auto rate = [&](std::string_view name, std::string_view help, auto member) {
+    const auto value_of = [&](const DataNodeReport& each) -> std::optional<double> {
+      if (!each.has_workload()) return std::nullopt;
+      const std::optional<WorkloadRates>& rates = each.activity->workload.rates;
+      return rates ? std::optional((*rates).*member) : std::nullopt;
+    };
+    AddByNode(report, name, help, value_of, to);
+  };
+  rate("data_node_points_per_second", "Points that the data node stores, without _internal.",
+       &WorkloadRates::points);
+  rate("data_node_failed_writes_per_second", "Writes that fail by the data node's fault.",
+       &WorkloadRates::failed_writes);
+  rate("data_node_queries_per_second", "Queries that the data node finishes.",
+       &WorkloadRates::queries);
+  rate("data_node_query_seconds", "Mean duration of those queries.", &WorkloadRates::query_seconds);
+  amount("data_node_series", "Series on the data node, without _internal.", &Workload::series);
+  amount("data_node_handoff_bytes", "Size of the data node's handoff queues that hold points.",
+         &Workload::handoff_bytes);
+  amount("data_node_handoff_queues", "Number of those queues.", &Workload::handoff_queues);
+  const auto age = [&](const DataNodeReport& each) {
+    return each.activity ? std::optional(Seconds(now - each.activity->asked_at)) : std::nullopt;
+  };
+  AddByNode(report, "data_node_statistics_age_seconds", "Age of the data node's last statistics.",
+            age, to);
 }
 
 /// A follower leaves the verdict to its leader.
@@ -353,8 +408,11 @@ std::string MetricsText(const MetricsSources& sources) {
   AddDisk(sources.consensus, families);
   AddProposals(sources.store.measurements(), families);
   AddState(sources, *view, families);
-  AddCensus(*sources.census.report(), families);
-  AddVerdict(GatherCluster(sources.health), families);
+  const ClusterFacts facts = GatherCluster(sources.health);
+  AddCensus(*facts.health.census, families);
+  AddDataNodes(*facts.health.census, facts.instant, families);
+  if (facts.watches_activity) AddWorkload(*facts.health.census, facts.instant, families);
+  AddVerdict(facts, families);
   families.Counter("verify_read_bytes_total", "Shard files that verification has read.",
                    sources.verifier.bytes_read());
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);

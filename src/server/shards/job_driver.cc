@@ -244,11 +244,11 @@ void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
   may_have_barriers_ = (may_have_barriers_ || sweeps) && HasBarrier(cluster);
   const bool sets_zone = model::PlacementOf(cluster).zone_label != config_.zone_label;
   if (!sweeps && !may_have_barriers_ && !sets_zone) return;
-  Start(upkeep_, [this, io = io_, stop, sweeps, sets_zone, drops = may_have_barriers_] {
+  Start(upkeep_, [this, io = io_, sweeps, sets_zone, drops = may_have_barriers_] {
     // A later tick finds what has failed.
     if (sets_zone) static_cast<void>(env_.store.Execute(model::SetZoneLabel{config_.zone_label}));
     if (drops) static_cast<void>(io->probes().DropLeftoverBarriers());
-    if (sweeps) Sweep(env_, stop);
+    if (sweeps) Sweep(env_);
   });
 }
 
@@ -274,6 +274,13 @@ bool JobDriver::IsBlocked(model::JobId id) const {
 JobMeasurements JobDriver::measurements() const {
   const std::lock_guard lock(mutex_);
   return measurements_;
+}
+
+bool JobDriver::IsUploadingTo(NodeId node) const {
+  const std::lock_guard lock(mutex_);
+  return turns_.contains(node) && std::ranges::any_of(runs_, [node](const auto& run) {
+           return run.second->turn == node && run.second->progress.bytes_uploaded > 0;
+         });
 }
 
 Duration JobDriver::GraceOf(const model::ShardJob& job) const {

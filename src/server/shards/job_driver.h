@@ -43,6 +43,8 @@ class JobDriver {
   /// Whether a task fails again and again, or none can begin, so that no end is in sight.
   [[nodiscard]] bool IsBlocked(model::JobId id) const;
   [[nodiscard]] JobMeasurements measurements() const;
+  /// An upload blocks the node's listing and its statistics.
+  [[nodiscard]] bool IsUploadingTo(NodeId node) const;
 
   /// Returns when no worker runs.
   void Stop();

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -24,12 +25,15 @@
 
 namespace almanac::server {
 
+struct CensusReport;
+
 /// Borrowed for the life of its user.
 struct JobEnvironment {
   JobStore& store;
   copies::ShardCopies& copies;
   const Clock& clock;
   Random& random;
+  std::function<std::shared_ptr<const CensusReport>()> census = nullptr;
 };
 
 /// How recent a shared answer must be for a task. The probes advance it.

@@ -2,7 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/sweep.h"
 
+#include <algorithm>
 #include <chrono>
+#include <map>
 #include <set>
 
 #include "base/log.h"
@@ -19,29 +21,38 @@ constexpr Duration kLateHandoffMax = std::chrono::hours(8 * 24);
 
 }  // namespace
 
-SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings, WallTime now) {
+SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, WallTime now) {
   using model::CopyOrigin;
   SweepPlan plan{{.kind = model::JobKind::kSweep, .description = "clean up after earlier jobs"},
                  {}};
   const auto busy = model::BusyShards(model::JobsOf(cluster));
   // A node that is down may hold a queue for a former owner's copy.
-  const bool are_all_up = listings.size() == cluster.public_state().data_nodes->nodes.size();
+  const bool are_all_up = std::ranges::all_of(report.nodes, &DataNodeReport::is_listed);
+  std::map<NodeId, decltype(model::BusyShards(model::JobsOf(cluster)))> busy_when_listed;
+  for (const DataNodeReport& node : report.nodes) {
+    if (!node.is_listed()) continue;
+    busy_when_listed[node.node.id] = model::BusyShards(model::JobsOf(*node.listing->cluster));
+  }
   model::CopyRecordsOf(cluster).by_copy.ForEach([&](const auto&, const model::CopyRecord& record) {
-    const auto listing = listings.find(record.node);
-    if (listing == listings.end() || busy.contains(record.shard) ||
+    if (!busy_when_listed.contains(record.node)) return;
+    const ShardListing& listing = *report.Find(record.node)->listing;
+    const model::CopyRecord* then =
+        model::CopyRecordsOf(*listing.cluster).Find(record.shard, record.node);
+    if (then == nullptr || *then != record || busy.contains(record.shard) ||
+        busy_when_listed[record.node].contains(record.shard) ||
         model::IsReservedByRestore(cluster, record.shard) ||
         plan.job.tasks.size() + plan.forget.records.size() == model::kTasksPerJobMax) {
       return;
     }
     const model::ShardView shard = model::FindShard(cluster, record.shard);
     const bool is_live = shard && shard.is_live;
-    const auto held = listing->second.find(record.shard);
-    const bool is_listed = held != listing->second.end();
+    const ListedCopy* held = listing.Find(record.shard);
+    const bool is_listed = held != nullptr;
     const auto add = [&](model::TaskKind kind, const char* reason) {
       plan.job.tasks.push_back({.shard = record.shard,
                                 .kind = kind,
                                 .source = record.node,
-                                .bytes = held->second.size_bytes,
+                                .bytes = held->bytes,
                                 .reason = reason});
     };
     const bool is_owned = is_live && shard.owners->Contains(record.node);
@@ -58,23 +69,13 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings
   return plan;
 }
 
-void Sweep(const JobEnvironment& environment, const std::stop_token& stop) {
-  const auto cluster = environment.store.cluster();
-  if (model::CopyRecordsOf(*cluster).by_copy.empty()) return;
-  ShardListings listings;
-  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
-    auto listing = environment.copies.List(node.tcp_address, stop);
-    if (listing) listings.emplace(node.id, std::move(*listing));
+void Sweep(const JobEnvironment& environment) {
+  if (!environment.census || model::CopyRecordsOf(*environment.store.cluster()).by_copy.empty()) {
+    return;
   }
-  SweepPlan plan = PlanSweep(*cluster, listings, environment.clock.WallNow());
-  // A job that began during the listing changes the records that it relies on.
-  const auto current = environment.store.cluster();
-  const auto busy = model::BusyShards(model::JobsOf(*current));
-  std::erase_if(plan.job.tasks, [&](const model::ShardTask& task) {
-    const model::CopyRecord* now = model::CopyRecordsOf(*current).Find(task.shard, task.source);
-    return busy.contains(task.shard) || now == nullptr ||
-           *now != *model::CopyRecordsOf(*cluster).Find(task.shard, task.source);
-  });
+  const auto report = environment.census();
+  const SweepPlan plan =
+      PlanSweep(*environment.store.cluster(), *report, environment.clock.WallNow());
   const auto commit = [&](const model::Command& command) {
     if (const auto done = environment.store.Execute(command); !done) {
       log::Warn("The sweep failed; will retry", {{"error", done.error().message}});

@@ -7,17 +7,12 @@
 // Layer: server/shards.
 #pragma once
 
-#include <map>
-#include <stop_token>
-
 #include "model/cluster.h"
 #include "model/shard_commands.h"
+#include "server/census/census_report.h"
 #include "server/shards/node_probes.h"
 
 namespace almanac::server {
-
-/// Of the nodes that responded.
-using ShardListings = std::map<NodeId, std::map<ShardId, datanode::HeldShard>>;
 
 struct SweepPlan {
   /// Merges and deletes the copies of former owners, and deletes unfinished ones. Deletes a
@@ -26,11 +21,12 @@ struct SweepPlan {
   model::ForgetCopies forget;
 };
 
-/// Pure. `cluster` must be older than the listings.
-[[nodiscard]] SweepPlan PlanSweep(const model::Cluster& cluster, const ShardListings& listings,
+/// Pure. Ignores a record that is newer than its node's listing. The job proves for itself that a
+/// copy can be deleted.
+[[nodiscard]] SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report,
                                   WallTime now);
 
-/// Lists the data nodes and commits the plan, if any copy is recorded. Blocks.
-void Sweep(const JobEnvironment& environment, const std::stop_token& stop);
+/// Commits the plan for the census's last report, if any copy is recorded. Blocks.
+void Sweep(const JobEnvironment& environment);
 
 }  // namespace almanac::server

@@ -5,7 +5,7 @@
 if(ALMANAC_TESTS)
   almanac_library(test_data_node
     SOURCES command_sender.cc control.cc data_node.cc data_node_joining.cc data_node_periods.cc data_node_shards.cc
-            disk.cc live_data_node.cc meta_caller.cc metadata_view.cc poll_loop.cc rpc_session.cc session_link.cc
+            debug_vars.cc disk.cc live_data_node.cc meta_caller.cc metadata_view.cc poll_loop.cc rpc_session.cc session_link.cc
             users_port.cc continuous_querier.cc data_node_points.cc influxql.cc points.cc shard_writer.cc
             statement_commands.cc statement_listings.cc data_node_contents.cc
             data_node_deletes.cc peer_records.cc plain_files.cc shard_file.cc shard_index.cc shard_store.cc stored_shard.cc

@@ -110,6 +110,11 @@ class DataNode {
   [[nodiscard]] const ContinuousQuerier& querier() const { return querier_; }
   [[nodiscard]] const ShardWriter& writer() const { return writer_; }
   [[nodiscard]] const Clock& clock() const { return effects_.clock(); }
+  [[nodiscard]] WallTime started() const { return started_; }
+  /// After that, a real node's statistics lack `httpd` until it restarts.
+  [[nodiscard]] bool has_left() const { return has_left_; }
+  [[nodiscard]] std::uint64_t queries() const { return queries_; }
+  void CountQuery() { ++queries_; }
   /// Nodes whose hinted handoff it dropped.
   [[nodiscard]] const std::vector<NodeId>& purged() const { return purged_; }
   /// Requests on its TCP port since the last call.
@@ -167,7 +172,10 @@ class DataNode {
   ContinuousQuerier querier_;
   ShardWriter writer_;
   DataNodeScript script_;
+  const WallTime started_ = effects_.clock().WallNow();
   bool is_serving_ = false;
+  bool has_left_ = false;
+  std::uint64_t queries_ = 0;
   std::vector<Task> until_serving_;
   std::vector<NodeId> purged_;
   std::vector<DataNodeRequest> requests_;

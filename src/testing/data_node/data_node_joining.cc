@@ -131,6 +131,7 @@ void DataNode::Reset() {
   if (const Status purged = writer_.PurgeAll(); !purged) journal_.push_back(purged.error().message);
   view_.Forget();
   poll_.Restart();
+  has_left_ = true;
   journal_.emplace_back("left");
 }
 

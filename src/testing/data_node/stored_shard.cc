@@ -93,7 +93,11 @@ Status StoredShard::Write(const std::vector<Point>& points) {
   }
   Overlay(accepted, &cache_);
   is_log_broken_ = is_log_broken_ || !CheckSpace();
-  if (is_log_broken_) return NoSpace();
+  if (is_log_broken_) {
+    ++log_errors_;
+    return NoSpace();
+  }
+  points_written_ += points.size();
   const std::string entries = EncodeLogEntries(accepted) + "\n";
   log_bytes_ += entries.size();
   ++log_writes_;

@@ -7,6 +7,7 @@
 // Layer: testing.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -72,6 +73,13 @@ class StoredShard {
   [[nodiscard]] bool is_cold() const { return cache_.empty() && flushed_.size() <= 1; }
   /// Successful writes since the shard was opened. Restore() opens it again.
   [[nodiscard]] std::uint64_t log_writes() const { return log_writes_; }
+  [[nodiscard]] std::uint64_t log_errors() const { return log_errors_; }
+  [[nodiscard]] std::uint64_t points_written() const { return points_written_; }
+  /// The log stands in for the cache's size.
+  [[nodiscard]] std::uint64_t cache_bytes() const {
+    return cache_.empty() ? 0 : std::max<std::uint64_t>(log_bytes_, 1);
+  }
+  [[nodiscard]] std::uint64_t file_bytes() const { return Size() - log_bytes_; }
 
  private:
   struct Flushed {
@@ -99,6 +107,8 @@ class StoredShard {
   KeyedValues cache_;
   std::uint64_t log_bytes_ = 0;
   std::uint64_t log_writes_ = 0;
+  std::uint64_t log_errors_ = 0;
+  std::uint64_t points_written_ = 0;
   std::int64_t written_at_ = 0;
   Instant deleted_at_;
   /// Backup number n needs to create the directory `n.tmp`. Opening the shard resets both.

@@ -10,6 +10,7 @@
 #include "base/text/base64.h"
 #include "credentials/password.h"
 #include "http/form.h"
+#include "testing/data_node/debug_vars.h"
 #include "testing/data_node/influxql.h"
 #include "testing/data_node/statement_commands.h"
 #include "testing/data_node/statement_listings.h"
@@ -201,13 +202,6 @@ void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exc
   node.Execute(*command, Responder(exchange));
 }
 
-/// One line of /debug/vars.
-std::string Statistic(const std::string& key, std::string_view name,
-                      const boost::json::object& tags, const boost::json::object& values) {
-  const boost::json::object statistic{{"name", name}, {"tags", tags}, {"values", values}};
-  return "\"" + key + "\": " + boost::json::serialize(statistic);
-}
-
 void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
   if (node.settings().guards_debug_vars) {
     const auto user = Authenticate(node, exchange.request());
@@ -216,34 +210,10 @@ void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
       return RespondError(exchange, 403, "error authorizing admin access");
     }
   }
-  boost::json::object runs;
-  runs["queryOk"] = node.querier().runs();
-  std::string body =
-      "{\n" + Statistic("httpd", "httpd", {}, {}) + ",\n" + Statistic("cq", "cq", {}, runs);
-  for (const auto& [key, lines] : node.writer().queues()) {
-    const std::string target = std::to_string(key.node.value());
-    const std::string shard = std::to_string(key.shard.value());
-    boost::json::object values;
-    values["writeShardReqPoints"] = lines.size();
-    const auto [succeeded, failed] = node.writer().DeliveriesOf(key);
-    values["writeNodeReq"] = succeeded;
-    values["writeNodeReqFail"] = failed;
-    body += ",\n" + Statistic(std::string("hh_processor:").append(target).append("/" + shard),
-                              "hh_processor", {{"node", target}, {"shardID", shard}}, values);
-  }
-  for (const auto& [id, shard] : node.store().shards()) {
-    const ShardPlace& place = shard.place();
-    boost::json::object values;
-    values["writeOk"] = shard.log_writes();
-    const boost::json::object tags{{"database", place.database},
-                                   {"id", std::to_string(id.value())},
-                                   {"retentionPolicy", place.policy}};
-    body += ",\n" + Statistic("tsm1_wal:" + std::to_string(id.value()), "tsm1_wal", tags, values);
-  }
   http::Response response;
   response.status = 200;
   response.headers.Set("Content-Type", "application/json");
-  response.body = http::Body(body + "\n}\n");
+  response.body = http::Body(DebugVarsOf(node));
   exchange.Respond(std::move(response));
 }
 
@@ -258,6 +228,7 @@ void AnswerUser(DataNode& node, const std::shared_ptr<http::Exchange>& exchange)
   const auto user = Authenticate(node, exchange->request());
   if (!user) return RespondError(*exchange, 401, user.error().message);
   if (path == "/write") return AnswerWrite(node, *user, exchange);
+  node.CountQuery();
   AnswerQuery(node, *user, exchange);
 }
 

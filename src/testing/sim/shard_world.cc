@@ -61,7 +61,8 @@ class ShardWorld::Leader final : public server::JobStore {
  public:
   explicit Leader(ShardWorld& world)
       : world_(world),
-        driver_(world.config_, {*this, world, world.clock_, world.random_}),
+        driver_(world.config_, {*this, world, world.clock_, world.random_,
+                                [&world] { return world.TakeCensus(); }}),
         verifier_(world.config_, {*this, world, world, world.clock_,
                                   [&world] { return world.TakeCensus(); }, [] {}}) {}
 

@@ -14,6 +14,7 @@
 #include "model/shard_jobs.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 #include "server/health/advice_json.h"
 #include "server/placement/capacity.h"
@@ -78,6 +79,7 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
       one["capacity"] = *capacity;
     }
     AddAnnounced(facts, node.node.tcp_address, &one);
+    AddNodeObservations(facts, node, &one);
     out.push_back(std::move(one));
   }
   return out;
@@ -141,24 +143,16 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"survives", boost::json::object{{"servers", status.spare_servers},
                                        {"data_nodes", status.spare_data_nodes}}},
       {"open_restores", StatusRestoresJson(facts)}};
+  out["statistics"] = facts.watches_activity ? "on" : "off";
+  out["unchecked"] = facts.watches_activity
+                         ? boost::json::array()
+                         : boost::json::array{"failed writes", "hinted handoff", "clocks"};
   if (const std::int64_t backup = model::RestoresOf(*facts.cluster).last_complete_backup) {
     const std::int64_t age = std::max<std::int64_t>(facts.now.unix_nanos - backup, 0);
     out["last_backup"] = boost::json::object{{"finished_at", FormatGoTime(WallTime{backup})},
                                              {"age_seconds", age / 1'000'000'000}};
   }
   call->Json(boost::json::serialize(out));
-}
-
-/// Handoff is expensive to list. It matters to the claim that everything is verified, and while it
-/// has a fault. A queue that is delivered between the two steps shows in the second listing.
-Result<std::set<ShardId>> RefreshForStatus(const DataServices& data) {
-  auto report = data.census.Refresh();
-  if (!report) return tl::unexpected(report.error());
-  const ShardTally& tally = *(*report)->shards;
-  const bool is_all_verified = tally.replicated > 0 && tally.verified == tally.replicated;
-  if (!is_all_verified && data.verifier.handoff_faults().empty()) return std::set<ShardId>();
-  std::set<ShardId> queued = data.verifier.QueuedShards(**report);
-  return data.census.Refresh().map([&](const auto&) { return std::move(queued); });
 }
 
 /// Where a server that is cut off from its leader sends the caller. Empty: nowhere.
@@ -197,11 +191,11 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes) {
     }
   }
   if (leader() != facts.health.self_http) return call->RedirectToLeader();
-  auto queued = asks_nodes ? RefreshForStatus(context.data) : std::set<ShardId>();
-  if (!queued) return call->Fail(queued.error());
-  facts = GatherCluster(context.observed.health);
-  facts.queued = std::move(*queued);
-  ReplyStatus(call, facts);
+  if (asks_nodes) {
+    const auto report = context.data.census.RefreshForStatus();
+    if (!report) return call->Fail(report.error());
+  }
+  ReplyStatus(call, GatherCluster(context.observed.health));
 }
 
 }  // namespace

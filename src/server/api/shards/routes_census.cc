@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Routes that report on data nodes and their copies: /data-nodes, /shard-health and /dry-run.
+// Routes that report on data nodes and their copies: /data-nodes, /shard-health, /workload and
+// /dry-run.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "model/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 
 namespace almanac::server::routes {
@@ -118,6 +120,31 @@ void ReplyFromCensus(const CallPtr& call, boost::json::object (*format)(const Ce
 void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
 
 void ShowShardHealth(const CallPtr& call) { ReplyFromCensus(call, ShardHealthJson); }
+
+void ShowWorkload(const CallPtr& call) {
+  const Member& member = call->context().member;
+  if (member.LeaderAddress().http != member.options().http_address) return call->RedirectToLeader();
+  OnDataWorker(call, [call] {
+    const ApiContext& context = call->context();
+    const bool is_on = context.data.census.watches_activity();
+    const auto report = context.data.census.report();
+    boost::json::array nodes;
+    for (const DataNodeReport& node : report->nodes) {
+      boost::json::array samples;
+      if (is_on && node.activity) {
+        samples = WorkloadHistoryJson(*node.activity, context.clock.WallNow());
+      }
+      nodes.push_back(boost::json::object{{"id", node.node.id.value()},
+                                          {"tcp_address", node.node.tcp_address},
+                                          {"samples", std::move(samples)}});
+    }
+    call->Json(boost::json::serialize(
+        boost::json::object{{"statistics", is_on ? "on" : "off"},
+                            {"reported_by", context.member.options().http_address},
+                            {"interval_seconds", kActivityInterval.count()},
+                            {"data_nodes", std::move(nodes)}}));
+  });
+}
 
 void DryRun(const CallPtr& call) {
   const std::string command = call->Parameter("command");

@@ -24,7 +24,7 @@ boost::json::object UnownedCopiesJson(const CensusReport& report) {
   boost::json::array unlisted;
   std::size_t total = 0;
   for (const DataNodeReport& node : report.nodes) {
-    if (node.state != DataNodeState::kUp) unlisted.emplace_back(node.node.tcp_address);
+    if (!node.is_listed()) unlisted.emplace_back(node.node.tcp_address);
     for (const UnownedCopy& copy : node.unowned) {
       if (++total > kUnownedListedMax) continue;
       const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
@@ -62,6 +62,11 @@ void ShowStrays(const CallPtr& call) {
   OnDataWorker(call, [call] {
     const auto report = call->context().data.census.Refresh();
     if (!report) return call->Fail(report.error());
+    if (!(*report)->is_current) {
+      return call->Fail(503,
+                        "this server has no leader or has not caught up, so live replicas could "
+                        "look like stray copies; retry when influxd-ctl health reports it ready");
+    }
     call->Json(boost::json::serialize(UnownedCopiesJson(**report)));
   });
 }

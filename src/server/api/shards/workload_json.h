@@ -1,0 +1,23 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the data nodes are doing, as JSON.
+//
+// Layer: server/api. Pure.
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+#include "server/health/cluster_status.h"
+
+namespace almanac::server {
+
+/// Adds `user_bytes`, `listing_age_seconds` and `workload` to a data node of /cluster-status.
+void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
+                         boost::json::object* out);
+
+/// The samples of the last hour, oldest first.
+[[nodiscard]] boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime now);
+
+}  // namespace almanac::server

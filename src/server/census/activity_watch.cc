@@ -1,0 +1,156 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/activity_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/numbers.h"
+#include "model/lookups.h"
+#include "model/observations.h"
+#include "model/shard_jobs.h"
+
+namespace almanac::server {
+namespace {
+
+/// Rates cover at least this time, and samples of the history are at least this far apart.
+constexpr Duration kRateSpan = kActivityInterval - std::chrono::seconds(5);
+/// Counters that are older say nothing about the present.
+constexpr Duration kBaselineLife = 4 * kActivityInterval;
+
+std::optional<Duration> ClockOffsetOf(const datanode::NodeStatistics& statistics,
+                                      const CallTiming& timing) {
+  if (!statistics.clock) return std::nullopt;
+  const std::int64_t theirs = statistics.clock->unix_nanos;
+  const std::int64_t ours =
+      std::max(timing.asked.unix_nanos, std::min(theirs, timing.received.unix_nanos));
+  return Duration(ClampedSum(theirs, -ours));
+}
+
+/// A node that leaves a cluster resets its counters, but not its start time.
+bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeStatistics& now) {
+  return before.started.value_or(WallTime()).unix_nanos !=
+             now.started.value_or(WallTime()).unix_nanos ||
+         now.points_offered < before.points_offered || now.queries < before.queries;
+}
+
+std::uint64_t PointsStoredBetween(const datanode::NodeStatistics& before,
+                                  const datanode::NodeStatistics& now) {
+  std::uint64_t points = 0;
+  for (const auto& [id, shard] : now.shards) {
+    if (shard.is_internal) continue;
+    const auto old = before.shards.find(id);
+    points += CounterRise(old == before.shards.end() ? 0 : old->second.points, shard.points);
+  }
+  return points;
+}
+
+/// A job that began after the drop, and left the replicas equal, is as good as a verdict.
+void ForgetRepaired(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->kind != model::JobKind::kRepair && job->kind != model::JobKind::kCompare) continue;
+    job->tasks.ForEach([&](const auto& task) {
+      const auto drop = dropped->find(task->shard);
+      const bool covers_owners =
+          task->kind == model::TaskKind::kRepair || task->kind == model::TaskKind::kCompare;
+      if (drop != dropped->end() && covers_owners && task->result == model::TaskResult::kDone &&
+          job->started_at > drop->second.unix_nanos) {
+        dropped->erase(drop);
+      }
+    });
+  }
+}
+
+void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
+  std::erase_if(*dropped, [&](const auto& drop) {
+    const model::ShardView shard = model::FindShard(cluster, drop.first);
+    if (!shard || !shard.is_live || shard.owners->size() < 2) return true;
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(drop.first);
+    return verdict != nullptr && verdict->is_clean() &&
+           verdict->compared_at > drop.second.unix_nanos;
+  });
+  if (!dropped->empty()) ForgetRepaired(cluster, dropped);
+}
+
+}  // namespace
+
+void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* next) {
+  const datanode::NodeStatistics none;
+  const datanode::NodeStatistics& now = next->statistics;
+  const bool has_restarted = activity && HasRestarted(activity->statistics, now);
+  const bool has_baseline = activity && timing.asked_at - activity->asked_at <= kBaselineLife;
+  if (activity) next->restarted_at = has_restarted ? timing.asked_at : activity->restarted_at;
+  if (has_restarted) queues.NoteRestart();
+  if (has_restarted || !has_baseline) writes = {};
+  const datanode::NodeStatistics& before =
+      has_baseline && !has_restarted ? activity->statistics : none;
+  const Duration span = has_baseline ? timing.asked_at - activity->asked_at : Duration::zero();
+  const std::uint64_t failed = writes.Observe(before, now, span, timing.asked_at);
+  next->write_fault = writes.fault();
+  next->is_suspect = writes.is_suspect();
+  if (!has_baseline) {
+    totals = {{timing.asked_at}};
+    return;
+  }
+  const Totals last = totals.back();
+  totals.push_back({timing.asked_at, last.points + PointsStoredBetween(before, now),
+                    last.failed_writes + failed,
+                    last.queries + CounterRise(before.queries, now.queries),
+                    last.query_nanos + CounterRise(before.query_nanos, now.query_nanos)});
+  while (timing.asked_at - totals[1].at >= kRateSpan) totals.pop_front();
+}
+
+std::optional<WorkloadRates> ActivityWatch::WatchedNode::Rates() const {
+  const Totals& first = totals.front();
+  const Totals& last = totals.back();
+  if (last.at <= first.at) return std::nullopt;
+  const auto rise = [&](auto total) { return static_cast<double>(last.*total - first.*total); };
+  const double span = std::chrono::duration<double>(last.at - first.at).count();
+  const double queries = rise(&Totals::queries);
+  return WorkloadRates{rise(&Totals::points) / span, rise(&Totals::failed_writes) / span,
+                       queries / span,
+                       queries > 0 ? rise(&Totals::query_nanos) / 1e9 / queries : 0};
+}
+
+void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
+                            const CallTiming& timing, const CensusReport& report) {
+  WatchedNode& watched = nodes_[node];
+  watched.problem = statistics.handoff.reason;
+  if (statistics.handoff.state != datanode::HandoffQueues::State::kListed) return;
+  NodeActivity next{timing.asked_at, std::move(statistics)};
+  next.clock_offset = ClockOffsetOf(next.statistics, timing);
+  watched.Count(timing, &next);
+  for (const ShardId shard : watched.queues.Observe(report, &next)) {
+    dropped_[shard] = timing.received;
+  }
+  next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
+                   next.pending.size()};
+  for (const auto& queue : next.pending) {
+    next.workload.handoff_bytes += next.statistics.handoff.queues.at(queue).disk_bytes;
+  }
+  if (watched.activity) next.history = watched.activity->history;
+  const auto age = [&](const Workload& sample) {
+    return Duration(timing.received.unix_nanos - sample.time.unix_nanos);
+  };
+  // A negative age means that the clock was set back.
+  std::erase_if(next.history, [&](const Workload& sample) {
+    return age(sample) > kHistorySpan || age(sample) < Duration::zero();
+  });
+  if (next.workload.rates && (next.history.empty() || age(next.history.back()) >= kRateSpan)) {
+    next.history.push_back(next.workload);
+  }
+  watched.activity = std::make_shared<const NodeActivity>(std::move(next));
+}
+
+void ActivityWatch::Fill(CensusReport* report) {
+  std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
+  for (DataNodeReport& node : report->nodes) {
+    const WatchedNode& watched = nodes_[node.node.id];
+    node.activity = watched.activity;
+    node.activity_problem = watched.problem;
+  }
+  ForgetVerified(*report->cluster, &dropped_);
+  report->dropped_handoff = dropped_;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the data nodes' statistics into their activity: rates, an hour of history, and faults.
+//
+// Layer: server/census. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "server/census/census_report.h"
+#include "server/census/queue_watch.h"
+#include "server/census/write_watch.h"
+
+namespace almanac::server {
+
+/// When a node was asked for its statistics.
+struct CallTiming {
+  Instant asked_at;
+  WallTime asked;
+  WallTime received;
+};
+
+/// Thread-compatible.
+class ActivityWatch {
+ public:
+  /// Takes the outcome of one call. `report` says which nodes are down.
+  void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
+               const CensusReport& report);
+  /// Sets `dropped_handoff`, and each node's `activity` and `activity_problem`. Forgets the nodes
+  /// that the report lacks.
+  void Fill(CensusReport* report);
+
+ private:
+  /// Sums of what the counters have risen by, so a restart does not lower them.
+  struct Totals {
+    Instant at{};
+    std::uint64_t points = 0;
+    std::uint64_t failed_writes = 0;
+    std::uint64_t queries = 0;
+    std::uint64_t query_nanos = 0;
+  };
+  struct WatchedNode {
+    std::shared_ptr<const NodeActivity> activity;
+    std::string problem;
+    WriteWatch writes;
+    QueueWatch queues;
+    std::deque<Totals> totals;  ///< Of the recent responses, oldest first.
+
+    void Count(const CallTiming& timing, NodeActivity* next);
+    [[nodiscard]] std::optional<WorkloadRates> Rates() const;
+  };
+
+  std::map<NodeId, WatchedNode> nodes_;
+  std::map<ShardId, WallTime> dropped_;
+};
+
+}  // namespace almanac::server

@@ -1,0 +1,234 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/activity_watch.h"
+
+#include <functional>
+
+#include <gtest/gtest.h>
+
+#include "model/observations.h"
+
+namespace almanac::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Node 1 is watched. It shares shard 7 with node 2.
+class ActivityWatchTest : public ::testing::Test {
+ protected:
+  static constexpr NodeId kWatched{1};
+  static constexpr NodeId kTarget{2};
+  static constexpr ShardId kShard{7};
+
+  ActivityWatchTest() {
+    report_.nodes.resize(2);
+    report_.nodes[0].node.id = kWatched;
+    target().node.id = kTarget;
+    report_.cluster = ClusterWithVerdictAt(0);
+    Restart();
+  }
+
+  static std::shared_ptr<const model::Cluster> ClusterWithVerdictAt(std::int64_t compared_at) {
+    model::ShardGroup group;
+    group.shards = {{kShard, std::vector<model::ShardOwner>{{kWatched, {}}, {kTarget, {}}}, {}}};
+    model::RetentionPolicy policy;
+    policy.shard_groups = model::MakeShardGroups({group});
+    model::Database database;
+    database.retention_policies = model::NamedList<model::RetentionPolicy>::FromVector({policy});
+    model::PublicState state = model::EmptyCluster()->public_state();
+    state.databases = model::NamedList<model::Database>::FromVector({database});
+    model::Observations observations;
+    observations.verdicts.Set(kShard, {kShard, 0, compared_at});
+    model::PrivateState notes = model::EmptyCluster()->private_state();
+    notes.observations = std::make_shared<const model::Observations>(std::move(observations));
+    return std::make_shared<const model::Cluster>(state, notes);
+  }
+
+  DataNodeReport& target() { return report_.nodes[1]; }
+  datanode::ShardCounters& shard() { return node_.shards[kShard]; }
+  datanode::Deliveries& queue() { return node_.handoff.queues[{kTarget, kShard}]; }
+  [[nodiscard]] WallTime wall() const { return {now_.time_since_epoch().count()}; }
+
+  void Restart() {
+    node_ = {{datanode::HandoffQueues::State::kListed, {}, ""}};
+    node_.started = wall();
+  }
+  void Store(std::uint64_t points) {
+    ++shard().requests;
+    ++shard().stored;
+    shard().points += points;
+    node_.points_offered += points;
+  }
+  void FailInLog(std::uint64_t writes) {
+    shard().requests += writes;
+    shard().engine_errors += writes;
+    shard().log_errors += writes;
+  }
+  /// The activity after `count` responses, 10 s apart, each after `step`.
+  const NodeActivity& After(int count, const std::function<void()>& step = [] {}) {
+    for (int i = 0; i < count; ++i) {
+      now_ += 10s;
+      step();
+      watch_.Observe(kWatched, node_, {now_, wall(), wall()}, report_);
+    }
+    watch_.Fill(&report_);
+    return *report_.nodes[0].activity;
+  }
+  std::optional<WriteFailure> CauseAfter(int count, const std::function<void()>& step = [] {}) {
+    const std::optional<WriteFault> fault = After(count, step).write_fault;
+    return fault ? std::optional(fault->cause) : std::nullopt;
+  }
+  bool IsStalledAfter(int count, const std::function<void()>& step = [] {}) {
+    return After(count, step).stalled.contains(kTarget);
+  }
+
+  ActivityWatch watch_;
+  CensusReport report_;
+  Instant now_ = Instant() + 1h;
+  datanode::NodeStatistics node_;
+};
+
+TEST_F(ActivityWatchTest, RatesSurviveARestartAndTheHistoryKeepsAnHour) {
+  const auto work = [this] {
+    Store(500);
+    node_.queries += 20;
+    node_.query_nanos += 5'000'000'000;
+  };
+  EXPECT_FALSE(After(1, work).workload.rates);
+  After(5, work);
+  Restart();
+  const NodeActivity& activity = After(1, work);
+  EXPECT_EQ(activity.restarted_at, now_);
+  const WorkloadRates rates = activity.workload.rates.value_or(WorkloadRates());
+  EXPECT_DOUBLE_EQ(rates.points, 50);
+  EXPECT_DOUBLE_EQ(rates.queries, 2);
+  EXPECT_DOUBLE_EQ(rates.query_seconds, 0.25);
+  EXPECT_EQ(After(1000, work).history.size(), 121U);
+}
+
+TEST_F(ActivityWatchTest, TheClockOffsetExcludesTheDurationOfTheCall) {
+  const auto offset_of = [this](Duration ahead) {
+    node_.clock = WallTime{wall().unix_nanos + ahead.count()};
+    watch_.Observe(kWatched, node_, {now_, wall(), {wall().unix_nanos + 5'000'000'000}}, report_);
+    return After(0).clock_offset;
+  };
+  EXPECT_EQ(offset_of(3s), 0s);
+  EXPECT_EQ(offset_of(65s), 60s);
+  EXPECT_EQ(offset_of(-20s), -20s);
+}
+
+TEST_F(ActivityWatchTest, ALogErrorIsAFaultUntilAWriteSucceedsOrTheCountersRest) {
+  After(1);
+  const WriteFault fault = After(2, [this] { FailInLog(30); }).write_fault.value_or(WriteFault());
+  EXPECT_EQ(std::pair(fault.failures, fault.span), std::pair(60UL, Duration(20s)));
+  EXPECT_EQ(CauseAfter(3), WriteFailure::kLog);
+  EXPECT_EQ(CauseAfter(1), std::nullopt);
+  EXPECT_EQ(CauseAfter(1, [this] { FailInLog(1); }), WriteFailure::kLog);
+  EXPECT_EQ(CauseAfter(1, [this] { Store(1); }), std::nullopt);
+  EXPECT_EQ(CauseAfter(1, [this] { FailInLog(1); }), WriteFailure::kLog);
+  EXPECT_EQ(CauseAfter(1, [this] { Restart(); }), std::nullopt);
+}
+
+TEST_F(ActivityWatchTest, ANewLeaderReportsALogErrorAtOnce) {
+  EXPECT_EQ(CauseAfter(1, [this] { FailInLog(3); }), WriteFailure::kLog);
+}
+
+TEST_F(ActivityWatchTest, OtherFailuresMustRepeat) {
+  const auto turn_away = [this] {
+    ++node_.points_offered;
+    ++node_.write_errors;
+  };
+  const auto overflow = [this] {
+    ++shard().requests;
+    ++shard().engine_errors;
+    ++shard().cache_errors;
+  };
+  const std::map<WriteFailure, std::function<void()>> steps = {
+      {WriteFailure::kCache, overflow},
+      {WriteFailure::kShard, [this] { ++shard().requests; }},
+      {WriteFailure::kNoShard, turn_away},
+      {WriteFailure::kTimeout, [this] { ++node_.write_timeouts; }},
+      {WriteFailure::kNoHandoff, [this] { ++node_.points_undelivered; }}};
+  for (const auto& [cause, step] : steps) {
+    EXPECT_EQ(CauseAfter(2, [this] { Store(1); }), std::nullopt);
+    EXPECT_EQ(CauseAfter(1, step), std::nullopt);
+    EXPECT_TRUE(After(0).is_suspect);
+    EXPECT_EQ(CauseAfter(1, step), cause);
+  }
+}
+
+TEST_F(ActivityWatchTest, TheClientsOwnErrorsAreNoFault) {
+  const auto drop_points = [this] {
+    Store(0);
+    ++node_.points_offered;
+  };
+  const auto conflict_in_request = [this] {
+    ++shard().requests;
+    shard().fields_created += 2;
+  };
+  const auto conflict_in_engine = [this] {
+    ++shard().requests;
+    ++shard().engine_errors;
+  };
+  const std::vector<std::function<void()>> steps = {drop_points, conflict_in_request,
+                                                    conflict_in_engine};
+  for (const auto& step : steps) {
+    const NodeActivity& activity = After(10, [&] {
+      step();
+      ++node_.write_errors;
+    });
+    EXPECT_FALSE(activity.is_suspect);
+    EXPECT_EQ(activity.workload.rates.value_or(WorkloadRates{0, 1}).failed_writes, 0);
+  }
+}
+
+TEST_F(ActivityWatchTest, AQueueIsStalledUntilItDrainsEvenIfItStopsTrying) {
+  After(1);
+  queue() = {.failed = 3, .bytes_written = 100, .disk_bytes = 116};
+  EXPECT_FALSE(IsStalledAfter(2));
+  EXPECT_TRUE(IsStalledAfter(1));
+  EXPECT_TRUE(IsStalledAfter(100));
+  EXPECT_EQ(After(0).workload.handoff_bytes, 116U);
+  const auto deliver_half = [this] {
+    ++queue().succeeded;
+    queue().bytes_read += 50;
+  };
+  EXPECT_TRUE(IsStalledAfter(1, deliver_half));
+  EXPECT_FALSE(IsStalledAfter(1, deliver_half));
+  EXPECT_EQ(After(0).workload.handoff_queues, 0U);
+}
+
+TEST_F(ActivityWatchTest, ARestartOfTheSenderProvesNoDelivery) {
+  queue() = {.failed = 9, .bytes_written = 100};
+  EXPECT_TRUE(IsStalledAfter(1)) << "a new leader";
+  Restart();
+  queue() = {};
+  EXPECT_TRUE(IsStalledAfter(5));
+  queue() = {.succeeded = 2, .failed = 1, .bytes_read = 100};
+  EXPECT_TRUE(IsStalledAfter(2)) << "its size before the restart is unknown";
+  EXPECT_FALSE(IsStalledAfter(1));
+}
+
+TEST_F(ActivityWatchTest, AnOutageOfTheTargetDoesNotCount) {
+  const auto fail = [this] { ++queue().failed; };
+  target().state = DataNodeState::kDown;
+  EXPECT_FALSE(IsStalledAfter(10, fail));
+  target().state = DataNodeState::kUp;
+  target().returned_at = now_ + 5s;
+  EXPECT_FALSE(IsStalledAfter(2, fail));
+  EXPECT_TRUE(IsStalledAfter(1, fail));
+  EXPECT_FALSE(IsStalledAfter(1, [this] { node_.handoff.queues.clear(); }));
+}
+
+TEST_F(ActivityWatchTest, ADroppedWriteIsReportedUntilALaterComparison) {
+  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos);
+  After(1, [this] { ++queue().dropped; });
+  After(100, [this] { node_.handoff.queues.clear(); });
+  EXPECT_TRUE(report_.dropped_handoff.contains(kShard));
+  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos);
+  After(0);
+  EXPECT_TRUE(report_.dropped_handoff.empty());
+}
+
+}  // namespace
+}  // namespace almanac::server

@@ -1,0 +1,82 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/queue_watch.h"
+
+#include <algorithm>
+
+namespace almanac::server {
+namespace {
+
+/// Two retries at a data node's default retry-max-interval.
+constexpr std::chrono::seconds kOverdueAfter{20};
+/// After a success, a queue that holds points tries again within this time.
+constexpr std::chrono::seconds kNextAttemptWithin{15};
+/// The back-off spreads this many failures over more than kOverdueAfter.
+constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
+
+}  // namespace
+
+bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) {
+  const bool has_succeeded = listed.succeeded > deliveries.succeeded;
+  const bool has_failed = listed.failed > deliveries.failed;
+  deliveries = listed;
+  if (has_succeeded) {
+    delivered_at = now;
+  } else if (has_failed) {
+    delivered_at.reset();
+  }
+  // The bytes of a dropped write count as written.
+  const bool is_holding = (listed.bytes_written > listed.bytes_read && listed.dropped == 0) ||
+                          (!delivered_at && listed.failed > 0);
+  const bool is_drained = (listed.bytes_read > 0 && listed.bytes_read == listed.bytes_written) ||
+                          now - delivered_at.value_or(now) >= kNextAttemptWithin;
+  if (is_holding) {
+    pending_since = pending_since.value_or(now);
+  } else if (is_drained) {
+    pending_since.reset();
+    is_stalled = false;
+  }
+  return is_holding;
+}
+
+std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivity* activity) {
+  const Instant now = activity->asked_at;
+  const auto earlier = std::exchange(queues_, {});
+  const bool is_first = !std::exchange(has_observed_, true);
+  std::vector<ShardId> dropped;
+  for (const auto& [key, listed] : activity->statistics.handoff.queues) {
+    const DataNodeReport* target = report.Find(key.first);
+    if (target == nullptr) continue;
+    Queue& queue = queues_[key];
+    if (const auto known = earlier.find(key); known != earlier.end()) queue = known->second;
+    // The node has purged the queue, and has opened another.
+    if (listed.succeeded < queue.deliveries.succeeded || listed.failed < queue.deliveries.failed ||
+        listed.bytes_written < queue.deliveries.bytes_written) {
+      queue = {};
+    }
+    if (listed.dropped > queue.deliveries.dropped) dropped.push_back(key.second);
+    // A change of leader must not end a warning.
+    if (is_first && listed.succeeded == 0 && listed.failed >= kFailuresOfAnOldQueue) {
+      queue.pending_since = now - kOverdueAfter;
+    }
+    const bool is_holding = queue.Update(listed, now);
+    if (!queue.pending_since) continue;
+    activity->pending.insert(key);
+    if (target->state == DataNodeState::kDown) continue;
+    const Instant since =
+        std::max(*queue.pending_since, target->returned_at.value_or(Instant::min()));
+    queue.is_stalled = queue.is_stalled || (is_holding && now - since >= kOverdueAfter);
+    if (queue.is_stalled) ++activity->stalled[key.first];
+    activity->is_suspect = true;
+  }
+  return dropped;
+}
+
+void QueueWatch::NoteRestart() {
+  for (auto& [key, queue] : queues_) {
+    queue.deliveries = {};
+    queue.delivered_at.reset();
+  }
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,44 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds hinted handoff that does not arrive. A listing does not say whether a queue is empty, only
+// what it has taken and how its deliveries have ended.
+//
+// Layer: server/census. No I/O.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+
+/// For the queues of one node. Thread-compatible.
+class QueueWatch {
+ public:
+  /// Sets `pending` and `stalled` from the activity's statistics, and returns the shards whose
+  /// queues have dropped a write since the last call.
+  std::vector<ShardId> Observe(const CensusReport& report, NodeActivity* activity);
+  /// The node's counters have started again; its queues remain.
+  void NoteRestart();
+
+ private:
+  struct Queue {
+    datanode::Deliveries deliveries{};
+    std::optional<Instant> pending_since{};  ///< Nothing: it is empty, as far as is known.
+    /// When deliveries were last seen to succeed, unless only failures have followed.
+    std::optional<Instant> delivered_at{};
+    bool is_stalled = false;
+
+    /// Returns whether the queue certainly holds points.
+    bool Update(const datanode::Deliveries& listed, Instant now);
+  };
+
+  std::map<std::pair<NodeId, ShardId>, Queue> queues_;
+  bool has_observed_ = false;
+};
+
+}  // namespace almanac::server

@@ -1,0 +1,101 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/write_watch.h"
+
+#include <algorithm>
+
+namespace almanac::server {
+namespace {
+
+/// Responses that are closer together can show the same write in flight, or a gap between failures.
+constexpr std::chrono::seconds kDistinctLook{5};
+/// Without writes, error counters that stay unchanged for this long end a fault.
+constexpr std::chrono::seconds kIdleProof{35};
+
+std::uint64_t ExcessOver(std::uint64_t whole, std::uint64_t part) {
+  return whole - std::min(whole, part);
+}
+
+}  // namespace
+
+std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
+    const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics) {
+  using enum WriteFailure;
+  using datanode::NodeStatistics;
+  using datanode::ShardCounters;
+  std::map<StreakKey, Evidence> found;
+  bool is_shard_reached = false;
+  std::uint64_t internal_points = 0;
+  for (const auto& [id, shard] : statistics.shards) {
+    const auto known = before.shards.find(id);
+    const ShardCounters old = known == before.shards.end() ? ShardCounters() : known->second;
+    const auto rise = [&](auto counter) { return CounterRise(old.*counter, shard.*counter); };
+    const std::uint64_t requests = rise(&ShardCounters::requests);
+    if (requests == 0 && rise(&ShardCounters::log_errors) == 0) continue;
+    is_shard_reached = is_shard_reached || !shard.is_internal;
+    if (shard.is_internal) internal_points += rise(&ShardCounters::points);
+    const bool has_stored = rise(&ShardCounters::stored) > 0;
+    found[{kLog, id}] = {rise(&ShardCounters::log_errors), has_stored, true};
+    found[{kCache, id}] = {rise(&ShardCounters::cache_errors), has_stored};
+    // A request that gives a new field two types counts both fields, and nothing else.
+    const std::uint64_t explained =
+        rise(&ShardCounters::engine_errors) + rise(&ShardCounters::fields_created) / 2;
+    found[{kShard, id}] = {has_stored ? 0 : ExcessOver(requests, explained), has_stored};
+  }
+  const auto rise = [&](auto counter) { return CounterRise(before.*counter, statistics.*counter); };
+  const std::uint64_t errors = rise(&NodeStatistics::write_errors);
+  const bool is_turned_away =
+      !is_shard_reached && rise(&NodeStatistics::points_offered) > internal_points;
+  const bool lacks_handoff =
+      statistics.handoff_writes == 0 && rise(&NodeStatistics::points_undelivered) > 0;
+  found[{kNoShard, ShardId()}] = {is_turned_away ? errors : 0, is_shard_reached};
+  found[{kTimeout, ShardId()}] = {rise(&NodeStatistics::write_timeouts), is_shard_reached};
+  found[{kNoHandoff, ShardId()}] = {lacks_handoff ? std::max<std::uint64_t>(errors, 1) : 0,
+                                    is_shard_reached};
+  return found;
+}
+
+std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
+                                  const datanode::NodeStatistics& statistics, Duration span,
+                                  Instant now) {
+  const std::map<StreakKey, Evidence> found = Compare(before, statistics);
+  std::uint64_t failures = 0;
+  is_suspect_ = false;
+  for (const auto& [key, evidence] : found) {
+    if (evidence.failures == 0) continue;
+    const auto [entry, is_new] = streaks_.try_emplace(key);
+    Streak& streak = entry->second;
+    const Duration gap = is_new ? span : now - streak.failed_at;
+    is_suspect_ = true;
+    if (!is_new && !streak.is_confirmed && gap < kDistinctLook) continue;
+    // A count since the node's start gives no rate.
+    if (streak.span == Duration::zero()) streak.failures = 0;
+    streak = {streak.failures + evidence.failures, streak.span + gap, now,
+              evidence.is_certain || !is_new};
+    if (streak.is_confirmed) failures += evidence.failures;
+  }
+  std::erase_if(streaks_, [&](const auto& entry) {
+    const auto& [key, streak] = entry;
+    const auto evidence = found.find(key);
+    if (evidence != found.end() && evidence->second.failures > 0) return false;
+    const Duration quiet = now - streak.failed_at;
+    const bool has_succeeded = evidence != found.end() && evidence->second.has_succeeded;
+    return (has_succeeded && (!streak.is_confirmed || quiet >= kDistinctLook)) ||
+           quiet >= kIdleProof;
+  });
+  is_suspect_ = is_suspect_ || fault().has_value();
+  return failures;
+}
+
+std::optional<WriteFault> WriteWatch::fault() const {
+  std::optional<WriteFault> fault;
+  for (const auto& [key, streak] : streaks_) {
+    if (!streak.is_confirmed || (fault && fault->cause != key.first)) continue;
+    if (!fault) fault = WriteFault{key.first};
+    fault->failures += streak.failures;
+    fault->span = std::max(fault->span, streak.span);
+  }
+  return fault;
+}
+
+}  // namespace almanac::server

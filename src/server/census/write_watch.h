@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds a data node that fails to store writes. Its HTTP counters include the clients' own errors,
+// such as bad lines, type conflicts and limits, so only the counters below them are evidence.
+//
+// Layer: server/census. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "server/census/activity.h"
+
+namespace almanac::server {
+
+/// The rise of a counter. One that has fallen was reset, and has counted from 0.
+[[nodiscard]] inline std::uint64_t CounterRise(std::uint64_t before, std::uint64_t now) {
+  return now >= before ? now - before : now;
+}
+
+/// For one process of one node. Thread-compatible.
+class WriteWatch {
+ public:
+  /// `before` was taken `span` earlier; for a first response it is empty, and `span` is zero.
+  /// Returns the number of failed writes between the two.
+  std::uint64_t Observe(const datanode::NodeStatistics& before,
+                        const datanode::NodeStatistics& statistics, Duration span, Instant now);
+
+  [[nodiscard]] std::optional<WriteFault> fault() const;
+  [[nodiscard]] bool is_suspect() const { return is_suspect_; }
+
+ private:
+  /// Failures of one cause, in one shard or in the whole node (shard 0).
+  struct Streak {
+    std::uint64_t failures = 0;
+    Duration span{};  ///< From the response before the first failure to `failed_at`.
+    Instant failed_at{};
+    bool is_confirmed = false;
+  };
+  struct Evidence {
+    std::uint64_t failures = 0;
+    bool has_succeeded = false;
+    /// Otherwise a write in flight or a client's error can look the same, once.
+    bool is_certain = false;
+  };
+  using StreakKey = std::pair<WriteFailure, ShardId>;
+
+  std::map<StreakKey, Streak> streaks_;
+  bool is_suspect_ = false;
+
+  [[nodiscard]] static std::map<StreakKey, Evidence> Compare(
+      const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics);
+};
+
+}  // namespace almanac::server

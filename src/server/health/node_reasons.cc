@@ -1,0 +1,239 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/node_reasons.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/text/quantities.h"
+#include "server/health/losses.h"
+
+namespace almanac::server {
+namespace {
+
+/// Three periods of the census.
+constexpr std::chrono::seconds kProofLife{90};
+
+class NodeReasonList {
+ public:
+  /// `node` is the one at fault.
+  void Add(NodeId node, HealthReason reason) {
+    reason.nodes = {node};
+    if (++counts_[reason.code] <= kNodeReasonsMax) reasons_.push_back(std::move(reason));
+  }
+  [[nodiscard]] std::vector<HealthReason> Take() { return std::move(reasons_); }
+
+ private:
+  std::map<std::string, std::size_t> counts_;
+  std::vector<HealthReason> reasons_;
+};
+
+std::string DataNodeName(const DataNodeReport& node) {
+  return "data node " + node.node.tcp_address;
+}
+
+/// Empty if the proof is recent. An upload of ours blocks both kinds of call, and excuses the node.
+std::string LackOfProof(const DataNodeReport& node, std::optional<Instant> proved_at, Instant now) {
+  const Instant newest =
+      std::max(proved_at.value_or(Instant::min()), node.uploaded_at.value_or(Instant::min()));
+  if (newest == Instant::min()) return "yet";
+  if (now - newest <= kProofLife) return "";
+  return "for " + std::to_string((now - newest) / std::chrono::seconds(1)) + " s";
+}
+
+HealthReason HungNodeReason(const CensusReport& census, const DataNodeReport& node) {
+  const auto stranded = census.shards->stranded.find(node.node.id);
+  const bool hides_points = stranded != census.shards->stranded.end();
+  std::string text = DataNodeName(node) + " responds to pings, but its storage hangs";
+  if (hides_points) {
+    text += "; no other replica responds for " + FormatCount(stranded->second, "shard");
+  }
+  return {.code = "data-node-hung",
+          .text = std::move(text),
+          .advice =
+              "restart it, and kill it if it does not stop; a DELETE can deadlock a data node, "
+              "so repeat one that did not return; otherwise check its disk",
+          .hides_points = hides_points};
+}
+
+void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_leader,
+                NodeReasonList* out) {
+  const CensusReport& census = *facts.health.census;
+  const NodeId id = node.node.id;
+  if (node.state == DataNodeState::kDown) {
+    if (node.is_refused) return;
+    out->Add(id, {.code = "data-node-down",
+                  .text = DataNodeName(node) + " is down: " + node.problem,
+                  .advice = "start it; only if it is lost permanently, restore its replicas and "
+                            "remove it",
+                  .commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)},
+                  .dangerous = {DataNodeRemoval(census, node)}});
+    return;
+  }
+  if (node.is_hung) return out->Add(id, HungNodeReason(census, node));
+  if (!node.problem.empty()) {
+    return out->Add(id, {.code = "data-node-unlisted",
+                         .text = DataNodeName(node) + " responds, but " + node.problem,
+                         .advice = "check its log"});
+  }
+  const bool has_listing = node.listing && census.is_current;
+  const std::string lack = LackOfProof(
+      node, has_listing ? std::optional(node.listing->asked_at) : std::nullopt, facts.instant);
+  if (!is_leader || lack.empty()) return;
+  out->Add(id, {.code = "data-node-unproven",
+                .text = DataNodeName(node) + " has not listed its shards to the leader " + lack,
+                .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
+}
+
+/// "0.03", "2.5" or "120".
+std::string FailureRateText(const WriteFault& fault) {
+  const double rate =
+      static_cast<double>(fault.failures) / std::chrono::duration<double>(fault.span).count();
+  const int decimals = rate < 1 ? 2 : rate < 10 ? 1 : 0;
+  std::array<char, 32> text{};
+  const auto end = std::to_chars(text.begin(), text.end(), std::max(rate, 0.01),
+                                 std::chars_format::fixed, decimals);
+  return {text.begin(), end.ptr};
+}
+
+/// The cause, and the advice.
+std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure cause) {
+  constexpr std::string_view kCheckDisk =
+      "check its log, and the free space and the permissions of its disk; after a full disk, free "
+      "space and restart it";
+  switch (cause) {
+    case WriteFailure::kLog:
+      return {"it cannot write its write-ahead log",
+              "free space on its disk, or repair the disk; then restart it, because a log that has "
+              "failed once stays broken"};
+    case WriteFailure::kCache:
+      return {"a shard's cache is full",
+              "check its disk and its log for failed flushes; otherwise raise its "
+              "cache-max-memory-size, or write more slowly"};
+    case WriteFailure::kShard:
+      return {"a shard stores none of its writes", kCheckDisk};
+    case WriteFailure::kNoShard:
+      return {"it cannot create or open the shard", kCheckDisk};
+    case WriteFailure::kTimeout:
+      return {"they time out",
+              "check the load and the disks of this node and the other owners; restart one on "
+              "which a DELETE hangs"};
+    case WriteFailure::kNoHandoff:
+      return {"another owner does not take them, and hinted handoff is disabled",
+              "check the network between the data nodes; then restore the missing points with "
+              "influxd-ctl heal"};
+  }
+  return {};
+}
+
+void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
+  const std::optional<WriteFault> found = node.activity ? node.activity->write_fault : std::nullopt;
+  if (!found) return;
+  const WriteFault& fault = *found;
+  const bool is_another_at_fault =
+      fault.cause >= WriteFailure::kTimeout &&
+      std::ranges::any_of(census.nodes, [&](const DataNodeReport& other) {
+        return other.state == DataNodeState::kDown || other.is_hung ||
+               other.returned_at > node.activity->asked_at - fault.span;
+      });
+  if (is_another_at_fault) return;
+  const auto [cause, advice] = ExplainWriteFailure(fault.cause);
+  const std::string rate = fault.span > Duration::zero()
+                               ? " fails " + FailureRateText(fault) + " writes per second: "
+                               : " has failed " + FormatCount(fault.failures, "write") + ": ";
+  out->Add(node.node.id, {.code = "writes-failing",
+                          .text = DataNodeName(node) + rate + std::string(cause),
+                          .advice = std::string(advice)});
+}
+
+/// A target that is down has a reason of its own.
+void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
+                       NodeReasonList* out) {
+  if (!sender.activity) return;
+  for (const auto& [id, shards] : sender.activity->stalled) {
+    const DataNodeReport* target = census.Find(id);
+    if (target == nullptr || target->state == DataNodeState::kDown) continue;
+    out->Add(id,
+             {.code = "handoff-stalled",
+              .text = DataNodeName(sender) + " has not delivered its queued points of " +
+                      FormatCount(shards, "shard") + " to " + target->node.tcp_address +
+                      ", whose queries miss them",
+              .advice = "check the receiving node's log and disk, and the network between the two; "
+                        "if the sender's retry-max-interval is not below its purge-interval, it "
+                        "has stopped retrying: restart it. It drops queued points after its "
+                        "max-age, and queues no more once it reaches its max-size"});
+  }
+}
+
+void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList* out) {
+  // Whatever blocks the listing blocks the statistics too, and ends or becomes a reason.
+  if (node.state == DataNodeState::kBusy) return;
+  if (!node.activity_problem.empty()) {
+    return out->Add(
+        node.node.id,
+        {.code = "handoff-unknown",
+         .text = node.activity_problem,
+         .advice = "open the node's HTTP port to the meta servers, or set [shards] debug-user and "
+                   "debug-password; restart the node if the port is open and hangs; until then, "
+                   "failed writes and stalled handoff go unnoticed, and moves keep the source's "
+                   "files"});
+  }
+  const std::string lack =
+      LackOfProof(node, node.activity ? std::optional(node.activity->asked_at) : std::nullopt, now);
+  if (lack.empty() || !node.listing) return;
+  out->Add(node.node.id,
+           {.code = "handoff-unknown",
+            .text = "/debug/vars of " + node.node.http_address + " has not responded " + lack,
+            .advice = "wait a few seconds; if this persists, check the node's load and its HTTP "
+                      "port"});
+}
+
+void AddDroppedHandoff(const CensusReport& census, std::vector<HealthReason>* out) {
+  std::vector<ShardId> shards;
+  shards.reserve(census.dropped_handoff.size());
+  for (const auto& [shard, seen] : census.dropped_handoff) shards.push_back(shard);
+  if (shards.empty()) return;
+  out->push_back({.code = "handoff-dropped",
+                  .text = "a full or overloaded handoff queue has dropped writes to " +
+                          NameShards(shards) + ", so a replica may lack points",
+                  .advice = "once every owner takes writes again, merge the replicas; this also "
+                            "brings back points whose deletion one replica missed"});
+  for (std::size_t i = 0; i < std::min(shards.size(), kNodeReasonsMax); ++i) {
+    out->back().commands.push_back("influxd-ctl entropy repair " +
+                                   std::to_string(shards[i].value()));
+  }
+}
+
+}  // namespace
+
+std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
+  const CensusReport& census = *facts.health.census;
+  const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
+  const bool is_leader = raft && raft->leadership.role == consensus::Role::kLeader;
+  NodeReasonList list;
+  for (const DataNodeReport& node : census.nodes) {
+    AddListing(facts, node, is_leader, &list);
+    if (node.is_full) {
+      list.Add(node.node.id,
+               {.code = "data-node-full",
+                .text = DataNodeName(node) + " has run out of disk space, and gets no more copies",
+                .advice = "free space or enlarge its disk; restart it, because writes to a shard "
+                          "that met the full disk fail until then; then clear the mark",
+                .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address)}});
+    }
+    if (!is_leader || !facts.watches_activity || node.state == DataNodeState::kDown) continue;
+    AddWrites(census, node, &list);
+    AddStalledHandoff(census, node, &list);
+    AddUnreadStatistics(node, facts.instant, &list);
+  }
+  std::vector<HealthReason> reasons = list.Take();
+  if (facts.watches_activity) AddDroppedHandoff(census, &reasons);
+  return reasons;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,92 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/node_reasons.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace almanac::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A leader with one data node, which has just proved everything.
+class NodeReasonsTest : public ::testing::Test {
+ protected:
+  using Codes = std::vector<std::string>;
+
+  NodeReasonsTest() {
+    facts_.cluster = model::EmptyCluster();
+    facts_.instant = Instant() + 1h;
+    facts_.watches_activity = true;
+    facts_.health.has_started = true;
+    facts_.health.state = NodeState::kMember;
+    facts_.health.readability = Member::Readability::kFresh;
+    facts_.health.leader_http = "meta";
+    facts_.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
+    node_.node = {NodeId(1), "a:8086", "a:8088", {}};
+    node_.listing =
+        std::make_shared<const ShardListing>(ShardListing{{}, 0, facts_.instant, facts_.cluster});
+    node_.activity = std::make_shared<const NodeActivity>(NodeActivity{facts_.instant});
+  }
+
+  ClusterStatus Assessed() {
+    facts_.health.census = std::make_shared<const CensusReport>(
+        CensusReport{facts_.cluster, {node_}, std::make_shared<const ShardTally>(tally_)});
+    return AssessCluster(facts_);
+  }
+  Codes CodesNow() {
+    Codes codes;
+    for (const HealthReason& reason : Assessed().reasons) codes.push_back(reason.code);
+    return codes;
+  }
+
+  ClusterFacts facts_;
+  DataNodeReport node_;
+  ShardTally tally_;
+};
+
+TEST_F(NodeReasonsTest, OldOrMissingProofIsAReasonUnlessOurUploadBlocksTheNode) {
+  EXPECT_EQ(CodesNow(), Codes{});
+  facts_.instant += 2min;
+  EXPECT_EQ(CodesNow(), (Codes{"data-node-unproven", "handoff-unknown"}));
+  node_.uploaded_at = facts_.instant;
+  EXPECT_EQ(CodesNow(), Codes{});
+  node_.uploaded_at.reset();
+  facts_.instant -= 2min;
+  node_.activity = nullptr;
+  EXPECT_EQ(CodesNow(), Codes{"handoff-unknown"});
+  facts_.watches_activity = false;
+  EXPECT_EQ(CodesNow(), Codes{});
+  node_.listing = nullptr;
+  EXPECT_EQ(CodesNow(), Codes{"data-node-unproven"});
+}
+
+TEST_F(NodeReasonsTest, AHungNodeIsCriticalIfNoOtherReplicaRespondsAndLeavesHealthAlone) {
+  node_.state = DataNodeState::kBusy;
+  node_.is_hung = true;
+  node_.activity_problem = "timed out";
+  EXPECT_EQ(CodesNow(), Codes{"data-node-hung"});
+  EXPECT_EQ(Assessed().verdict, Severity::kWarning);
+  tally_.stranded[NodeId(1)] = 2;
+  EXPECT_EQ(Assessed().verdict, Severity::kCritical);
+  EXPECT_EQ(Assess(facts_.health).verdict, Verdict::kOk);
+}
+
+TEST_F(NodeReasonsTest, FailingWritesNameTheNodeAndTheRate) {
+  node_.activity = std::make_shared<const NodeActivity>(NodeActivity{
+      .asked_at = facts_.instant, .write_fault = WriteFault{WriteFailure::kLog, 25, 10s}});
+  EXPECT_THAT(Assessed().reasons.at(0).text,
+              ::testing::StartsWith("data node a:8088 fails 2.5 writes per second"));
+}
+
+TEST_F(NodeReasonsTest, ANodeThatHasJustReturnedIsNotSilentYet) {
+  facts_.health.silent_nodes = {"a:8086"};
+  node_.returned_at = facts_.instant - 5s;
+  EXPECT_EQ(CodesNow(), Codes{});
+  node_.returned_at = facts_.instant - 1min;
+  EXPECT_EQ(CodesNow(), Codes{"silent-nodes"});
+}
+
+}  // namespace
+}  // namespace almanac::server

@@ -1,0 +1,18 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The statistics of a fake data node, in the format of a real one.
+//
+// Layer: testing.
+#pragma once
+
+#include <string>
+
+#include "testing/data_node/data_node.h"
+
+namespace almanac::testing {
+
+/// The body of GET /debug/vars. On the node's loop.
+[[nodiscard]] std::string DebugVarsOf(DataNode& node);
+
+}  // namespace almanac::testing
