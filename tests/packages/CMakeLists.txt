@@ -13,6 +13,8 @@ add_test(NAME installed_test
                  --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
                  ${bundled})
 set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240)
+add_test(NAME release_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
+set_tests_properties(release_test PROPERTIES LABELS client TIMEOUT 60)
 
 # almanac_package_test(NAME LABELS TIMEOUT SCRIPT [ARGUMENT...]): for a test that builds the packages.
 function(almanac_package_test name labels timeout script)

@@ -1,0 +1,76 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Runs .ci/run. For a tag vVERSION, it then publishes the folder of `./dev release` and the image.
+# This file passes actionlint, but has not run on GitHub.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:bookworm
+      options: --init
+    steps:
+      # Without Git, the checkout is an archive without the history that the checks read.
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/almanac-lint
+          key: build-${{ github.sha }}
+          restore-keys: build-
+      - run: .ci/run
+      - if: github.ref_type == 'tag'
+        run: ./dev release
+      - if: github.ref_type == 'tag'
+        uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: build/dist/
+          if-no-files-found: error
+
+  publish:
+    if: github.ref_type == 'tag'
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: dist
+      - name: Check that the tag names the version of the packages
+        working-directory: dist
+        run: sha256sum --check SHA256SUMS && ls "almanac-meta_${GITHUB_REF_NAME#v}_"*.deb
+      - name: Publish the image
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/almanac-meta:${GITHUB_REF_NAME#v}"
+          docker build --file packaging/Containerfile --build-context packages=dist --tag "$image" .
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker push "$image"
+      - name: Publish the files
+        run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "CHANGELOG.md lists the changes."
