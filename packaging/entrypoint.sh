@@ -11,18 +11,7 @@ case ${1:--} in -*) set -- influxd-meta "$@" ;; esac
 # A ~/.influxdb/influxdb-meta.conf on the volume must not take the place of the mounted configuration.
 export INFLUXDB_META_CONFIG_PATH="${INFLUXDB_META_CONFIG_PATH:-/etc/influxdb/influxdb-meta.conf}"
 
-config=$INFLUXDB_META_CONFIG_PATH previous=
-for argument; do
-  case $previous in -config | --config) config=$argument ;; esac
-  case $argument in -config=* | --config=*) config=${argument#*=} ;; esac
-  previous=$argument
-done
-
 # Without a hostname the server would advertise localhost, which no other container can reach.
-if [ -z "${INFLUXDB_HOSTNAME:-}" ] &&
-  ! { [ -f "$config" ] && grep -qsE "^[[:space:]]*hostname[[:space:]]*=[[:space:]]*[\"'][^\"']" "$config"; }; then
-  INFLUXDB_HOSTNAME=$(uname -n)
-  export INFLUXDB_HOSTNAME
-fi
+export INFLUXD_DEFAULT_HOSTNAME="${INFLUXD_DEFAULT_HOSTNAME:-$(uname -n)}"
 
 exec "$@"

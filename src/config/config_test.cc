@@ -64,6 +64,20 @@ TEST(Config, ByteOrderMarksAreHonoured) {
   EXPECT_EQ(config.hostname, "u16");
 }
 
+TEST(Config, DefaultHostnameAppliesOnlyIfNothingElseNamesOne) {
+  const Environment environment = [](const std::string& name) -> std::optional<std::string> {
+    if (name == "INFLUXD_DEFAULT_HOSTNAME") return "container";
+    return std::nullopt;
+  };
+  Config config;
+  Warnings warnings;
+  ASSERT_TRUE(ApplyEnvironment(environment, &config, &warnings));
+  EXPECT_EQ(config.hostname, "container");
+  config.hostname = "from-file";
+  ASSERT_TRUE(ApplyEnvironment(environment, &config, &warnings));
+  EXPECT_EQ(config.hostname, "from-file");
+}
+
 TEST(Config, EnvironmentOverridesAndHidesSecretsInErrors) {
   std::map<std::string, std::string> variables = {{"INFLUXDB_META_DIR", "/env"},
                                                   {"INFLUXDB_HOSTNAME", "h"},

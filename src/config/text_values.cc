@@ -156,6 +156,10 @@ Status ApplyEnvironment(const Environment& environment, Config* config, Warnings
     const auto problem = FindValueProblem(key.section, key.name, *config);
     if (problem && problem->has_way_out) warnings->push_back(name + " " + problem->text);
   }
+  // The image's entrypoint sets this, so that it need not know whether the file names a host.
+  if (config->hostname.empty()) {
+    config->hostname = environment("INFLUXD_DEFAULT_HOSTNAME").value_or("");
+  }
   return {};
 }
 

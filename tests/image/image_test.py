@@ -90,14 +90,20 @@ class Image(unittest.TestCase):
         self.assertIn("allow-insecure = true", done.stderr)
 
     def test_any_user_can_read_the_configuration_and_the_host_name_is_the_default(self):
-        configured = self.site.folder / "named.conf"
-        configured.write_text('hostname = "configured"\n')
-        configured.chmod(0o644)
-        options = ["--user=1500:1500", f"--volume={configured}:/mnt/named.conf:ro"]
+        files = {"named": b'hostname = "configured"\n', "marked": 'hostname = "marked"\n'.encode("utf-8-sig"),
+                 "wide": 'hostname = "wide"\r\n'.encode("utf-16"), "quoted": b'"hostname" = """quoted"""\n',
+                 "elsewhere": b'[other]\nhostname = "elsewhere"\n'}
+        options = ["--user=1500:1500"]
+        for name, content in files.items():
+            (self.site.folder / name).write_bytes(content)
+            (self.site.folder / name).chmod(0o644)
+            options.append(f"--volume={self.site.folder / name}:/mnt/{name}.conf:ro")
         for expected, flags, environment in (
                 ("once", (), {}),
                 ("given", (), {"INFLUXDB_HOSTNAME": "given"}),
                 ("configured", ("-config", "/mnt/named.conf"), {}),
+                *((name, ("-config", f"/mnt/{name}.conf"), {}) for name in ("marked", "wide", "quoted")),
+                ("once", ("-config", "/mnt/elsewhere.conf"), {}),
                 ("configured", (), {"INFLUXDB_META_CONFIG_PATH": "/mnt/named.conf"})):
             done = self.run_once("influxd-meta", "config", *flags, environment=environment, options=options)
             self.assertIn(f'hostname = "{expected}"', done.stdout, done.stderr)
