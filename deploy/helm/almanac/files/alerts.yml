@@ -1,1 +1,196 @@
-../../../monitoring/alerts.yml
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Prometheus alert rules for Almanac. Scrape each cluster as one job whose name starts with "almanac".
+# See "Alerts and dashboard" in monitoring.md.
+groups:
+  - name: almanac
+    rules:
+      # The scrape status of Almanac's servers. A job with another name counts for a day after its last good scrape.
+      - record: instance:almanac_up
+        expr: up and on (job) (up{job=~"almanac.*"} or last_over_time(almanac_build_info[1d]))
+
+      # Every server reports data nodes, shards and jobs. These rules take the leader's report, because an isolated
+      # server's is outdated. Without a leader they take the most favorable one.
+      - record: job:almanac_data_node_up
+        expr: >-
+          max by (job, id, address) (almanac_data_node_up and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) max by (job, id, address) (almanac_data_node_up)
+      - record: job:almanac_shards
+        expr: >-
+          min by (job, health) (almanac_shards and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) min by (job, health) (almanac_shards)
+      - record: job:almanac_job_stalled_seconds
+        expr: >-
+          min by (job) (almanac_job_stalled_seconds and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) min by (job) (almanac_job_stalled_seconds)
+      - record: job:almanac_shards_compared
+        expr: >-
+          min by (job, result) (almanac_shards_compared and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) min by (job, result) (almanac_shards_compared)
+      # The verdict of influxd-ctl status. An isolated server reports "critical", so the leader's is the lowest.
+      - record: job:almanac_cluster_verdict
+        expr: min by (job) (almanac_cluster_verdict)
+
+      - alert: AlmanacClusterCritical
+        expr: job:almanac_cluster_verdict == 2
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The status of {{ $labels.job }} is critical"
+          description: The cluster has no quorum, or points cannot be read. The command gives the reasons and the next steps.
+          command: influxd-ctl status
+
+      - alert: AlmanacClusterWarning
+        expr: job:almanac_cluster_verdict == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The status of {{ $labels.job }} has warnings"
+          description: The command gives the reasons and the next steps.
+          command: influxd-ctl status
+
+      # The second operand keeps the alert firing when no server responds.
+      - alert: AlmanacNoLeader
+        expr: max by (job) (almanac_raft_has_leader or 0 * instance:almanac_up) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No reachable meta server of {{ $labels.job }} knows a leader"
+          description: >-
+            The metadata cannot change, so writes that need a new shard group fail. Start or reconnect a majority of
+            the meta servers.
+          command: influxd-ctl health
+
+      - alert: AlmanacServerDown
+        expr: instance:almanac_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Meta server {{ $labels.instance }} cannot be scraped"
+          description: >-
+            If the command lists the server as down, start it. Otherwise, check Prometheus's credentials and the
+            server's certificate.
+          command: influxd-ctl raft
+
+      # Silent while failed scrapes account for all unreachable members: AlmanacServerDown reports those.
+      - alert: AlmanacMemberUnreachable
+        expr: >-
+          max by (job, address) (almanac_raft_peer_active) == 0
+          and on (job) sum by (job) (1 - almanac_raft_peer_active) > sum by (job) (1 - instance:almanac_up)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader cannot reach meta server {{ $labels.address }}"
+          description: Check that the server runs, and check its Raft port, its clock and raft-shared-secret.
+          command: influxd-ctl raft
+
+      - alert: AlmanacMemberLagging
+        expr: max by (job, address) (almanac_raft_peer_lag_entries and almanac_raft_peer_active == 1) > 100
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Meta server {{ $labels.address }} is {{ $value | printf \"%.0f\" }} log entries behind the leader"
+          description: Its clients see outdated metadata. Check the server's disk and network.
+          command: influxd-ctl raft
+
+      - alert: AlmanacFrequentElections
+        expr: max by (job) (changes(almanac_raft_term[15m])) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} held at least {{ $value }} elections in 15 minutes"
+          description: Commands wait during each election. Look for slow disks, lost packets and overloaded hosts.
+          command: influxd-ctl raft
+
+      # A quarter of the default election-timeout.
+      - alert: AlmanacSlowDisk
+        expr: histogram_quantile(0.99, rate(almanac_log_sync_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of meta server {{ $labels.instance }} is slow"
+          description: >-
+            More than 1% of the Raft log's writes take over 250 ms. Move other work off the disk of [meta] dir, or use
+            a faster one.
+          command: "influxd-ctl -bind {{ $labels.instance }} health"
+
+      - alert: AlmanacDiskStalled
+        expr: almanac_raft_disk_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of meta server {{ $labels.instance }} is full or hangs"
+          description: The server cannot store changes. Free space or repair the volume; it resumes without a restart.
+          command: "influxd-ctl -bind {{ $labels.instance }} health"
+
+      - alert: AlmanacDataNodeDown
+        expr: job:almanac_data_node_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} is down"
+          description: Start the node. If it is lost, restore its replicas with influxd-ctl heal.
+          command: influxd-ctl show -v
+
+      - alert: AlmanacShardsUnderReplicated
+        expr: job:almanac_shards{health="under-replicated"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Under-replicated shards in {{ $labels.job }}: {{ $value | printf \"%.0f\" }}"
+          description: Start their owners. If an owner is lost, review the plan and repeat the command without -dry-run.
+          command: influxd-ctl heal -dry-run
+
+      - alert: AlmanacReplicasDiffer
+        expr: job:almanac_shards_compared{result!="verified"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shards of {{ $labels.job }} with the finding {{ $labels.result }}: {{ $value | printf \"%.0f\" }}"
+          description: Queries can give different results on different nodes. influxd-ctl heal repairs incomplete replicas.
+          command: influxd-ctl show-shards -m
+
+      - alert: AlmanacShardsUnavailable
+        expr: sum by (job) (job:almanac_shards{health=~"unavailable|ownerless"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards without any replica in {{ $labels.job }}: {{ $value | printf \"%.0f\" }}"
+          description: Their points cannot be read. Start the data nodes that hold them, and check those nodes' logs.
+          command: influxd-ctl show-shards -m
+
+      # Raise the limit if copying one shard takes longer.
+      - alert: AlmanacJobStuck
+        expr: job:almanac_job_stalled_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard job of {{ $labels.job }} has made no progress for over an hour"
+          description: Find the job, then run influxd-ctl jobs show ID to see what it waits for.
+          command: influxd-ctl jobs
+
+      # For daily backups. Before the first backup, the time counts from the start of the oldest server.
+      - alert: AlmanacBackupMissing
+        expr: >-
+          time() - (max by (job) (almanac_last_complete_backup_timestamp_seconds != 0)
+          or min by (job) (almanac_start_time_seconds)) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no complete backup for over 26 hours"
+          description: A backup with doubts or of a selection does not count. Check the log of the scheduled backup.
+          command: influxd-ctl events -since 48h
+
+      - alert: AlmanacCertificateExpiring
+        expr: min by (job) (almanac_certificate_expiry_time_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A certificate {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }};
+            renew it on
+            {{- range printf "almanac_certificate_expiry_time_seconds{job=%q} - time() < 14 * 86400" $labels.job
+            | query | sortByLabel "instance" }} {{ .Labels.instance }}{{ end }}
+          description: Replace the files of https-certificate and https-private-key, then run the command on each server.
+          command: systemctl reload influxd-meta

@@ -39,5 +39,5 @@ metadata:
   name: {{ .Release.Name }}-meta
   labels: {{ toJson .Values.prometheusRule.labels }}
 spec:
-  {{- .Files.Get "files/alerts.yml" | required "files/alerts.yml must link to deploy/monitoring/alerts.yml" | nindent 2 }}
+  {{- .Files.Get "files/alerts.yml" | nindent 2 }}
 {{- end }}
