@@ -1,6 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-add_subdirectory(backup)
 almanac_library(ctl
   SOURCES commands/add_meta.cc arguments.cc commands/backup.cc changes.cc commands/check_config.cc command_table.cc commands/data_nodes.cc commands/documents.cc commands/events.cc errors.cc commands/health.cc invocation.cc commands/join.cc json_answers.cc lost_quorum.cc
           output/metadata_changes.cc dry_run/plan_data.cc dry_run/plan_meta.cc prompt_input.cc commands/show_config.cc survey.cc wait.cc commands/watch.cc
@@ -9,20 +8,18 @@ almanac_library(ctl
           shard_reader.cc output/spool.cc
           commands/completion.cc dry_run/confirm_loss.cc
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
-          commands/census.cc commands/restore.cc current_metadata.cc dry_run/restore_plan.cc
-          dry_run/absent_copies.cc dry_run/present_owners.cc
-          restore/command.cc restore/loader.cc restore/points_restore.cc restore/prepared_shard.cc restore/restore_client.cc
-          restore/review.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
+          commands/census.cc commands/restore.cc current_metadata.cc
+          restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
+          restore/review.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
           jobs/shard_change.cc output/live_line.cc progress_report.cc status/command.cc status/screen.cc
-          backup/comparison.cc backup/nodes.cc backup/options.cc backup/plan.cc backup/report.cc backup/run.cc backup/transfers.cc
-  DEPS almanac_backup_files almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
+          backup/comparison.cc backup/options.cc backup/report.cc backup/run.cc
+  DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           shard_reader_test.cc progress_report_test.cc status/command_test.cc
-          jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc backup/plan_test.cc
+          jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)
-almanac_test(restore_selection_test SOURCES restore/selection_test.cc DEPS almanac_ctl almanac_model almanac_wire)

@@ -44,7 +44,7 @@ std::vector<Command> MakeCommands() {
       {"add-data", "<tcpAddr>", "add a data node to the cluster", {}, AddData, &kAddDataChange},
       {"add-meta", "<httpAddr>", "add a meta node to the cluster", {}, AddMeta, &kAddMetaChange},
       {"backup", "<directory>",
-       "save the metadata and the points; exit 3 if a shard may lack points", backup::Flags(),
+       "save the metadata and the points; exit 3 if a shard may lack points", BackupFlags(),
        Backup},
       {"check-config",
        "<path>",

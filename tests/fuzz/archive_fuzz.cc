@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A shard's archive, and the tar inside it, which mutations seldom reach through gzip's checksum.
-#include "ctl/backup/archive.h"
+#include "backup/archive.h"
 
 #include <string>
 #include <string_view>
@@ -16,7 +16,7 @@ namespace almanac::fuzz {
 void RunOne(std::string_view input) {
   testing::FaultyFileSystem files;
   CHECK(files.MakeDirectory("/scratch"));
-  const ctl::backup::ShardFileOptions options{files, "/scratch", tsm::CheckDepth::kValues, {}, 200};
+  const backup::ShardFileOptions options{files, "/scratch", tsm::CheckDepth::kValues, {}, 200};
   const auto check = [](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
     std::string bytes;
     CHECK(!name.is_tombstone && tsm::ReadAppending(content, size, &bytes));

@@ -17,7 +17,7 @@
 #include "ctl/jobs/job_text.h"
 #include "model/shard_jobs.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 namespace {
 
 /// Keeps a request far below the limit on forms.
@@ -47,15 +47,15 @@ bool AwaitComparison(JobClient& client, std::uint64_t job, Duration patience) {
   return false;
 }
 
-CommandResult CompareInOneJob(JobClient& client, std::span<ShardWork* const> shards,
+CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* const> shards,
                               Duration patience) {
-  std::map<std::uint64_t, ShardWork*> by_id;
+  std::map<std::uint64_t, backup::ShardWork*> by_id;
   std::string ids;
   std::uint64_t largest = 0;
-  for (ShardWork* shard : shards) {
+  for (backup::ShardWork* shard : shards) {
     by_id[shard->path.id.value()] = shard;
     ids += (ids.empty() ? "" : ",") + std::to_string(shard->path.id.value());
-    largest = std::max(largest, LargestCopyBytes(*shard));
+    largest = std::max(largest, backup::LargestCopyBytes(*shard));
   }
   const JsonReply plan =
       client.Post("/entropy/compare", WithRequestId({{"shards", ids}, {"limit", "0"}}));
@@ -82,7 +82,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<ShardWork* const> sha
 
 }  // namespace
 
-void CompareCopies(Invocation& invocation, const std::vector<ShardWork*>& shards,
+void CompareCopies(Invocation& invocation, const std::vector<backup::ShardWork*>& shards,
                    Duration patience) {
   JobClient client(invocation);
   for (std::span rest(shards); !rest.empty();) {
@@ -96,4 +96,4 @@ void CompareCopies(Invocation& invocation, const std::vector<ShardWork*>& shards
   }
 }
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

@@ -8,15 +8,15 @@
 
 #include <vector>
 
-#include "ctl/backup/plan.h"
+#include "backup/plan.h"
 #include "ctl/invocation.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 
 /// Sets `are_copies_equal` and `has_conflicts`. A shard that was not compared keeps both false, so
 /// that all of its copies are saved. The job is cancelled if it finishes no shard for `patience`
 /// plus an allowance for the size of the largest.
-void CompareCopies(Invocation& invocation, const std::vector<ShardWork*>& shards,
+void CompareCopies(Invocation& invocation, const std::vector<backup::ShardWork*>& shards,
                    Duration patience);
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

@@ -17,7 +17,7 @@
 #include "base/numbers.h"
 #include "ctl/backup/node_access.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 namespace {
 
 /// With default settings, a node drops an empty queue from its list within a minute.
@@ -48,8 +48,8 @@ std::optional<std::uint64_t> ParseRate(std::string_view text) {
   return std::nullopt;
 }
 
-tl::expected<Selection, CommandError> ParseSelection(const CommandFlags& flags) {
-  Selection selection{flags.database, flags.shards_policy, ShardId(), {}};
+tl::expected<backup::Selection, CommandError> ParseSelection(const CommandFlags& flags) {
+  backup::Selection selection{flags.database, flags.shards_policy, ShardId(), {}};
   if (!selection.policy.empty() && selection.database.empty()) return UsageError("-rp needs -db");
   if (!flags.backup_shard.empty()) {
     selection.shard = ShardId(ParseUnsigned(flags.backup_shard).value_or(0));
@@ -70,20 +70,24 @@ tl::expected<Selection, CommandError> ParseSelection(const CommandFlags& flags) 
 }
 
 /// A flag that an action would ignore is refused, so that its effect is never assumed.
-tl::expected<Action, CommandError> ParseAction(const CommandFlags& flags, const Options& options) {
-  std::vector<std::pair<Action, std::string>> actions;
-  if (flags.strategy == "only-meta") actions.emplace_back(Action::kOnlyMeta, "-strategy only-meta");
-  if (flags.estimate) actions.emplace_back(Action::kEstimate, "-estimate");
-  if (flags.verify) actions.emplace_back(Action::kVerify, "-verify");
-  if (flags.only_prune) actions.emplace_back(Action::kOnlyPrune, "-only-prune");
-  if (actions.empty()) return Action::kBackUp;
+tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
+                                                     const BackupOptions& options) {
+  std::vector<std::pair<BackupAction, std::string>> actions;
+  if (flags.strategy == "only-meta")
+    actions.emplace_back(BackupAction::kOnlyMeta, "-strategy only-meta");
+  if (flags.estimate) actions.emplace_back(BackupAction::kEstimate, "-estimate");
+  if (flags.verify) actions.emplace_back(BackupAction::kVerify, "-verify");
+  if (flags.only_prune) actions.emplace_back(BackupAction::kOnlyPrune, "-only-prune");
+  if (actions.empty()) return BackupAction::kBackUp;
   const auto& [action, name] = actions.front();
   if (actions.size() > 1) return UsageError(name + " cannot be combined with " + actions[1].second);
-  if (action == Action::kOnlyPrune && options.keep == 0) return UsageError(name + " needs -keep");
-  if (action != Action::kOnlyPrune && options.keep != 0) {
+  if (action == BackupAction::kOnlyPrune && options.keep == 0)
+    return UsageError(name + " needs -keep");
+  if (action != BackupAction::kOnlyPrune && options.keep != 0) {
     return UsageError(name + " cannot be combined with -keep");
   }
-  if (action != Action::kEstimate && (options.is_full || options.selection != Selection())) {
+  if (action != BackupAction::kEstimate &&
+      (options.is_full || options.selection != backup::Selection())) {
     return UsageError(name + " takes none of -full, -db, -rp, -shard, -start and -end");
   }
   return action;
@@ -91,7 +95,7 @@ tl::expected<Action, CommandError> ParseAction(const CommandFlags& flags, const 
 
 }  // namespace
 
-FlagTable<CommandFlags> Flags() {
+FlagTable<CommandFlags> BackupFlags() {
   return {
       {"strategy", "incremental|full|only-meta",
        "copy the changed shards (default), all shards, or only the metadata",
@@ -123,8 +127,8 @@ FlagTable<CommandFlags> Flags() {
   };
 }
 
-tl::expected<Options, CommandError> ParseOptions(const CommandFlags& flags,
-                                                 const Arguments& arguments) {
+tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags& flags,
+                                                             const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"the destination directory is required"}); !taken) {
     return tl::unexpected(taken.error());
   }
@@ -142,7 +146,7 @@ tl::expected<Options, CommandError> ParseOptions(const CommandFlags& flags,
   if (flags.wait < Duration::zero()) return UsageError("invalid -wait: must not be negative");
   const auto selection = ParseSelection(flags);
   if (!selection) return tl::unexpected(selection.error());
-  Options options;
+  BackupOptions options;
   options.directory = arguments[0];
   options.is_full = flags.full_backup || strategy == "full";
   options.selection = *selection;
@@ -157,10 +161,10 @@ tl::expected<Options, CommandError> ParseOptions(const CommandFlags& flags,
   if (!flags.backup_rate.empty() && options.bytes_per_second == 0) {
     return InvalidFlag("rate", flags.backup_rate, "give at least 1KB, for example 50MiB");
   }
-  return ParseAction(flags, options).map([&options](Action action) {
+  return ParseAction(flags, options).map([&options](BackupAction action) {
     options.action = action;
     return options;
   });
 }
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

@@ -10,25 +10,25 @@
 #include <cstdint>
 #include <string>
 
-#include "ctl/backup/manifest.h"
+#include "backup/manifest.h"
 #include "ctl/commands.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 
-enum class Action : std::uint8_t { kBackUp, kOnlyMeta, kEstimate, kVerify, kOnlyPrune };
+enum class BackupAction : std::uint8_t { kBackUp, kOnlyMeta, kEstimate, kVerify, kOnlyPrune };
 
-struct Options {
-  Action action = Action::kBackUp;
+struct BackupOptions {
+  BackupAction action = BackupAction::kBackUp;
   std::string directory;
   bool is_full = false;
-  Selection selection;
+  backup::Selection selection;
   std::size_t keep = 0;                ///< 0: do not prune.
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
   Duration patience{};                 ///< For handoff queues, and for a comparison to advance.
 };
 
-[[nodiscard]] FlagTable<CommandFlags> Flags();
-[[nodiscard]] tl::expected<Options, CommandError> ParseOptions(const CommandFlags& flags,
-                                                               const Arguments& arguments);
+[[nodiscard]] FlagTable<CommandFlags> BackupFlags();
+[[nodiscard]] tl::expected<BackupOptions, CommandError> ParseBackupOptions(
+    const CommandFlags& flags, const Arguments& arguments);
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

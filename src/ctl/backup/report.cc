@@ -6,17 +6,18 @@
 // Layer: ctl.
 #include "ctl/backup/report.h"
 
+#include <algorithm>
 #include <ostream>
 #include <utility>
 #include <vector>
 
+#include "backup/verify.h"
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
-#include "ctl/backup/verify.h"
 #include "ctl/output/table.h"
 #include "wire/backup_codec.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 namespace {
 
 void AppendElement(const JsonObject& element, std::string* list) {
@@ -24,14 +25,14 @@ void AppendElement(const JsonObject& element, std::string* list) {
 }
 
 /// The backup is whole without its event, so a failure is only a warning.
-void RecordEvent(Invocation& invocation, const std::string& server, const Summary& summary) {
-  const Manifest& manifest = summary.manifest;
+void RecordEvent(Invocation& invocation, const std::string& server, const BackupSummary& summary) {
+  const backup::Manifest& manifest = summary.manifest;
   const Answer recorded = invocation.Post(server, "/backups",
                                           {{"name", manifest.name},
                                            {"shards", std::to_string(summary.shards)},
                                            {"bytes", std::to_string(summary.bytes)},
                                            {"doubts", std::to_string(manifest.doubts.size())},
-                                           {"selection", Describe(manifest.selection)}},
+                                           {"selection", backup::Describe(manifest.selection)}},
                                           204);
   if (!recorded) {
     invocation.Warn("the cluster did not record the backup: " + recorded.error().message);
@@ -40,7 +41,34 @@ void RecordEvent(Invocation& invocation, const std::string& server, const Summar
 
 }  // namespace
 
-void ReportEstimate(Invocation& invocation, const Summary& summary) {
+void ReportSavedShard(Invocation& invocation, const backup::ShardWork& shard,
+                      const std::vector<std::string>& sources, Duration elapsed) {
+  std::string addresses;
+  for (const std::string& source : sources)
+    addresses += (addresses.empty() ? "" : " and ") + source;
+  invocation.out() << "Backing up node " << addresses << ", db "
+                   << PrintableText(shard.path.database) << ", rp "
+                   << PrintableText(shard.path.policy) << ", shard " << shard.path.id
+                   << "... Done. Backed up in " << FormatGoDuration(elapsed) << ", "
+                   << (shard.archive ? shard.archive->tar_bytes : 0) << " bytes transferred"
+                   << std::endl;
+}
+
+void ReportTransfers(ProgressReport& report, const backup::TransferProgress& progress) {
+  const std::uint64_t read = progress.bytes_read;
+  if (!report.is_due() || read == 0) return;
+  const std::uint64_t total = std::max(progress.bytes, read);
+  const double ratio = static_cast<double>(total - read) / static_cast<double>(read);
+  const auto left = std::chrono::ceil<std::chrono::seconds>(
+      std::min<std::chrono::duration<double>>(progress.elapsed * ratio, std::chrono::hours(9999)));
+  const std::uint64_t percent = PercentOf(read, total);
+  report.Show({percent, std::to_string(percent) + "%, " + std::to_string(progress.shards_done) +
+                            " of " + FormatCount(progress.shards, "shard") + ", " +
+                            FormatBytes(read) + " of " + FormatBytes(total) + ", about " +
+                            FormatGoDuration(left) + " left"});
+}
+
+void ReportEstimate(Invocation& invocation, const BackupSummary& summary) {
   invocation.out() << "Would back up " << summary.copied << " of "
                    << FormatCount(summary.shards, "shard") << ", about "
                    << FormatBytes(summary.bytes) << " before compression\n";
@@ -51,9 +79,10 @@ void ReportEstimate(Invocation& invocation, const Summary& summary) {
                            .ToString());
 }
 
-JsonObject ReportBackup(Invocation& invocation, const Options& options,
-                        const CurrentMetadata& metadata, const Summary& summary, Duration elapsed) {
-  const Manifest& manifest = summary.manifest;
+JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
+                        const CurrentMetadata& metadata, const BackupSummary& summary,
+                        Duration elapsed) {
+  const backup::Manifest& manifest = summary.manifest;
   std::string doubts;
   for (const auto& [shard, reasons] : manifest.doubts) {
     AppendElement(JsonObject().Number("shard", shard.value()).Texts("reasons", reasons), &doubts);
@@ -79,7 +108,7 @@ JsonObject ReportBackup(Invocation& invocation, const Options& options,
   return answer;
 }
 
-CommandResult VerdictOf(const Manifest& manifest) {
+CommandResult VerdictOf(const backup::Manifest& manifest) {
   if (manifest.doubts.empty()) return {};
   CommandError error{false,
                      manifest.name + " was written, but may lack points of " +
@@ -89,9 +118,9 @@ CommandResult VerdictOf(const Manifest& manifest) {
   return tl::unexpected(std::move(error));
 }
 
-CommandResult PruneAndReport(Invocation& invocation, Repository& repository, std::size_t keep,
-                             JsonObject* answer) {
-  const Result<Pruned> pruned = repository.Prune(keep);
+CommandResult PruneAndReport(Invocation& invocation, backup::Repository& repository,
+                             std::size_t keep, JsonObject* answer) {
+  const Result<backup::Pruned> pruned = repository.Prune(keep);
   if (!pruned) return OperationError("cannot prune: " + pruned.error().message);
   invocation.out() << "Pruned " << FormatCount(pruned->manifests.size(), "backup") << " and "
                    << FormatCount(pruned->files, "file") << " that no other backup needs\n";
@@ -104,20 +133,19 @@ CommandResult VerifyAndReport(Invocation& invocation, const std::string& directo
   // The backup's own directory may be read-only.
   std::string scratch = environment.Variable("TMPDIR").value_or("");
   if (scratch.empty()) scratch = "/var/tmp";
-  const auto backups =
-      VerifyDirectory(directory, {*environment.files, scratch},
-                      [](std::string_view bytes, const std::string& path) {
-                        const Result<wire::Backup> decoded = wire::DecodeBackup(bytes, path);
-                        // The metadata of an empty cluster is whole, although it cannot be
-                        // restored.
-                        if (decoded || decoded.error().code == ErrorCode::kPrecondition)
-                          return Status();
-                        return Status(tl::unexpected(decoded.error()));
-                      });
+  const auto backups = backup::VerifyDirectory(
+      directory, {*environment.files, scratch},
+      [](std::string_view bytes, const std::string& path) {
+        const Result<wire::Backup> decoded = wire::DecodeBackup(bytes, path);
+        // The metadata of an empty cluster is whole, although it cannot be
+        // restored.
+        if (decoded || decoded.error().code == ErrorCode::kPrecondition) return Status();
+        return Status(tl::unexpected(decoded.error()));
+      });
   if (!backups) return OperationError(backups.error().message);
   std::string list;
   std::vector<std::string> first_faults;
-  for (const VerifiedBackup& backup : *backups) {
+  for (const backup::VerifiedBackup& backup : *backups) {
     invocation.out() << backup.manifest << ": " << (backup.faults.empty() ? "intact" : "damaged")
                      << ", " << FormatCount(backup.shards, "archive") << ", "
                      << FormatCount(backup.doubts, "shard") << " in doubt\n";
@@ -140,4 +168,4 @@ CommandResult VerifyAndReport(Invocation& invocation, const std::string& directo
       "replace the files from another copy, or make a new backup with -strategy full"});
 }
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

@@ -9,17 +9,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/nodes.h"
+#include "backup/transfers.h"
 #include "base/go/go_duration.h"
 #include "base/os/waiting.h"
 #include "base/text/quantities.h"
 #include "credentials/saved_credential.h"
 #include "ctl/backup/comparison.h"
 #include "ctl/backup/node_access.h"
-#include "ctl/backup/nodes.h"
-#include "ctl/backup/transfers.h"
+#include "ctl/backup/report.h"
 #include "wire/backup_codec.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 namespace {
 
 /// File times lag the clock by a kernel tick. After this pause, a new file is later than any stamp.
@@ -30,10 +31,10 @@ tl::unexpected<CommandError> BackupError(const Error& error, std::string next = 
 }
 
 /// With wrong settings every shard would be a doubt, and the cause would be hard to find.
-CommandResult CheckAnyListed(Invocation& invocation, const Listings& listings) {
+CommandResult CheckAnyListed(Invocation& invocation, const backup::Listings& listings) {
   const auto is_listed = [](const auto& node) { return node.second.failure.empty(); };
   if (listings.empty() || std::ranges::any_of(listings, is_listed)) return {};
-  const Listing& first = listings.begin()->second;
+  const backup::Listing& first = listings.begin()->second;
   return tl::unexpected(CommandError{
       false, "no data node responded: " + first.address + ": " + first.failure,
       "this machine must reach the data nodes' TCP port, and with -data-tls trust their "
@@ -43,7 +44,7 @@ CommandResult CheckAnyListed(Invocation& invocation, const Listings& listings) {
 
 class PointBackup {
  public:
-  PointBackup(Invocation& invocation, const CommandFlags& flags, const Options& options,
+  PointBackup(Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
               const CurrentMetadata& metadata)
       : invocation_(invocation),
         flags_(flags),
@@ -52,11 +53,11 @@ class PointBackup {
         clock_(invocation.environment().clock),
         dialer_(clock_, DataStreamOptions(invocation, flags)),
         nodes_(datanode::Client(clock_, dialer_, stop_.get_token()), state_.data_nodes->nodes),
-        shards_(SelectShards(state_, options.selection)) {}
+        shards_(backup::SelectShards(state_, options.selection)) {}
 
   /// Later calls take precedence.
-  void Offer(const std::map<ShardId, ArchiveEntry>& archives, bool may_reuse) {
-    for (ShardWork& shard : shards_) {
+  void Offer(const std::map<ShardId, backup::ArchiveEntry>& archives, bool may_reuse) {
+    for (backup::ShardWork& shard : shards_) {
       const auto found = archives.find(shard.path.id);
       if (found == archives.end() || found->second.database != shard.path.database ||
           found->second.policy != shard.path.policy) {
@@ -67,32 +68,32 @@ class PointBackup {
     }
   }
 
-  tl::expected<Summary, CommandError> Estimate() {
-    const Listings listings = nodes_.List();
+  tl::expected<BackupSummary, CommandError> Estimate() {
+    const backup::Listings listings = nodes_.List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return tl::unexpected(any.error());
     WarnOfSilentNodes(listings);
-    Summary summary;
+    BackupSummary summary;
     summary.shards = shards_.size();
-    for (ShardWork& shard : shards_) {
-      static_cast<void>(Assess(listings, &shard));
-      if (shard.need != Need::kCopy && shard.need != Need::kRecheck) continue;
+    for (backup::ShardWork& shard : shards_) {
+      static_cast<void>(backup::Assess(listings, &shard));
+      if (shard.need != backup::Need::kCopy && shard.need != backup::Need::kRecheck) continue;
       ++summary.copied;
-      summary.bytes += LargestCopyBytes(shard);
+      summary.bytes += backup::LargestCopyBytes(shard);
     }
     return summary;
   }
 
-  tl::expected<Summary, CommandError> Run(Repository& repository) {
-    Summary summary;
+  tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository) {
+    BackupSummary summary;
     if (CommandResult ready = AwaitHandoff(&summary.manifest).and_then([&] { return Survey(); });
         !ready) {
       return tl::unexpected(ready.error());
     }
     ProbeAndRecheck();
-    std::vector<ShardWork*> changed;
-    std::vector<ShardWork*> replicated;
-    for (ShardWork& shard : shards_) {
-      if (shard.need != Need::kCopy) continue;
+    std::vector<backup::ShardWork*> changed;
+    std::vector<backup::ShardWork*> replicated;
+    for (backup::ShardWork& shard : shards_) {
+      if (shard.need != backup::Need::kCopy) continue;
       changed.push_back(&shard);
       if (shard.copies.size() > 1) replicated.push_back(&shard);
     }
@@ -103,19 +104,19 @@ class PointBackup {
     }
     const Environment& environment = invocation_.environment();
     ProgressReport progress(invocation_, {.uses_stderr = true});
-    Transfers transfers({nodes_,
-                         repository,
-                         {*environment.files, options_.directory, tsm::CheckDepth::kChecksums,
-                          options_.selection.times},
-                         stop_,
-                         options_.bytes_per_second,
-                         invocation_.out(),
-                         progress});
+    backup::Transfers transfers({nodes_,
+                                 repository,
+                                 {*environment.files, options_.directory,
+                                  tsm::CheckDepth::kChecksums, options_.selection.times},
+                                 stop_,
+                                 options_.bytes_per_second,
+                                 std::bind_front(ReportSavedShard, std::ref(invocation_)),
+                                 std::bind_front(ReportTransfers, std::ref(progress))});
     const std::string next =
         "earlier backups are intact; fix the cause, and repeat the command to resume";
     if (Status copied = transfers.Run(changed); !copied) return BackupError(copied.error(), next);
     if (CommandResult same = CheckOwners(); !same) return tl::unexpected(same.error());
-    for (ShardWork& shard : shards_) {
+    for (backup::ShardWork& shard : shards_) {
       if (shard.has_conflicts) {
         shard.doubts.emplace_back("its replicas have different values for the same points");
       }
@@ -132,14 +133,14 @@ class PointBackup {
   }
 
  private:
-  void WarnOfSilentNodes(const Listings& listings) {
+  void WarnOfSilentNodes(const backup::Listings& listings) {
     for (const auto& [id, listing] : listings) {
       if (listing.failure.empty()) continue;
       invocation_.Warn("data node " + listing.address + " did not respond: " + listing.failure);
     }
   }
 
-  CommandResult AwaitHandoff(Manifest* manifest) {
+  CommandResult AwaitHandoff(backup::Manifest* manifest) {
     const http::ByteStreamOptions stream = DataStreamOptions(invocation_, flags_);
     datanode::HandoffAccess access{stream.use_tls, flags_.data_user, ""};
     if (!flags_.data_password_file.empty()) {
@@ -153,7 +154,7 @@ class PointBackup {
     const auto client = http::Client::Create(clock_, client_options);
     if (!client) return BackupError(client.error());
     std::set<ShardId> ids;
-    for (const ShardWork& shard : shards_) ids.insert(shard.path.id);
+    for (const backup::ShardWork& shard : shards_) ids.insert(shard.path.id);
     queues_ = nodes_.AwaitQueues({clock_, **client, access}, ids, options_.patience, [this] {
       invocation_.out() << "Waiting up to " << FormatGoDuration(options_.patience)
                         << " for hinted handoff..." << std::endl;
@@ -165,12 +166,12 @@ class PointBackup {
   /// Lists the nodes. A flush changes a copy's listing, so changed copies are flushed first: the
   /// next backup then finds the stamps that this one records.
   CommandResult Survey() {
-    Listings listings = nodes_.List();
+    backup::Listings listings = nodes_.List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return any;
-    Lanes lanes;
-    for (ShardWork& shard : shards_) {
-      static_cast<void>(Assess(listings, &shard));
-      if (shard.need != Need::kCopy) continue;
+    backup::Lanes lanes;
+    for (backup::ShardWork& shard : shards_) {
+      static_cast<void>(backup::Assess(listings, &shard));
+      if (shard.need != backup::Need::kCopy) continue;
       for (const auto& copy : shard.copies) {
         lanes[copy.first].emplace_back([this, node = copy.first, id = shard.path.id] {
           // The transfer proves its own flush, and reports a failure.
@@ -180,7 +181,7 @@ class PointBackup {
         });
       }
     }
-    RunLanes(lanes);
+    backup::RunLanes(lanes);
     if (!lanes.empty()) listings = nodes_.List();
     SleepFor(clock_, kFileTimeLag);
     WarnOfSilentNodes(listings);
@@ -188,8 +189,8 @@ class PointBackup {
       invocation_.Warn("the backup may lack writes that are queued on data node " + address + ": " +
                        reason);
     }
-    for (ShardWork& shard : shards_) {
-      shard.doubts = Assess(listings, &shard);
+    for (backup::ShardWork& shard : shards_) {
+      shard.doubts = backup::Assess(listings, &shard);
       const auto queued = queues_.doubts.find(shard.path.id);
       if (queued == queues_.doubts.end()) continue;
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
@@ -198,20 +199,20 @@ class PointBackup {
   }
 
   void ProbeAndRecheck() {
-    Lanes lanes;
-    for (ShardWork& shard : shards_) {
-      if (shard.need == Need::kProbe) {
+    backup::Lanes lanes;
+    for (backup::ShardWork& shard : shards_) {
+      if (shard.need == backup::Need::kProbe) {
         lanes[shard.owners.front()].emplace_back([this, work = &shard] { Probe(*work); });
-      } else if (shard.need == Need::kRecheck) {
+      } else if (shard.need == backup::Need::kRecheck) {
         lanes[shard.copies.begin()->first].emplace_back([this, work = &shard] { Recheck(*work); });
       }
     }
-    RunLanes(lanes);
+    backup::RunLanes(lanes);
   }
 
   /// An empty write succeeds for a shard that was never written, and fails for one that cannot
   /// open.
-  void Probe(ShardWork& shard) {
+  void Probe(backup::ShardWork& shard) {
     for (const NodeId owner : shard.owners) {
       const Status created = nodes_.Call(owner, [&](const std::string& address) {
         return nodes_.client().CreateShard(address, shard.path);
@@ -223,11 +224,11 @@ class PointBackup {
   }
 
   /// The archive is current if no copy has a file that is newer than its stamp.
-  void Recheck(ShardWork& shard) {
-    shard.need = Need::kCopy;
+  void Recheck(backup::ShardWork& shard) {
+    shard.need = backup::Need::kCopy;
     if (!shard.archive) return;
     for (const auto& [node, stamp] : shard.copies) {
-      const CopyStamp before = shard.archive->copies.at(node);
+      const backup::CopyStamp before = shard.archive->copies.at(node);
       bool is_same = before == stamp;
       if (is_same) continue;
       static_cast<void>(nodes_.Call(node, [&](const std::string& address) -> Status {
@@ -241,7 +242,7 @@ class PointBackup {
       if (!is_same) return;
     }
     for (const auto& [node, stamp] : shard.copies) shard.archive->copies[node] = stamp;
-    shard.need = Need::kNothing;
+    shard.need = backup::Need::kNothing;
   }
 
   /// A move may have taken points to a node that this run did not read.
@@ -249,10 +250,10 @@ class PointBackup {
     const auto current = ReadCurrentMetadata(invocation_);
     if (!current) return tl::unexpected(current.error());
     std::map<ShardId, std::vector<NodeId>> owners;
-    for (ShardWork& shard : SelectShards(current->state, options_.selection)) {
+    for (backup::ShardWork& shard : backup::SelectShards(current->state, options_.selection)) {
       owners[shard.path.id] = std::move(shard.owners);
     }
-    for (ShardWork& shard : shards_) {
+    for (backup::ShardWork& shard : shards_) {
       const auto now = owners.find(shard.path.id);
       if (now == owners.end() || now->second == shard.owners) continue;
       shard.doubts.emplace_back("its owners changed during the backup");
@@ -262,22 +263,23 @@ class PointBackup {
 
   Invocation& invocation_;
   const CommandFlags& flags_;
-  const Options& options_;
+  const BackupOptions& options_;
   const model::PublicState& state_;
   const Clock& clock_;
   std::stop_source stop_;
   datanode::TcpDialer dialer_;
-  Nodes nodes_;
-  std::vector<ShardWork> shards_;
-  QueueVerdict queues_;
+  backup::Nodes nodes_;
+  std::vector<backup::ShardWork> shards_;
+  backup::QueueVerdict queues_;
 };
 
 }  // namespace
 
-tl::expected<Summary, CommandError> BackUpPoints(Invocation& invocation, const CommandFlags& flags,
-                                                 const Options& options,
-                                                 const CurrentMetadata& metadata,
-                                                 Repository& repository) {
+tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
+                                                       const CommandFlags& flags,
+                                                       const BackupOptions& options,
+                                                       const CurrentMetadata& metadata,
+                                                       backup::Repository& repository) {
   const Status begun =
       repository.Begin(metadata.state.cluster_id, options.selection,
                        wire::EncodePortableMeta(metadata.bytes, metadata.state.max_node_id),
@@ -291,21 +293,21 @@ tl::expected<Summary, CommandError> BackUpPoints(Invocation& invocation, const C
   return run.Run(repository);
 }
 
-tl::expected<Summary, CommandError> EstimateBackup(Invocation& invocation,
-                                                   const CommandFlags& flags,
-                                                   const Options& options,
-                                                   const CurrentMetadata& metadata) {
+tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
+                                                         const CommandFlags& flags,
+                                                         const BackupOptions& options,
+                                                         const CurrentMetadata& metadata) {
   FileSystem& files = *invocation.environment().files;
   const auto previous =
-      ReadPrevious(files, options.directory, metadata.state.cluster_id, options.selection);
+      backup::ReadPrevious(files, options.directory, metadata.state.cluster_id, options.selection);
   if (!previous) return BackupError(previous.error());
-  std::map<ShardId, ArchiveEntry> archives;
-  for (const ArchiveEntry& entry : previous->value_or(Manifest()).files) {
-    if (IsPresent(files, options.directory, entry)) archives[entry.shard] = entry;
+  std::map<ShardId, backup::ArchiveEntry> archives;
+  for (const backup::ArchiveEntry& entry : previous->value_or(backup::Manifest()).files) {
+    if (backup::IsPresent(files, options.directory, entry)) archives[entry.shard] = entry;
   }
   PointBackup run(invocation, flags, options, metadata);
   run.Offer(archives, /*may_reuse=*/!options.is_full);
   return run.Estimate();
 }
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

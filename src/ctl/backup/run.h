@@ -9,29 +9,26 @@
 
 #include <cstdint>
 
+#include "backup/repository.h"
 #include "ctl/backup/options.h"
-#include "ctl/backup/repository.h"
 #include "ctl/current_metadata.h"
 
-namespace almanac::ctl::backup {
+namespace almanac::ctl {
 
-struct Summary {
-  Manifest manifest;  ///< Empty for an estimate.
+struct BackupSummary {
+  backup::Manifest manifest;  ///< Empty for an estimate.
   std::uint64_t shards = 0;
   std::uint64_t copied = 0;  ///< Shards that were, or would be, transferred.
   std::uint64_t bytes = 0;
 };
 
-[[nodiscard]] tl::expected<Summary, CommandError> BackUpPoints(Invocation& invocation,
-                                                               const CommandFlags& flags,
-                                                               const Options& options,
-                                                               const CurrentMetadata& metadata,
-                                                               Repository& repository);
+[[nodiscard]] tl::expected<BackupSummary, CommandError> BackUpPoints(
+    Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
+    const CurrentMetadata& metadata, backup::Repository& repository);
 
 /// From the nodes' listings alone, so a shard that was only restarted counts as changed.
-[[nodiscard]] tl::expected<Summary, CommandError> EstimateBackup(Invocation& invocation,
-                                                                 const CommandFlags& flags,
-                                                                 const Options& options,
-                                                                 const CurrentMetadata& metadata);
+[[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(
+    Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
+    const CurrentMetadata& metadata);
 
-}  // namespace almanac::ctl::backup
+}  // namespace almanac::ctl

@@ -1,17 +1,17 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// influxd-ctl backup: chooses the action, and reports its result. src/ctl/backup/ does the work.
-// Flags, texts and file names follow InfluxDB Enterprise; the reference has no backup.
+// influxd-ctl backup: chooses the action, and reports its result. src/backup/ does the work.
+// BackupFlags, texts and file names follow InfluxDB Enterprise; the reference has no backup.
 #include <ostream>
 
+#include "backup/directory.h"
+#include "backup/plan.h"
+#include "backup/repository.h"
 #include "base/check.h"
 #include "base/go/go_duration.h"
-#include "ctl/backup/directory.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
-#include "ctl/backup/plan.h"
 #include "ctl/backup/report.h"
-#include "ctl/backup/repository.h"
 #include "ctl/backup/run.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
@@ -75,7 +75,7 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
 
 /// Outdated metadata could lack a shard, and the backup would not know.
 tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
-                                                           const backup::Options& options) {
+                                                           const BackupOptions& options) {
   auto metadata = FetchMetadata(invocation);
   if (!metadata) return metadata;
   if (!metadata->is_confirmed) {
@@ -90,16 +90,16 @@ tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocatio
 }
 
 CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
-                         const backup::Options& options) {
+                         const BackupOptions& options) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   const auto metadata = FetchForPoints(invocation, options);
   if (!metadata) return tl::unexpected(metadata.error());
   if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
     return fits;
-  if (options.action == backup::Action::kEstimate) {
+  if (options.action == BackupAction::kEstimate) {
     return EstimateBackup(invocation, flags, options, *metadata)
-        .map([&](const backup::Summary& summary) { ReportEstimate(invocation, summary); });
+        .map([&](const BackupSummary& summary) { ReportEstimate(invocation, summary); });
   }
   const auto repository = backup::Repository::Lock(*environment.files, options.directory);
   if (!repository) return OperationError(repository.error().message);
@@ -114,7 +114,7 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
   return VerdictOf(summary->manifest);
 }
 
-CommandResult OnlyPrune(Invocation& invocation, const backup::Options& options) {
+CommandResult OnlyPrune(Invocation& invocation, const BackupOptions& options) {
   FileSystem& files = *invocation.environment().files;
   // Locking would create a mistyped directory.
   const auto repository = backup::ListManifests(files, options.directory).and_then([&](auto&&) {
@@ -126,16 +126,16 @@ CommandResult OnlyPrune(Invocation& invocation, const backup::Options& options) 
 }
 
 CommandResult RunBackupAction(Invocation& invocation, const CommandFlags& flags,
-                              const backup::Options& options) {
+                              const BackupOptions& options) {
   switch (options.action) {
-    case backup::Action::kOnlyMeta:
+    case BackupAction::kOnlyMeta:
       return SaveOnlyMeta(invocation, options.directory);
-    case backup::Action::kVerify:
-      return backup::VerifyAndReport(invocation, options.directory);
-    case backup::Action::kOnlyPrune:
+    case BackupAction::kVerify:
+      return VerifyAndReport(invocation, options.directory);
+    case BackupAction::kOnlyPrune:
       return OnlyPrune(invocation, options);
-    case backup::Action::kBackUp:
-    case backup::Action::kEstimate:
+    case BackupAction::kBackUp:
+    case BackupAction::kEstimate:
       break;
   }
   return SavePoints(invocation, flags, options);
@@ -147,7 +147,7 @@ CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
                      const Arguments& arguments) {
   CHECK(invocation.environment().files != nullptr);
   const CommandResult done =
-      backup::ParseOptions(flags, arguments).and_then([&](const backup::Options& options) {
+      ParseBackupOptions(flags, arguments).and_then([&](const BackupOptions& options) {
         return RunBackupAction(invocation, flags, options);
       });
   return done ? done : CommandResult(NewError(done.error()));

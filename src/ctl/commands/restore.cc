@@ -12,16 +12,17 @@
 #include <set>
 #include <utility>
 
+#include "backup/restore/restore_plan.h"
 #include "base/check.h"
 #include "base/os/await.h"
 #include "base/os/named_file.h"
 #include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
-#include "ctl/dry_run/absent_copies.h"
-#include "ctl/dry_run/restore_plan.h"
 #include "ctl/output/table.h"
+#include "ctl/restore/absent_copies.h"
 #include "ctl/restore/command.h"
+#include "ctl/restore/losses.h"
 #include "http/url.h"
 #include "model/commands.h"
 #include "wire/backup_codec.h"
@@ -67,7 +68,7 @@ class RestoreRun {
     Plan();
     if (live_.is_almanac) {
       const Status fits = wire::CheckFitsLog(
-          {RestoredState(live_.state, kept_.state), extra_commands_}, "the backup");
+          {backup::RestoredState(live_.state, kept_.state), extra_commands_}, "the backup");
       if (!fits) return NotRestored(fits.error().message);
     }
     static_cast<void>(ListNewLosses());
@@ -145,15 +146,16 @@ class RestoreRun {
 
   /// Asks the data nodes only if the result can depend on them.
   void ListCopies() {
-    const KeptOwners most = KeepPresentOwners(live_.state, backup_, {});
+    const backup::KeptOwners most = backup::KeepPresentOwners(live_.state, backup_, {});
     if (most.shards > 0 || !most.nodes.empty()) absent_ = ReadAbsentCopies(invocation_, live_);
   }
 
   void Plan() {
-    kept_ = KeepPresentOwners(live_.state, backup_, absent_);
+    kept_ = backup::KeepPresentOwners(live_.state, backup_, absent_);
     const auto live_extras = wire::DecodeBackupExtras(live_extras_);
-    extra_commands_ =
-        live_extras ? RestoredExtras(saved_extras_, *live_extras, backup_, kept_) : saved_extras_;
+    extra_commands_ = live_extras
+                          ? backup::RestoredExtras(saved_extras_, *live_extras, backup_, kept_)
+                          : saved_extras_;
     extras_ = wire::EncodeBackupExtras(extra_commands_);
   }
 
@@ -229,7 +231,7 @@ class RestoreRun {
 
   CommandResult Write() {
     const auto state =
-        std::make_shared<const model::PublicState>(RestoredState(live_.state, kept_.state));
+        std::make_shared<const model::PublicState>(backup::RestoredState(live_.state, kept_.state));
     // One request for both, because the restore may change the caller's password.
     const bool has_extras = live_.is_almanac && !(extras_.empty() && live_extras_.empty());
     const auto index = has_extras ? Post("/restore", extras_ + wire::EncodeData(*state))
@@ -296,8 +298,8 @@ class RestoreRun {
   const CommandFlags& flags_;
   const model::PublicState backup_;
   const std::vector<model::Command> saved_extras_;
-  AbsentCopies absent_;
-  KeptOwners kept_;  ///< What is written, as are the next two.
+  backup::AbsentCopies absent_;
+  backup::KeptOwners kept_;  ///< What is written, as are the next two.
   std::vector<model::Command> extra_commands_;
   std::string extras_;  ///< Encoded, as is live_extras_.
   std::string live_extras_;

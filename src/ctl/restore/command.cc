@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
+#include "backup/directory.h"
 #include "base/check.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
-#include "ctl/backup/directory.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/points_restore.h"
@@ -25,8 +25,9 @@ bool SelectsForRestore(const CommandFlags& flags) {
               .empty();
 }
 
-tl::expected<RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
-  RestoreOptions options{flags.database, flags.shards_policy, flags.new_database, flags.new_policy};
+tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
+  backup::RestoreOptions options{flags.database, flags.shards_policy, flags.new_database,
+                                 flags.new_policy};
   if (options.database.empty() && !(options.policy + options.new_database).empty()) {
     return UsageError("-rp and -newdb need -db");
   }
@@ -44,7 +45,7 @@ tl::expected<RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& 
     options.replicas = static_cast<std::uint32_t>(replicas);
   }
   if (!flags.new_duration.empty()) {
-    const Result<Duration> duration = ParseRetention(flags.new_duration);
+    const Result<Duration> duration = backup::ParseRetention(flags.new_duration);
     if (!duration) return UsageError(duration.error().message);
     options.duration = *duration;
   }
@@ -52,7 +53,7 @@ tl::expected<RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& 
 }
 
 /// One row for each database of each manifest.
-CommandResult ListSavedBackups(Invocation& invocation, const BackupChoices& choices) {
+CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoices& choices) {
   std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
   std::string json;
   for (const std::string& name : choices.manifests) {
@@ -101,17 +102,18 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
         true, path + " is neither a backup directory nor a manifest",
         "to restore only the metadata of a .meta file, add -meta-only-overwrite-force"});
   }
-  const auto choices = FindBackups(files, path);
+  const auto choices = backup::FindBackups(files, path);
   if (!choices) return OperationError(choices.error().message);
   if (flags.list) return ListSavedBackups(invocation, *choices);
-  const auto saved = ReadSavedBackup(files, *choices);
+  const auto saved = backup::ReadSavedBackup(files, *choices);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
   const backup::Selection& limit = saved->manifest.selection;
-  BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
-                                               limit.database.empty() && limit.shard == ShardId()};
+  backup::BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
+                                                       limit.database.empty() &&
+                                                       limit.shard == ShardId()};
   for (const auto& entry : saved->archives) coverage.archived.insert(entry.first);
-  const auto selection = SelectForRestore(saved->metadata, coverage, *options,
-                                          invocation.environment().clock.WallNow());
+  const auto selection = backup::SelectForRestore(saved->metadata, coverage, *options,
+                                                  invocation.environment().clock.WallNow());
   if (!selection) {
     return tl::unexpected(CommandError{false, selection.error().message,
                                        "restore -list shows the databases of each backup"});

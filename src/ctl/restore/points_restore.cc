@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "backup/restore/loader.h"
 #include "base/os/await.h"
 #include "base/random.h"
 #include "base/text/quantities.h"
@@ -13,7 +14,6 @@
 #include "ctl/current_metadata.h"
 #include "ctl/output/table.h"
 #include "ctl/progress_report.h"
-#include "ctl/restore/loader.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
 #include "model/restores.h"
@@ -38,7 +38,8 @@ std::string ScratchDirectory(const Environment& environment) {
   return named && !named->empty() ? *named : "/var/tmp";
 }
 
-Progress ProgressOfLoad(const std::string& verb, const LoadProgress& done, std::size_t shards) {
+Progress ProgressOfLoad(const std::string& verb, const backup::LoadProgress& done,
+                        std::size_t shards) {
   return {PercentOf(done.shards, shards), verb + " " + std::to_string(done.shards) + " of " +
                                               FormatCount(shards, "shard") + " (" +
                                               FormatBytes(done.bytes) + ")"};
@@ -54,7 +55,7 @@ CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& clie
   const auto live = meta.ReadMetadata();
   if (!live) return tl::unexpected(live.error());
   std::vector<NodeId> unreached;
-  for (const auto& [id, node] : ListTargetNodes(client, live->data_nodes->nodes)) {
+  for (const auto& [id, node] : backup::ListTargetNodes(client, live->data_nodes->nodes)) {
     Status removed = node.shards.map([](const auto&) {});
     for (const model::RestoredShard& shard : shown->shards) {
       if (!removed || !node.shards->contains(shard.id)) continue;
@@ -70,8 +71,8 @@ CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& clie
 
 class PointsRestoreRun {
  public:
-  PointsRestoreRun(Invocation& invocation, const datanode::Client& client, const SavedBackup& saved,
-                   const RestoreSelection& selection)
+  PointsRestoreRun(Invocation& invocation, const datanode::Client& client,
+                   const backup::SavedBackup& saved, const backup::RestoreSelection& selection)
       : invocation_(invocation),
         clock_(invocation.environment().clock),
         client_(client),
@@ -116,7 +117,7 @@ class PointsRestoreRun {
     auto open = meta_.List();
     if (!open) return tl::unexpected(open.error());
     target_.open = std::move(*open);
-    target_.nodes = ListTargetNodes(client_, live->state.data_nodes->nodes);
+    target_.nodes = backup::ListTargetNodes(client_, live->state.data_nodes->nodes);
     live = ReadCurrentMetadata(invocation_);
     if (!live) return tl::unexpected(live.error());
     const auto extras = ReadBackupExtras(invocation_, *live);
@@ -131,10 +132,10 @@ class PointsRestoreRun {
 
   CommandResult CheckArchives() {
     ProgressReport report(invocation_, {});
-    LoadProgress progress;
+    backup::LoadProgress progress;
     for (const backup::ArchiveEntry* entry : review_.archives) {
       report.Show(ProgressOfLoad("Checked", progress, review_.archives.size()));
-      const Status checked = CheckSavedArchive(saved_.directory, *entry, options_);
+      const Status checked = backup::CheckSavedArchive(saved_.directory, *entry, options_);
       if (!checked) return NothingRestored({false, checked.error().message, ""});
       progress = {progress.shards + 1, progress.bytes + entry->tar_bytes};
     }
@@ -173,7 +174,7 @@ class PointsRestoreRun {
   }
 
   /// Every shard with an archive, with all of its owners.
-  tl::expected<std::vector<ShardToLoad>, CommandError> ReadPlan() {
+  tl::expected<std::vector<backup::ShardToLoad>, CommandError> ReadPlan() {
     const auto shown = meta_.Show(meta_.id());
     if (!shown) return tl::unexpected(shown.error());
     std::map<ShardId, datanode::ShardPath> paths;
@@ -181,12 +182,12 @@ class PointsRestoreRun {
                                 [&](auto& database, auto& policy, auto& shard) {
                                   paths[shard.source] = {database.name, policy.name, {}};
                                 });
-    std::vector<ShardToLoad> shards;
+    std::vector<backup::ShardToLoad> shards;
     for (const model::RestoredShard& shard : shown->shards) {
       const auto archive = saved_.archives.find(shard.source);
       if (archive == saved_.archives.end()) continue;
-      ShardToLoad& next =
-          shards.emplace_back(ShardToLoad{&archive->second, paths[shard.source], {}});
+      backup::ShardToLoad& next =
+          shards.emplace_back(backup::ShardToLoad{&archive->second, paths[shard.source], {}});
       next.path.id = reserved_shard_ = shard.id;
       for (const NodeId owner : shard.owners) {
         const auto node = target_.nodes.find(owner);
@@ -203,7 +204,7 @@ class PointsRestoreRun {
     return shards;
   }
 
-  [[nodiscard]] const TargetNode& NodeAt(const std::string& address) const {
+  [[nodiscard]] const backup::TargetNode& NodeAt(const std::string& address) const {
     const auto has_address = [&](const auto& entry) { return entry.second.address == address; };
     return std::ranges::find_if(target_.nodes, has_address)->second;
   }
@@ -213,22 +214,24 @@ class PointsRestoreRun {
     if (!all) return tl::unexpected(all.error());
     if (all->empty()) return {};
     ListAgain();  // Until the hold was taken, another process could change the copies.
-    CreateUpcomingShards(client_, target_.state, target_.nodes);
-    std::vector<ShardToLoad> pending;
-    for (ShardToLoad shard : *all) {
+    backup::CreateUpcomingShards(client_, target_.state, target_.nodes);
+    std::vector<backup::ShardToLoad> pending;
+    for (backup::ShardToLoad shard : *all) {
       if (CommandResult held = meta_.Renew(); !held) return held;
       kept_copies_ += std::erase_if(shard.owners, [&](const std::string& owner) {
-        return ReopenIfLoaded(client_, NodeAt(owner), shard.path.id, shard.archive->tsm_bytes);
+        return backup::ReopenIfLoaded(client_, NodeAt(owner), shard.path.id,
+                                      shard.archive->tsm_bytes);
       });
       if (!shard.owners.empty()) pending.push_back(std::move(shard));
     }
     for (int round = 0; round < kLoadRounds; ++round) {
       if (CommandResult loaded = Upload(pending); !loaded) return loaded;
       std::set<ShardId> empty;
-      for (const ShardToLoad& shard : pending) {
+      for (const backup::ShardToLoad& shard : pending) {
         if (shard.is_empty) empty.insert(shard.path.id);
       }
-      std::erase_if(*all, [&](const ShardToLoad& shard) { return empty.contains(shard.path.id); });
+      std::erase_if(
+          *all, [&](const backup::ShardToLoad& shard) { return empty.contains(shard.path.id); });
       pending = MissingCopies(*all);
       if (pending.empty()) return {};
     }
@@ -236,30 +239,31 @@ class PointsRestoreRun {
                           pending.front().archive->file_name + "; check that node's log");
   }
 
-  CommandResult Upload(std::vector<ShardToLoad>& shards) {
+  CommandResult Upload(std::vector<backup::ShardToLoad>& shards) {
     CommandResult held;
     ProgressReport report(invocation_, {});
     const Status loaded =
-        LoadShards(client_, saved_.directory, options_, shards,
-                   [&](const LoadProgress& progress) -> Result<Deadline> {
-                     report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
-                     held = meta_.Renew();
-                     if (!held) return Fail(ErrorCode::kClosed, "");
-                     return meta_.held_until();
-                   });
+        backup::LoadShards(client_, saved_.directory, options_, shards,
+                           [&](const backup::LoadProgress& progress) -> Result<Deadline> {
+                             report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
+                             held = meta_.Renew();
+                             if (!held) return Fail(ErrorCode::kClosed, "");
+                             return meta_.held_until();
+                           });
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
     return OperationError(loaded.error().message);
   }
 
   void ListAgain() {
-    for (auto& [id, node] : ListTargetNodes(client_, owners_)) target_.nodes[id] = std::move(node);
+    for (auto& [id, node] : backup::ListTargetNodes(client_, owners_))
+      target_.nodes[id] = std::move(node);
   }
 
-  std::vector<ShardToLoad> MissingCopies(const std::vector<ShardToLoad>& shards) {
+  std::vector<backup::ShardToLoad> MissingCopies(const std::vector<backup::ShardToLoad>& shards) {
     ListAgain();
-    std::vector<ShardToLoad> missing;
-    for (ShardToLoad shard : shards) {
+    std::vector<backup::ShardToLoad> missing;
+    for (backup::ShardToLoad shard : shards) {
       std::erase_if(shard.owners, [&](const std::string& owner) {
         return NodeAt(owner).Find(shard.path.id) != nullptr;
       });
@@ -310,7 +314,7 @@ class PointsRestoreRun {
     if (selection_.databases.empty()) return;
     const Deadline deadline = clock_.Now() + kRestoreBarrierPatience;
     for (const auto& entry : target_.nodes) {
-      const TargetNode& node = entry.second;
+      const backup::TargetNode& node = entry.second;
       if (!node.shards || PollUntil(clock_, deadline, kRestoreBarrierInterval, [&] {
             return client_.KnowsDatabase(node.address, selection_.databases.back().name)
                 .value_or(false);
@@ -343,8 +347,8 @@ class PointsRestoreRun {
   Invocation& invocation_;
   const Clock& clock_;
   const datanode::Client& client_;
-  const SavedBackup& saved_;
-  const RestoreSelection& selection_;
+  const backup::SavedBackup& saved_;
+  const backup::RestoreSelection& selection_;
   const backup::ShardFileOptions options_;
   RestoreClient meta_;
   RestoreTarget target_;
@@ -358,8 +362,8 @@ class PointsRestoreRun {
 }  // namespace
 
 CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
-                              const datanode::Client& client, const SavedBackup& saved,
-                              const RestoreSelection& selection) {
+                              const datanode::Client& client, const backup::SavedBackup& saved,
+                              const backup::RestoreSelection& selection) {
   return PointsRestoreRun(invocation, client, saved, selection).Run(flags);
 }
 

@@ -8,9 +8,9 @@
 
 #include <cstdint>
 
+#include "backup/restore/saved_backup.h"
+#include "backup/restore/selection.h"
 #include "ctl/commands.h"
-#include "ctl/restore/saved_backup.h"
-#include "ctl/restore/selection.h"
 #include "datanode/client.h"
 
 namespace almanac::ctl {
@@ -19,8 +19,8 @@ namespace almanac::ctl {
 /// databases in one step.
 [[nodiscard]] CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
                                             const datanode::Client& client,
-                                            const SavedBackup& saved,
-                                            const RestoreSelection& selection);
+                                            const backup::SavedBackup& saved,
+                                            const backup::RestoreSelection& selection);
 
 /// Removes the copies of an open restore, and then its reservation.
 [[nodiscard]] CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,

@@ -15,7 +15,7 @@ namespace {
 /// Of the shards with doubts, this many are named.
 constexpr std::size_t kDoubtsNamedMax = 20;
 
-void ReviewArchives(const SavedBackup& saved, const RestoreSelection& selection,
+void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
                     RestoreReview& review) {
   DigestBuilder source;
   source.Add(saved.manifest.name).Add(StateDigest(model::RestorePlan{selection.databases}));
@@ -38,7 +38,7 @@ void ReviewArchives(const SavedBackup& saved, const RestoreSelection& selection,
   review.source = std::to_string(source.Finish().value);
 }
 
-void ReviewDoubts(const SavedBackup& saved, RestoreReview& review) {
+void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
   const backup::Manifest& manifest = saved.manifest;
   if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
     review.warnings.push_back("the backup holds only the points of " + limit);
@@ -75,7 +75,7 @@ void ReviewUsers(const model::FinishRestore& finish, const RestoreTarget& target
   }
 }
 
-void ReviewNames(const RestoreSelection& selection, const RestoreTarget& target,
+void ReviewNames(const backup::RestoreSelection& selection, const RestoreTarget& target,
                  RestoreReview& review) {
   for (const ShownRestore& open : target.open) {
     const std::string id = std::to_string(open.id);
@@ -99,7 +99,7 @@ void ReviewNames(const RestoreSelection& selection, const RestoreTarget& target,
   }
 }
 
-void ReviewNodes(const RestoreSelection& selection, const RestoreTarget& target,
+void ReviewNodes(const backup::RestoreSelection& selection, const RestoreTarget& target,
                  RestoreReview& review) {
   std::size_t replicas = 0;
   model::ForEachRestoredShard(selection.databases, [&](auto&, const auto& policy, auto&) {
@@ -135,7 +135,8 @@ void ReviewNodes(const RestoreSelection& selection, const RestoreTarget& target,
 
 }  // namespace
 
-RestoreReview ReviewRestore(const SavedBackup& saved, const RestoreSelection& selection,
+RestoreReview ReviewRestore(const backup::SavedBackup& saved,
+                            const backup::RestoreSelection& selection,
                             const RestoreTarget& target) {
   RestoreReview review;
   review.warnings = saved.warnings;

@@ -9,18 +9,18 @@
 #include <string>
 #include <vector>
 
+#include "backup/restore/saved_backup.h"
+#include "backup/restore/selection.h"
+#include "backup/restore/target_nodes.h"
 #include "ctl/commands.h"
 #include "ctl/restore/restore_client.h"
-#include "ctl/restore/saved_backup.h"
-#include "ctl/restore/selection.h"
-#include "ctl/restore/target_nodes.h"
 
 namespace almanac::ctl {
 
 struct RestoreTarget {
   model::PublicState state;  ///< Read after `nodes`, so it has assigned every id that they list.
   std::vector<model::Grantee> roles;
-  TargetNodes nodes;
+  backup::TargetNodes nodes;
   std::vector<ShownRestore> open;
 };
 
@@ -35,8 +35,8 @@ struct RestoreReview {
   std::vector<CommandError> against;
 };
 
-[[nodiscard]] RestoreReview ReviewRestore(const SavedBackup& saved,
-                                          const RestoreSelection& selection,
+[[nodiscard]] RestoreReview ReviewRestore(const backup::SavedBackup& saved,
+                                          const backup::RestoreSelection& selection,
                                           const RestoreTarget& target);
 
 }  // namespace almanac::ctl

@@ -1,0 +1,93 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The manifest of a portable backup: InfluxDB 1.x's JSON, and the keys that Almanac adds to it.
+//
+// Layer: backup. Pure functions.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/strong_id.h"
+#include "tsm/block.h"
+
+namespace almanac::backup {
+
+/// About 400,000 shards.
+inline constexpr std::uint64_t kManifestBytesMax = 128 << 20;
+
+/// How a data node listed its copy of a shard.
+struct CopyStamp {
+  std::uint64_t bytes = 0;
+  WallTime modified;
+  friend bool operator==(const CopyStamp&, const CopyStamp&) = default;
+};
+using CopyStamps = std::map<NodeId, CopyStamp>;
+
+/// One shard's archive. File names are plain names within the backup's directory.
+struct ArchiveEntry {
+  std::string database;
+  std::string policy;
+  ShardId shard;
+  std::string file_name;
+  std::uint64_t tar_bytes = 0;
+  WallTime copied_at;  ///< "lastModified". InfluxDB restores each shard's latest archive.
+  // Empty or 0 in a backup by InfluxDB.
+  std::string sha256 = {};
+  std::uint64_t tsm_bytes = 0;   ///< The sum of the TSM files; 0 for an emptied shard.
+  CopyStamps copies = {};        ///< Empty if the next backup must not reuse the archive.
+  std::uint64_t file_bytes = 0;  ///< Of the archive itself.
+  friend bool operator==(const ArchiveEntry&, const ArchiveEntry&) = default;
+};
+
+struct MetaEntry {
+  std::string file_name;
+  std::uint64_t bytes = 0;  ///< Of the metadata inside the file.
+  std::string sha256;       ///< Empty in a backup by InfluxDB.
+  friend bool operator==(const MetaEntry&, const MetaEntry&) = default;
+};
+
+/// What a backup was limited to. The default is everything. The `.meta` file is never limited.
+struct Selection {
+  std::string database;
+  std::string policy;
+  ShardId shard;
+  tsm::TimeRange times;
+  friend bool operator==(const Selection&, const Selection&) = default;
+};
+/// As flags, such as "-db telegraf -rp autogen"; empty for everything.
+[[nodiscard]] std::string Describe(const Selection& selection);
+
+struct Manifest {
+  std::string name;  ///< Its file's name, such as "20261224T081400Z.manifest".
+  MetaEntry meta;
+  /// By rising shard id. In Almanac's backups, a selected shard without an entry and without a
+  /// doubt was never written. InfluxDB lists only the shards that one run copied.
+  std::vector<ArchiveEntry> files;
+  /// Only in Almanac's backups, whose archives have no tombstones.
+  std::optional<std::uint64_t> cluster_id;
+  Selection selection;  ///< InfluxDB does not record the times.
+  /// Why a shard may lack points that were acknowledged before the backup began.
+  std::map<ShardId, std::vector<std::string>> doubts;
+  /// The data nodes that did not show their handoff queues.
+  std::vector<std::string> unseen_queues;
+
+  [[nodiscard]] bool is_almanacs() const { return cluster_id.has_value(); }
+  friend bool operator==(const Manifest&, const Manifest&) = default;
+};
+
+/// Begins with a checksum of the rest, so that an edit is noticed. `cluster_id` must be set.
+[[nodiscard]] std::string EncodeManifest(const Manifest& manifest);
+/// Reads Almanac's manifests and InfluxDB's. kCorrupt for anything else, for an edited one of
+/// Almanac's, for a shard listed twice, and for a file name that is not a plain name with the
+/// right ending. The error does not name the file.
+[[nodiscard]] Result<Manifest> ParseManifest(std::string_view text, std::string name);
+
+}  // namespace almanac::backup

@@ -1,0 +1,169 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Listings, handoff queues and the liveness of data nodes.
+//
+// Layer: backup.
+#include "backup/nodes.h"
+
+#include <algorithm>
+#include <memory>
+#include <ranges>
+#include <system_error>
+#include <utility>
+
+#include "base/go/go_time.h"
+#include "base/os/thread.h"
+#include "base/os/waiting.h"
+
+namespace almanac::backup {
+namespace {
+
+/// A transfer holds about 20 MB.
+constexpr std::size_t kLanesAtOnceMax = 8;
+/// A node lists nothing while it receives a shard.
+constexpr std::chrono::seconds kListingPatience{60};
+constexpr std::chrono::seconds kQueuePollInterval{1};
+
+Listing ListingOf(const datanode::Client& client, const std::string& address) {
+  Listing listing;
+  listing.address = address;
+  const auto held = client.ListShards(address, kListingPatience);
+  if (!held) {
+    listing.failure = held.error().message;
+    return listing;
+  }
+  for (const auto& [shard, copy] : *held) {
+    if (!copy.error.empty()) {
+      listing.broken[shard] = copy.error;
+      continue;
+    }
+    // A shard without files has no time.
+    const WallTime modified =
+        ParseGoTime(copy.last_modified).value_or(std::nullopt).value_or(WallTime());
+    listing.copies[shard] = {copy.size_bytes, modified};
+  }
+  return listing;
+}
+
+}  // namespace
+
+void RunLanes(const Lanes& lanes) {
+  std::mutex mutex;
+  auto next = lanes.begin();
+  const auto work = [&] {
+    for (std::unique_lock lock(mutex); next != lanes.end(); lock.lock()) {
+      const auto& tasks = (next++)->second;
+      lock.unlock();
+      for (const auto& task : tasks) task();
+    }
+  };
+  std::vector<std::unique_ptr<Thread>> threads;
+  try {
+    while (threads.size() + 1 < std::min(lanes.size(), kLanesAtOnceMax)) {
+      threads.push_back(std::make_unique<Thread>("backup", work));
+    }
+  } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch): fewer threads will do.
+  }
+  work();
+}
+
+Nodes::Nodes(datanode::Client client, const std::vector<model::Node>& nodes)
+    : client_(std::move(client)) {
+  for (const model::Node& node : nodes) nodes_[node.id] = node;
+}
+
+Listings Nodes::List() {
+  Listings listings = failed_;
+  Lanes lanes;
+  for (const auto& [id, node] : nodes_) {
+    if (failed_.contains(id)) continue;
+    lanes[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
+      *listing = ListingOf(client_, address);
+    });
+  }
+  RunLanes(lanes);
+  const std::lock_guard lock(mutex_);
+  down_.clear();
+  for (const auto& [id, listing] : listings) {
+    if (listing.failure.empty()) continue;
+    failed_[id] = listing;
+    down_[id] = {ErrorCode::kUnavailable, listing.failure};
+  }
+  return listings;
+}
+
+std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const datanode::HandoffProbe& probe,
+                                                            const std::set<NodeId>& asked) const {
+  std::map<NodeId, datanode::HandoffQueues> found;
+  Lanes lanes;
+  for (const NodeId id : asked) {
+    lanes[id].emplace_back([this, &probe, id, queues = &found[id]] {
+      *queues = probe.ListQueues(nodes_.at(id).http_address, client_.stop());
+    });
+  }
+  RunLanes(lanes);
+  return found;
+}
+
+QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe,
+                                const std::set<ShardId>& shards, Duration patience,
+                                const std::function<void()>& on_wait) {
+  using State = datanode::HandoffQueues::State;
+  QueueVerdict verdict;
+  std::set<NodeId> asked;
+  for (const auto& [id, node] : nodes_) asked.insert(id);
+  std::map<NodeId, datanode::QueueList> pending;
+  for (auto& [id, found] : ListQueues(probe, asked)) {
+    if (found.state != State::kListed) verdict.unseen[AddressOf(id)] = found.reason;
+    std::erase_if(found.queues,
+                  [&](const auto& queue) { return !shards.contains(queue.first.second); });
+    if (!found.queues.empty()) pending[id] = std::move(found.queues);
+  }
+  if (pending.empty()) return verdict;
+  const Listings listings = List();
+  const auto can_drain = [&listings](const auto& queue) {
+    const NodeId target = queue.first.first;
+    return listings.contains(target) && listings.at(target).failure.empty();
+  };
+  const Clock& clock = client_.clock();
+  const Deadline deadline = clock.Now() + patience;
+  for (bool is_first = true; clock.Now() < deadline; is_first = false) {
+    asked.clear();
+    for (const auto& [id, queues] : pending) {
+      if (std::ranges::any_of(queues, can_drain)) asked.insert(id);
+    }
+    if (asked.empty()) break;
+    if (is_first) on_wait();
+    SleepFor(clock, kQueuePollInterval);
+    for (const auto& [id, found] : ListQueues(probe, asked)) {
+      if (found.state != State::kListed) continue;
+      const auto& present = found.queues;
+      std::erase_if(pending[id], [&](const auto& queue) { return !present.contains(queue.first); });
+    }
+  }
+  for (const auto& [id, queues] : pending) {
+    for (const auto& [target, shard] : std::views::keys(queues)) {
+      verdict.doubts[shard].push_back(AddressOf(id) + " has a handoff queue for data node " +
+                                      std::to_string(target.value()));
+    }
+  }
+  return verdict;
+}
+
+Status Nodes::Call(NodeId node, const std::function<Status(const std::string&)>& call) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto down = down_.find(node); down != down_.end()) {
+      return tl::unexpected(down->second);
+    }
+  }
+  Status status = call(AddressOf(node));
+  if (!status && !client_.KnowsDatabase(AddressOf(node), "_internal")) {
+    const std::lock_guard lock(mutex_);
+    down_.emplace(node, status.error());
+  }
+  return status;
+}
+
+}  // namespace almanac::backup

@@ -1,0 +1,122 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The selection of shards, and the rules for reusing an archive.
+//
+// Layer: backup.
+#include "backup/plan.h"
+
+#include <algorithm>
+#include <set>
+
+namespace almanac::backup {
+namespace {
+
+bool IsSelected(const std::string& name, const std::string& wanted) {
+  return wanted.empty() || name == wanted;
+}
+
+Need NeedOfListedShard(const ShardWork& shard) {
+  if (!shard.archive || !shard.may_reuse) return Need::kCopy;
+  Need need = Need::kNothing;
+  for (const auto& [node, now] : shard.copies) {
+    const auto before = shard.archive->copies.find(node);
+    if (before == shard.archive->copies.end() || before->second.bytes != now.bytes ||
+        before->second.modified > now.modified) {
+      return Need::kCopy;
+    }
+    if (before->second != now) need = Need::kRecheck;
+  }
+  return need;
+}
+
+}  // namespace
+
+std::vector<ShardWork> SelectShards(const model::PublicState& state, const Selection& selection) {
+  std::vector<ShardWork> shards;
+  state.databases.ForEach([&](const model::Database& database) {
+    const bool is_named = !selection.database.empty() || selection.shard != ShardId();
+    if (!IsSelected(database.name, selection.database)) return;
+    if (database.name == "_internal" && !is_named) return;
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      if (!IsSelected(policy.name, selection.policy)) return;
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        if (!group->is_live() || group->start_time > selection.times.last ||
+            group->end_time <= selection.times.first) {
+          return;
+        }
+        for (const model::Shard& shard : group->shards) {
+          if (selection.shard != ShardId() && selection.shard != shard.id) continue;
+          std::set<NodeId> owners;
+          for (const model::ShardOwner& owner : shard.owners.list()) owners.insert(owner.node_id);
+          shards.push_back(
+              {{database.name, policy.name, shard.id}, {owners.begin(), owners.end()}});
+        }
+      });
+    });
+  });
+  std::ranges::sort(shards, {}, [](const ShardWork& shard) { return shard.path.id; });
+  return shards;
+}
+
+Status CheckSelection(const model::PublicState& state, const Selection& selection) {
+  bool exists = selection.database.empty();
+  state.databases.ForEach([&](const model::Database& database) {
+    if (database.name != selection.database) return;
+    exists = selection.policy.empty();
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      exists = exists || policy.name == selection.policy;
+    });
+  });
+  if (exists && (selection.shard == ShardId() || !SelectShards(state, selection).empty()))
+    return {};
+  return Fail(ErrorCode::kNotFound, "nothing in the cluster matches " + Describe(selection));
+}
+
+std::vector<std::string> Assess(const Listings& listings, ShardWork* shard) {
+  const ShardId id = shard->path.id;
+  std::vector<std::string> doubts;
+  std::vector<std::string> without_copy;
+  shard->copies.clear();
+  if (shard->owners.empty()) doubts.emplace_back("the shard has no owner");
+  for (const NodeId owner : shard->owners) {
+    if (listings.contains(owner)) continue;
+    doubts.push_back("its owner " + std::to_string(owner.value()) + " is not a data node");
+  }
+  bool is_any_owner_unknown = !doubts.empty();
+  for (const auto& [node, listing] : listings) {
+    const auto copy = listing.copies.find(id);
+    const auto broken = listing.broken.find(id);
+    if (!std::ranges::binary_search(shard->owners, node)) {
+      if (copy == listing.copies.end() && broken == listing.broken.end()) continue;
+      doubts.push_back(listing.address + " has a copy, but is not an owner");
+    } else if (copy != listing.copies.end()) {
+      shard->copies[node] = copy->second;
+    } else if (!listing.failure.empty() || broken != listing.broken.end()) {
+      is_any_owner_unknown = true;
+      doubts.push_back(
+          "its owner " + listing.address +
+          (listing.failure.empty() ? " cannot open it: " + broken->second : " did not respond"));
+    } else {
+      without_copy.push_back("its owner " + listing.address + " lists no copy");
+    }
+  }
+  const bool had_points = shard->archive && shard->archive->tsm_bytes > 0;
+  if (!shard->copies.empty()) {
+    shard->need = NeedOfListedShard(*shard);
+  } else {
+    shard->need = is_any_owner_unknown || had_points ? Need::kNothing : Need::kProbe;
+  }
+  if (shard->need != Need::kProbe) {
+    doubts.insert(doubts.end(), without_copy.begin(), without_copy.end());
+  }
+  return doubts;
+}
+
+std::uint64_t LargestCopyBytes(const ShardWork& shard) {
+  std::uint64_t bytes = 0;
+  for (const auto& [node, stamp] : shard.copies) bytes = std::max(bytes, stamp.bytes);
+  return bytes;
+}
+
+}  // namespace almanac::backup

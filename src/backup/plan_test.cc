@@ -1,0 +1,69 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the listings of data nodes mean for a shard.
+//
+// Layer: backup.
+#include "backup/plan.h"
+
+#include <gmock/gmock.h>
+
+namespace almanac::backup {
+namespace {
+
+/// Nodes 1 and 2 own shard 7, whose archive is current. Node 3 has nothing.
+class BackupPlan : public ::testing::Test {
+ protected:
+  BackupPlan() {
+    for (const std::uint64_t node : {1U, 2U, 3U}) at(node).address = "n" + std::to_string(node);
+    at(1).copies[id_] = at(2).copies[id_] = {100, {5}};
+    const CopyStamps stamps = {{NodeId(1), {100, {5}}}, {NodeId(2), {100, {5}}}};
+    shard_.archive = ArchiveEntry{"db", "rp", id_, "a", 1, {}, "", 90, stamps};
+    shard_.may_reuse = true;
+  }
+  Listing& at(std::uint64_t node) { return listings_[NodeId(node)]; }
+  std::pair<Need, std::size_t> NeedAndDoubts() {
+    const std::size_t doubts = Assess(listings_, &shard_).size();
+    return {shard_.need, doubts};
+  }
+  static std::pair<Need, std::size_t> Is(Need need, std::size_t doubts) { return {need, doubts}; }
+
+  const ShardId id_{7};
+  Listings listings_;
+  ShardWork shard_{{"db", "rp", id_}, {NodeId(1), NodeId(2)}};
+};
+
+TEST_F(BackupPlan, ReusesAnArchiveOnlyWhileEveryCopyIsAsItWas) {
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 0));
+  at(2).copies[id_] = {100, {6}};
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kRecheck, 0));
+  at(2).copies[id_] = {100, {4}};
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kCopy, 0));
+  at(2).copies[id_] = {101, {5}};
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kCopy, 0));
+}
+
+TEST_F(BackupPlan, DoubtsEveryCopyThatItDoesNotRead) {
+  at(3).copies[id_] = {1, {1}};
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 1));
+  at(2).copies.clear();
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
+  listings_.erase(NodeId(2));
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
+}
+
+TEST_F(BackupPlan, ProbesAnUnlistedShardOnlyIfItMayNeverHaveBeenWritten) {
+  at(1).copies.clear();
+  at(2).copies.clear();
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
+  shard_.archive.reset();
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kProbe, 0));
+  at(2).broken[id_] = "engine is closed";
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
+  shard_.owners.clear();
+  at(2).broken.clear();
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 1));
+}
+
+}  // namespace
+}  // namespace almanac::backup

@@ -1,0 +1,354 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The order of writes and deletions in a backup directory.
+//
+// Layer: backup.
+#include "backup/repository.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "backup/directory.h"
+#include "base/go/go_time.h"
+#include "base/numbers.h"
+
+namespace almanac::backup {
+namespace {
+
+constexpr std::string_view kLockName = "almanac.lock";
+constexpr std::string_view kJournalName = "almanac.journal";
+constexpr std::string_view kPendingEnding = ".pending";
+/// A pruned manifest keeps this name until its files are gone, so that a later prune can finish.
+constexpr std::string_view kPrunedEnding = ".manifest.pruned";
+constexpr std::int64_t kSecondNs = 1'000'000'000;
+constexpr int kStampAttemptsMax = 3600;
+
+std::string StampOf(std::string_view file_name) {
+  return std::string(file_name.substr(0, file_name.find('.')));
+}
+
+std::string ParentOf(const std::string& directory) {
+  const std::size_t slash = directory.rfind('/', directory.find_last_not_of('/'));
+  return slash == std::string::npos ? "." : directory.substr(0, std::max<std::size_t>(slash, 1));
+}
+
+/// The time of a name such as "20261224T081400Z.manifest".
+std::optional<WallTime> TimeOfName(const std::string& name) {
+  std::string text = StampOf(name);
+  if (text.size() != 16) return std::nullopt;
+  text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+  return ParseGoTime(text).value_or(std::nullopt);
+}
+
+void AddNamesOf(const Manifest& manifest, std::set<std::string>* names) {
+  names->insert(manifest.meta.file_name);
+  for (const ArchiveEntry& entry : manifest.files) names->insert(entry.file_name);
+}
+
+Result<Manifest> ReadOwnManifest(FileSystem& files, const std::string& directory,
+                                 const std::string& name) {
+  Result<Manifest> manifest = ReadManifest(files, directory, name);
+  if (!manifest || manifest->is_almanacs()) return manifest;
+  return Fail(ErrorCode::kPrecondition,
+              JoinPath(directory, name) + " was written by another program; use another directory");
+}
+
+Status CheckChecksum(FileSystem& files, const std::string& path, const std::string& sha256) {
+  const Result<std::unique_ptr<File>> file = files.Open(path, OpenMode::kRead);
+  if (!file) return tl::unexpected(file.error());
+  Sha256 hash;
+  std::string buffer(std::size_t{1} << 20, '\0');
+  for (std::uint64_t offset = 0;;) {
+    const Result<std::size_t> count = (*file)->ReadAt(offset, buffer);
+    if (!count) return tl::unexpected(count.error());
+    if (*count == 0) break;
+    hash.Add(std::string_view(buffer).substr(0, *count));
+    offset += *count;
+  }
+  if (hash.Finish() == sha256) return {};
+  return Fail(ErrorCode::kCorrupt, path + ": the file's SHA-256 differs from the manifest's");
+}
+
+/// An archive may be deleted only if the one that replaces it in `kept` is intact.
+Status CheckReplacements(FileSystem& files, const std::string& directory, const Manifest& kept,
+                         const std::map<std::string, ShardId>& archives,
+                         const std::set<std::string>& needed) {
+  std::set<ShardId> replaced;
+  for (const auto& [name, shard] : archives) {
+    if (!needed.contains(name)) replaced.insert(shard);
+  }
+  for (const ArchiveEntry& entry : kept.files) {
+    if (!replaced.contains(entry.shard)) continue;
+    const Status intact = CheckChecksum(files, JoinPath(directory, entry.file_name), entry.sha256);
+    if (intact) continue;
+    return Fail(intact.error().code,
+                intact.error().message + "; make a backup with -strategy full, then prune again");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::string> FreeStamp(FileSystem& files, const std::string& directory, WallTime now) {
+  for (int i = 0; i < kStampAttemptsMax; ++i) {
+    std::string stamp = FormatGoTimeAfter({now.unix_nanos / kSecondNs * kSecondNs}, i * kSecondNs);
+    std::erase_if(stamp, [](char c) { return c == '-' || c == ':'; });
+    const Result<FileStatus> status = files.Stat(JoinPath(directory, stamp + ".meta"));
+    if (!status) return tl::unexpected(status.error());
+    if (status->kind == FileKind::kNone) return stamp;
+  }
+  return Fail(ErrorCode::kExists, directory + " has a backup for each second of the next hour");
+}
+
+Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::string& directory,
+                                             std::uint64_t cluster_id, const Selection& selection) {
+  const Result<std::vector<std::string>> names = ListManifests(files, directory);
+  if (!names && names.error().code != ErrorCode::kNotFound) return tl::unexpected(names.error());
+  if (!names || names->empty()) return std::nullopt;
+  Result<Manifest> newest = ReadOwnManifest(files, directory, names->back());
+  if (!newest) return tl::unexpected(newest.error());
+  const auto refuse = [&](const std::string& cause) {
+    return Fail(ErrorCode::kPrecondition,
+                JoinPath(directory, names->back()) + " " + cause + "; use another directory");
+  };
+  if (!TimeOfName(newest->name)) return refuse("was renamed, so new backups would sort before it");
+  if (newest->cluster_id != cluster_id) return refuse("is a backup of another cluster");
+  if (newest->selection != selection) {
+    const std::string flags = Describe(newest->selection);
+    return refuse("is a backup of " + (flags.empty() ? "all databases" : flags));
+  }
+  return std::move(*newest);
+}
+
+bool IsPresent(FileSystem& files, const std::string& directory, const ArchiveEntry& entry) {
+  const Result<FileStatus> status = files.Stat(JoinPath(directory, entry.file_name));
+  return status && status->kind == FileKind::kFile && status->size == entry.file_bytes;
+}
+
+Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
+                                                     const std::string& directory) {
+  const Status made = files.MakeDirectory(directory);
+  if (!made && made.error().code != ErrorCode::kExists) return tl::unexpected(made.error());
+  // The parent may be unreadable. The directory's own sync then has to do.
+  if (made) static_cast<void>(files.SyncDirectory(ThroughLink(files, ParentOf(directory))));
+  Result<std::unique_ptr<FileLock>> lock = files.Lock(JoinPath(directory, kLockName));
+  if (!lock && lock.error().code == ErrorCode::kUnavailable) {
+    return Annotate(lock.error(), "another backup uses the directory");
+  }
+  if (!lock) return tl::unexpected(lock.error());
+  return std::unique_ptr<Repository>(
+      new Repository(files, ThroughLink(files, directory), std::move(*lock)));
+}
+
+Status Repository::Remove(const std::string& name) {
+  Status removed = files_.RemoveFile(PathOf(name));
+  return !removed && removed.error().code == ErrorCode::kNotFound ? Status() : removed;
+}
+
+Status Repository::Sync() { return files_.SyncDirectory(directory_); }
+
+Status Repository::ReadJournal() {
+  const Result<std::string> text = ReadFile(files_, PathOf(kJournalName), 8 * kManifestBytesMax);
+  if (!text) return text.error().code == ErrorCode::kNotFound ? Status() : text.map([](auto&&) {});
+  records_.clear();
+  for (std::size_t begin = 0, end = 0; (end = text->find('\n', begin)) != text->npos;
+       begin = end + 1) {
+    // A crash can tear any line. Its archive is then copied again.
+    Result<Manifest> record = ParseManifest(text->substr(begin, end + 1 - begin), "");
+    if (record && record->is_almanacs()) records_.push_back(std::move(*record));
+    journal_bytes_ = end + 1;
+  }
+  return {};
+}
+
+Status Repository::AppendToJournal(const Manifest& record) {
+  const std::string line = EncodeManifest(record);
+  const std::lock_guard lock(mutex_);
+  return journal_->WriteAt(std::exchange(journal_bytes_, journal_bytes_ + line.size()), line);
+}
+
+Status Repository::SweepJournal(const std::set<std::string>& needed) {
+  if (records_.empty()) return {};
+  std::map<std::string, MetaEntry> runs;
+  for (const Manifest& record : records_) runs[StampOf(record.meta.file_name)] = record.meta;
+  const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
+  if (!entries) return tl::unexpected(entries.error());
+  for (const DirectoryEntry& entry : *entries) {
+    const auto run = runs.find(StampOf(entry.name));
+    if (run == runs.end() || needed.contains(entry.name)) continue;
+    const bool is_archive =
+        entry.name.starts_with(run->first + ".s") &&
+        (entry.name.ends_with(".tar.gz") || entry.name.ends_with(kPendingEnding));
+    // An only-meta backup may have taken the name, if the run ended before it wrote this file.
+    const bool is_meta =
+        entry.name == run->second.file_name && ReadMetaFile(files_, directory_, run->second);
+    const bool is_temporary = entry.name == TemporaryName(run->second.file_name) ||
+                              entry.name == TemporaryName(run->first + ".manifest");
+    if (!is_archive && !is_meta && !is_temporary) continue;
+    if (Status removed = Remove(entry.name); !removed) return removed;
+  }
+  return {};
+}
+
+Status Repository::CloseJournal(const Manifest& newest) {
+  if (std::ranges::find(records_, newest.meta, &Manifest::meta) == records_.end()) return {};
+  std::set<std::string> needed;
+  AddNamesOf(newest, &needed);
+  Status status = SweepJournal(needed)
+                      .and_then([this] { return Remove(std::string(kJournalName)); })
+                      .and_then([this] { return Sync(); });
+  records_.clear();
+  journal_bytes_ = 0;
+  return status;
+}
+
+Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
+                         std::string_view meta_file, std::uint64_t metadata_bytes, WallTime now) {
+  const auto read = ReadPrevious(files_, directory_, cluster_id, selection);
+  if (!read) return tl::unexpected(read.error());
+  const Manifest newest = read->value_or(Manifest());
+  if (Status closed = ReadJournal().and_then([&] { return CloseJournal(newest); }); !closed) {
+    return closed;
+  }
+  std::set<std::string> needed;
+  AddNamesOf(newest, &needed);
+  for (const ArchiveEntry& entry : newest.files) {
+    if (IsPresent(files_, directory_, entry)) previous_[entry.shard] = entry;
+  }
+  // Names must keep their order when the clock steps back, and no two runs may share one.
+  const auto follow = [&now](const std::string& name) {
+    const WallTime time = TimeOfName(name).value_or(WallTime());
+    now = std::max(now, WallTime{ClampedSum(time.unix_nanos, kSecondNs)});
+  };
+  follow(newest.name);
+  for (const Manifest& record : records_) {
+    if (record.files.empty()) follow(record.meta.file_name);
+    if (record.cluster_id != cluster_id || record.selection != selection) continue;
+    for (const ArchiveEntry& entry : record.files) {
+      if (IsPresent(files_, directory_, entry)) resumed_[entry.shard] = entry;
+    }
+  }
+  for (const auto& [shard, entry] : resumed_) needed.insert(entry.file_name);
+  const Result<std::string> stamp =
+      SweepJournal(needed).and_then([&] { return FreeStamp(files_, directory_, now); });
+  if (!stamp) return tl::unexpected(stamp.error());
+  stamp_ = *stamp;
+  head_.name = stamp_ + std::string(kManifestEnding);
+  head_.meta = {stamp_ + ".meta", metadata_bytes, Sha256::Of(meta_file)};
+  head_.cluster_id = cluster_id;
+  head_.selection = selection;
+  auto journal = files_.Open(PathOf(kJournalName), OpenMode::kCreate);
+  if (!journal && journal.error().code == ErrorCode::kExists) {
+    journal = files_.Open(PathOf(kJournalName), OpenMode::kReadWrite);
+  }
+  if (!journal) return tl::unexpected(journal.error());
+  journal_ = std::move(*journal);
+  records_.push_back(head_);
+  return AppendToJournal(head_).and_then([this] { return journal_->Sync(); }).and_then([&] {
+    return ReplaceFile(files_, directory_, head_.meta.file_name, meta_file);
+  });
+}
+
+Status Repository::WriteArchive(ArchiveEntry* entry,
+                                const std::function<Status(ArchiveWriter&)>& fill) {
+  entry->file_name = stamp_ + ".s" + std::to_string(entry->shard.value()) + ".tar.gz";
+  const std::string pending = entry->file_name + std::string(kPendingEnding);
+  const Result<std::unique_ptr<File>> file = files_.Open(PathOf(pending), OpenMode::kCreate);
+  if (!file) return tl::unexpected(file.error());
+  std::uint64_t size = 0;
+  ArchiveWriter writer(
+      [&](std::string_view bytes) {
+        return (*file)->WriteAt(std::exchange(size, size + bytes.size()), bytes);
+      },
+      entry);
+  Status status =
+      fill(writer)
+          .and_then([&] { return writer.Finish(); })
+          .and_then([&] { return (*file)->Sync(); })
+          .and_then([&] { return files_.Rename(PathOf(pending), PathOf(entry->file_name)); });
+  if (!status) {
+    // If this fails too, the next run deletes the file.
+    static_cast<void>(Remove(pending));
+    return status;
+  }
+  Manifest record = head_;
+  record.files = {*entry};
+  return AppendToJournal(record);
+}
+
+Status Repository::Commit(Manifest* manifest) {
+  manifest->name = head_.name;
+  manifest->meta = head_.meta;
+  manifest->cluster_id = head_.cluster_id;
+  manifest->selection = head_.selection;
+  std::ranges::sort(manifest->files, {}, &ArchiveEntry::shard);
+  const std::string text = EncodeManifest(*manifest);
+  if (text.size() > kManifestBytesMax) {
+    return Fail(
+        ErrorCode::kExhausted,
+        "the manifest exceeds 128 MiB; back up each database to its own directory, with -db");
+  }
+  return Sync()
+      .and_then([&] { return ReplaceFile(files_, directory_, manifest->name, text); })
+      .and_then([&] { return CloseJournal(*manifest); });
+}
+
+Result<Pruned> Repository::Prune(std::size_t count) {
+  const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
+  if (!entries) return tl::unexpected(entries.error());
+  Pruned pruned;
+  std::set<std::string> needed;
+  std::set<std::string> unneeded;
+  std::vector<std::string> leftovers;
+  std::optional<Manifest> newest;
+  std::size_t seen = 0;
+  std::optional<Manifest> complete;
+  std::map<std::string, ShardId> archives;
+  for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
+    const bool is_leftover = entry->name.ends_with(kPrunedEnding);
+    if (!is_leftover && !entry->name.ends_with(kManifestEnding)) continue;
+    const Result<Manifest> manifest = ReadOwnManifest(files_, directory_, entry->name);
+    if (!manifest) return tl::unexpected(manifest.error());
+    bool is_kept = false;
+    if (is_leftover) {
+      leftovers.push_back(entry->name);
+    } else {
+      if (StampOf(entry->name) != StampOf(manifest->meta.file_name)) {
+        return Fail(
+            ErrorCode::kPrecondition,
+            PathOf(entry->name) + " was renamed or copied, so its age is unknown; move it away");
+      }
+      if (!newest) newest = *manifest;
+      const bool is_first_complete = manifest->doubts.empty() && !complete;
+      if (is_first_complete) complete = *manifest;
+      for (const ArchiveEntry& archive : manifest->files)
+        archives[archive.file_name] = archive.shard;
+      is_kept = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
+      if (!is_kept) pruned.manifests.push_back(entry->name);
+    }
+    AddNamesOf(*manifest, is_kept ? &needed : &unneeded);
+  }
+  Status status =
+      CheckReplacements(files_, directory_, complete.value_or(newest.value_or(Manifest())),
+                        archives, needed)
+          .and_then([this] { return ReadJournal(); });
+  if (status && newest) status = CloseJournal(*newest);
+  for (const std::string& name : pruned.manifests) {
+    leftovers.push_back(name + ".pruned");
+    if (status) status = files_.Rename(PathOf(name), PathOf(leftovers.back()));
+  }
+  if (status) status = Sync();
+  for (const std::string& name : unneeded) {
+    if (!status || needed.contains(name)) continue;
+    status = Remove(name);
+    ++pruned.files;
+  }
+  if (status) status = Sync();
+  for (const std::string& name : leftovers) {
+    if (status) status = Remove(name);
+  }
+  return status.map([&] { return pruned; });
+}
+
+}  // namespace almanac::backup

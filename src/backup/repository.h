@@ -1,0 +1,108 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// A backup directory that one run has locked and changes: its journal, commits and pruning.
+//
+// Layer: backup. A finished file never changes, and a backup exists once its manifest does. The
+// journal lists the archives of runs that have not got that far, so that the next run reuses them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "backup/archive.h"
+#include "backup/manifest.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/os/file_system.h"
+
+namespace almanac::backup {
+
+/// The first time from `now` on that names no `.meta` file in `directory`: "20261224T081400Z".
+[[nodiscard]] Result<std::string> FreeStamp(FileSystem& files, const std::string& directory,
+                                            WallTime now);
+
+/// The newest backup in `directory`, if any. kPrecondition unless it is Almanac's, of that cluster
+/// and of that selection.
+[[nodiscard]] Result<std::optional<Manifest>> ReadPrevious(FileSystem& files,
+                                                           const std::string& directory,
+                                                           std::uint64_t cluster_id,
+                                                           const Selection& selection);
+
+/// Whether the archive exists and has its recorded size.
+[[nodiscard]] bool IsPresent(FileSystem& files, const std::string& directory,
+                             const ArchiveEntry& entry);
+
+struct Pruned {
+  std::vector<std::string> manifests;
+  std::uint64_t files = 0;  ///< Besides the manifests.
+};
+
+/// WriteArchive is thread-safe; the other calls are thread-compatible.
+class Repository {
+ public:
+  /// Creates the directory if necessary. kUnavailable if another run holds it.
+  [[nodiscard]] static Result<std::unique_ptr<Repository>> Lock(FileSystem& files,
+                                                                const std::string& directory);
+
+  /// Starts a backup: checks the directory as ReadPrevious does, cleans up after interrupted runs,
+  /// and writes the `.meta` file, which wraps `metadata_bytes` of metadata.
+  [[nodiscard]] Status Begin(std::uint64_t cluster_id, const Selection& selection,
+                             std::string_view meta_file, std::uint64_t metadata_bytes,
+                             WallTime now);
+  /// The archives of the newest backup, and those of interrupted runs, that are present.
+  [[nodiscard]] const std::map<ShardId, ArchiveEntry>& previous() const { return previous_; }
+  [[nodiscard]] const std::map<ShardId, ArchiveEntry>& resumed() const { return resumed_; }
+
+  /// Makes the archive that `fill` writes durable, and completes `*entry`. A failure leaves no
+  /// file.
+  [[nodiscard]] Status WriteArchive(ArchiveEntry* entry,
+                                    const std::function<Status(ArchiveWriter&)>& fill);
+  /// Adds to `*manifest` what Begin was given, and writes it.
+  [[nodiscard]] Status Commit(Manifest* manifest);
+
+  /// Keeps the newest `count` backups, at least one, and the newest without doubts. Deletes nothing
+  /// if a manifest is unreadable or is not Almanac's.
+  [[nodiscard]] Result<Pruned> Prune(std::size_t count);
+
+ private:
+  Repository(FileSystem& files, std::string directory, std::unique_ptr<FileLock> lock)
+      : files_(files), directory_(std::move(directory)), lock_(std::move(lock)) {}
+
+  [[nodiscard]] std::string PathOf(std::string_view name) const {
+    return JoinPath(directory_, name);
+  }
+  [[nodiscard]] Status ReadJournal();
+  [[nodiscard]] Status AppendToJournal(const Manifest& record);
+  /// Deletes the files of the journal's runs, except `needed`.
+  [[nodiscard]] Status SweepJournal(const std::set<std::string>& needed);
+  /// Sweeps and deletes the journal if `newest` is the result of one of its runs.
+  [[nodiscard]] Status CloseJournal(const Manifest& newest);
+  [[nodiscard]] Status Remove(const std::string& name);
+  [[nodiscard]] Status Sync();
+
+  FileSystem& files_;
+  const std::string directory_;
+  const std::unique_ptr<FileLock> lock_;
+  Manifest head_;  ///< This run's manifest, without files.
+  std::string stamp_;
+  std::map<ShardId, ArchiveEntry> previous_;
+  std::map<ShardId, ArchiveEntry> resumed_;
+  /// Each line of the journal is a manifest with one archive, or with none at the start of a run.
+  std::vector<Manifest> records_;
+  std::mutex mutex_;
+  std::unique_ptr<File> journal_;    ///< Guarded by mutex_.
+  std::uint64_t journal_bytes_ = 0;  ///< Guarded by mutex_.
+};
+
+}  // namespace almanac::backup

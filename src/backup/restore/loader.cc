@@ -1,0 +1,173 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/restore/loader.h"
+
+#include <algorithm>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <utility>
+
+#include "backup/restore/prepared_shard.h"
+#include "base/os/thread.h"
+#include "base/os/waiting.h"
+
+namespace almanac::backup {
+namespace {
+
+/// Each prepares one shard, in up to 25 MB of memory and twice the shard's size on disk.
+constexpr std::size_t kLoadThreadsMax = 4;
+/// An upload is cut whenever its node creates a shard, which may happen a few times in a row.
+constexpr int kLoadAttempts = 5;
+constexpr std::chrono::milliseconds kLoadRetryPause{500};
+constexpr std::chrono::milliseconds kLoadSupervisionInterval{200};
+/// A removal begins only if it will reach the node before the hold ends.
+constexpr std::chrono::seconds kLoadHoldMargin{3};
+
+class ShardLoad {
+ public:
+  ShardLoad(const datanode::Client& client, const std::string& directory,
+            const ShardFileOptions& options, std::vector<ShardToLoad>& shards)
+      : client_(client.With(stop_.get_token())),
+        directory_(directory),
+        options_(options),
+        shards_(shards) {
+    for (const ShardToLoad& shard : shards) {
+      for (const std::string& owner : shard.owners) is_busy_[owner] = false;
+    }
+  }
+
+  Status Run(const LoadSupervisor& supervise) {
+    // One more than the nodes, so that the next shard is prepared during an upload.
+    working_ = std::min({shards_.size(), is_busy_.size() + 1, kLoadThreadsMax});
+    std::vector<std::unique_ptr<Thread>> threads(working_);
+    for (auto& thread : threads) thread = std::make_unique<Thread>("restore", [this] { Work(); });
+    std::unique_lock lock(mutex_);
+    while (working_ > 0 && status_) {
+      const LoadProgress progress = progress_;
+      lock.unlock();
+      const Result<Deadline> held_until = supervise(progress);
+      if (!held_until) Stop(held_until.error());
+      lock.lock();
+      held_until_ = held_until.value_or(Deadline());
+      changed_.NotifyAll();
+      static_cast<void>(changed_.WaitUntil(lock, client_.clock().Now() + kLoadSupervisionInterval,
+                                           [this] { return working_ == 0; }));
+    }
+    lock.unlock();
+    threads.clear();
+    return status_;
+  }
+
+ private:
+  void Stop(const Error& error) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (status_) status_ = tl::unexpected(error);
+    }
+    stop_.request_stop();
+    changed_.NotifyAll();
+  }
+
+  void Work() {
+    std::unique_lock lock(mutex_);
+    while (status_ && next_ < shards_.size()) {
+      ShardToLoad& shard = shards_[next_++];
+      lock.unlock();
+      if (const Status loaded = Load(shard); !loaded) Stop(loaded.error());
+      lock.lock();
+      ++progress_.shards;
+      progress_.bytes += shard.archive->tar_bytes;
+    }
+    --working_;
+    changed_.NotifyAll();
+  }
+
+  Status Load(ShardToLoad& shard) {
+    auto prepared = PreparedShard::Read(directory_, *shard.archive, options_, stop_.get_token());
+    if (!prepared) return tl::unexpected(prepared.error());
+    shard.is_empty = prepared->empty();
+    if (shard.is_empty) return {};
+    for (std::vector<std::string> waiting = shard.owners; !waiting.empty();) {
+      const Result<std::string> node = Claim(waiting);
+      if (!node) return tl::unexpected(node.error());
+      const Status loaded = LoadCopy(*node, shard.path, *prepared);
+      if (!loaded) {
+        return Fail(ErrorCode::kUnavailable, "could not load " + shard.archive->file_name + " on " +
+                                                 *node + ": " + loaded.error().message);
+      }
+      const std::lock_guard lock(mutex_);
+      is_busy_[*node] = false;
+      changed_.NotifyAll();
+    }
+    return {};
+  }
+
+  /// Takes the first of `nodes` that becomes idle out of the list.
+  Result<std::string> Claim(std::vector<std::string>& nodes) {
+    std::unique_lock lock(mutex_);
+    auto idle = nodes.end();
+    changed_.Wait(lock, [&] {
+      idle = std::ranges::find_if(nodes, [&](const std::string& node) { return !is_busy_[node]; });
+      return !status_ || idle != nodes.end();
+    });
+    if (!status_) return tl::unexpected(status_.error());
+    const std::string node = *idle;
+    nodes.erase(idle);
+    is_busy_[node] = true;
+    return node;
+  }
+
+  /// Another process may have finished the restore once the hold has ended, and then a removal
+  /// would delete live points. The supervisor either renews the hold or stops the load.
+  Status AwaitHold() {
+    std::unique_lock lock(mutex_);
+    changed_.Wait(
+        lock, [this] { return !status_ || client_.clock().Now() + kLoadHoldMargin < held_until_; });
+    return status_;
+  }
+
+  Status LoadCopy(const std::string& node, const datanode::ShardPath& path, PreparedShard& files) {
+    const auto send = [&files](datanode::UploadWriter& writer) { return files.Send(writer); };
+    const auto remove = [&] {
+      return AwaitHold().and_then([&] { return client_.EnsureRemoved(node, path.id); });
+    };
+    for (int attempt = 1;; ++attempt) {
+      Status uploaded =
+          remove().and_then([&] { return datanode::UploadShard(client_, node, path, send); });
+      if (uploaded || stop_.stop_requested()) return uploaded;
+      if (attempt == kLoadAttempts) {
+        static_cast<void>(remove());  // The disk may be full.
+        return uploaded;
+      }
+      std::unique_lock lock(mutex_);
+      static_cast<void>(changed_.WaitUntil(lock, client_.clock().Now() + attempt * kLoadRetryPause,
+                                           [this] { return !status_; }));
+    }
+  }
+
+  std::stop_source stop_;
+  const datanode::Client client_;
+  const std::string& directory_;
+  const ShardFileOptions& options_;
+  std::vector<ShardToLoad>& shards_;
+
+  std::mutex mutex_;  ///< Guards the rest.
+  Condition changed_;
+  Status status_;
+  std::map<std::string, bool> is_busy_;
+  std::size_t next_ = 0;
+  std::size_t working_ = 0;
+  LoadProgress progress_;
+  Deadline held_until_;
+};
+
+}  // namespace
+
+Status LoadShards(const datanode::Client& client, const std::string& directory,
+                  const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
+                  const LoadSupervisor& supervise) {
+  return ShardLoad(client, directory, options, shards).Run(supervise);
+}
+
+}  // namespace almanac::backup

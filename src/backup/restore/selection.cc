@@ -1,0 +1,146 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/restore/selection.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "base/go/go_duration.h"
+#include "base/numbers.h"
+#include "base/text/quantities.h"
+#include "model/access.h"
+#include "model/barrier_database.h"
+
+namespace almanac::backup {
+namespace {
+
+class RestoreSelector {
+ public:
+  RestoreSelector(const BackupCoverage& coverage, const RestoreOptions& options, WallTime now)
+      : coverage_(coverage), options_(options), now_(now) {}
+
+  void AddDatabase(const model::Database& saved) {
+    if (saved.name == "_internal" || model::IsBarrier(saved)) return;
+    if (!options_.database.empty() && saved.name != options_.database) return;
+    std::vector<std::string> warnings;
+    model::RestoredDatabase database{
+        options_.new_database.empty() ? saved.name : options_.new_database,
+        saved.default_retention_policy};
+    bool has_points = false;
+    saved.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      if (!options_.policy.empty() && policy.name != options_.policy) return;
+      database.policies.push_back(PolicyOf(policy));
+      has_points = has_points || !database.policies.back().groups.empty();
+      WarnAbout(saved.name + "." + policy.name, policy, database.policies.back(), &warnings);
+    });
+    if (!has_points && !coverage_.has_all_databases) return;
+    if (!options_.policy.empty()) {
+      if (database.policies.empty()) return;
+      database.default_policy = database.policies.front().name;
+    }
+    // The text of a query names its database and policies.
+    if (database.name == saved.name && options_.policy.empty()) {
+      saved.continuous_queries.ForEach([&](const model::ContinuousQuery& query) {
+        database.queries.push_back({query.name, query.query});
+      });
+    } else if (!saved.continuous_queries.empty()) {
+      warnings.push_back("the continuous queries of " + saved.name +
+                         " are not restored with -newdb or -rp; create them again");
+    }
+    selection_.databases.push_back(std::move(database));
+    selection_.warnings.insert(selection_.warnings.end(), warnings.begin(), warnings.end());
+  }
+
+  void AddUsers(const wire::Backup& backup) {
+    model::FinishRestore& finish = selection_.finish;
+    backup.state.users.ForEach([&](const model::User& user) {
+      finish.users.push_back(
+          {user.name, user.hash, user.admin, model::AccountOf(model::Access(), user).permissions});
+    });
+    for (const model::Command& extra : backup.extras) {
+      if (const auto* access = std::get_if<model::RestoreAccess>(&extra)) {
+        finish.accounts = access->accounts;
+        finish.roles = access->roles;
+      }
+    }
+  }
+
+  [[nodiscard]] RestoreSelection Take() { return std::move(selection_); }
+
+ private:
+  [[nodiscard]] model::RestoredPolicy PolicyOf(const model::RetentionPolicy& saved) const {
+    model::RestoredPolicy policy{options_.new_policy.empty() ? saved.name : options_.new_policy,
+                                 options_.duration ? options_.duration->count() : saved.duration,
+                                 saved.shard_group_duration,
+                                 options_.replicas.value_or(saved.replica_n)};
+    // A policy cannot be shorter than its future groups.
+    if (policy.duration > 0) {
+      policy.shard_group_duration = std::min(policy.shard_group_duration, policy.duration);
+    }
+    saved.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+      const auto is_archived = [&](const model::Shard& shard) {
+        return coverage_.archived.contains(shard.id);
+      };
+      if (!group->is_live() || std::ranges::none_of(group->shards, is_archived)) return;
+      policy.groups.push_back({{}, group->start_time, group->end_time, group->truncated_at});
+      for (const model::Shard& shard : group->shards) {
+        policy.groups.back().shards.push_back({shard.id});
+      }
+    });
+    return policy;
+  }
+
+  void WarnAbout(const std::string& name, const model::RetentionPolicy& saved,
+                 const model::RestoredPolicy& policy, std::vector<std::string>* warnings) const {
+    const auto expired = std::ranges::count_if(policy.groups, [&](const auto& group) {
+      return policy.duration > 0 && ClampedSum(group.end_time, policy.duration) < now_.unix_nanos;
+    });
+    if (expired > 0) {
+      warnings->push_back("the data nodes will delete " +
+                          FormatCount(static_cast<std::uint64_t>(expired), "expired shard group") +
+                          " of " + name + "; to keep them, add -newduration INF");
+    }
+    if (!saved.subscriptions.empty()) {
+      warnings->push_back("the subscriptions of " + name + " are not restored; create them again");
+    }
+  }
+
+  const BackupCoverage& coverage_;
+  const RestoreOptions& options_;
+  const WallTime now_;
+  RestoreSelection selection_;
+};
+
+}  // namespace
+
+Result<Duration> ParseRetention(std::string_view text) {
+  constexpr std::uint64_t kDaysMax = 100'000;  // Fits into 64 bits of nanoseconds.
+  if (text == "INF" || text == "inf") return Duration::zero();
+  Result<Duration> duration = ParseGoDuration(text);
+  if (text.ends_with('d') || text.ends_with('w')) {
+    const std::uint64_t unit = text.ends_with('w') ? 7 : 1;
+    const auto count = ParseUnsigned(text.substr(0, text.size() - 1));
+    if (count && *count <= kDaysMax / unit) duration = std::chrono::days(*count * unit);
+  }
+  if (duration && (*duration == Duration::zero() || *duration >= std::chrono::hours(1))) {
+    return duration;
+  }
+  return Fail(ErrorCode::kInvalid, "-newduration must be INF, or at least 1h, as in 12h or 30d");
+}
+
+Result<RestoreSelection> SelectForRestore(const wire::Backup& backup,
+                                          const BackupCoverage& coverage,
+                                          const RestoreOptions& options, WallTime now) {
+  RestoreSelector selector(coverage, options, now);
+  backup.state.databases.ForEach([&](const model::Database& each) { selector.AddDatabase(each); });
+  if (options.database.empty()) selector.AddUsers(backup);
+  RestoreSelection selection = selector.Take();
+  if (!selection.databases.empty() || !selection.finish.users.empty()) return selection;
+  std::string wanted = "database";
+  if (!options.database.empty()) wanted += " \"" + options.database + "\"";
+  if (!options.policy.empty()) wanted += " with the retention policy \"" + options.policy + "\"";
+  return Fail(ErrorCode::kNotFound, "the backup holds no " + wanted);
+}
+
+}  // namespace almanac::backup

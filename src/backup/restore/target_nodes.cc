@@ -1,0 +1,85 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/restore/target_nodes.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/os/thread.h"
+#include "tsm/tar.h"
+
+namespace almanac::backup {
+namespace {
+
+constexpr unsigned kTargetListingThreads = 16;
+/// The empty write that creates a shard leaves a few bytes of log. Every TSM file is larger.
+constexpr std::uint64_t kEmptyLogBytesMax = 31;
+/// Reopening rebuilds the shard's index.
+constexpr std::chrono::minutes kReopenPatience{10};
+
+}  // namespace
+
+const datanode::HeldShard* TargetNode::Find(ShardId shard) const {
+  if (!shards) return nullptr;
+  const auto found = shards->find(shard);
+  return found == shards->end() || !found->second.error.empty() ? nullptr : &found->second;
+}
+
+TargetNodes ListTargetNodes(const datanode::Client& client, const std::vector<model::Node>& asked) {
+  TargetNodes nodes;
+  for (const model::Node& node : asked) nodes[node.id].address = node.tcp_address;
+  WorkerPool pool("list", kTargetListingThreads, nodes.size() + 1);
+  for (auto& entry : nodes) {
+    const auto list = [&client, &node = entry.second] {
+      node.shards = client.ListShards(node.address, datanode::kSilenceMax);
+    };
+    if (!pool.Submit(list)) list();
+  }
+  pool.Stop();
+  return nodes;
+}
+
+void CreateUpcomingShards(const datanode::Client& client, const model::PublicState& state,
+                          const TargetNodes& nodes) {
+  const auto create = [&](const datanode::ShardPath& path, const model::ShardOwners& owners) {
+    // An empty copy beside one with points would pass for a replica.
+    std::vector<const TargetNode*> lacking;
+    for (const model::ShardOwner owner : owners) {
+      const auto node = nodes.find(owner.node_id);
+      if (node == nodes.end() || !node->second.shards || node->second.shards->contains(path.id)) {
+        return;
+      }
+      lacking.push_back(&node->second);
+    }
+    for (const TargetNode* node : lacking)
+      static_cast<void>(client.CreateShard(node->address, path));
+  };
+  const model::UnixNanos now = client.clock().WallNow().unix_nanos;
+  state.databases.ForEach([&](const model::Database& database) {
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        if (!group->is_live() || group->effective_end() <= now) return;
+        for (const model::Shard& shard : group->shards) {
+          create({database.name, policy.name, shard.id}, shard.owners);
+        }
+      });
+    });
+  });
+}
+
+bool ReopenIfLoaded(const datanode::Client& client, const TargetNode& node, ShardId shard,
+                    std::uint64_t tsm_bytes) {
+  const datanode::HeldShard* held = node.Find(shard);
+  if (held == nullptr || tsm_bytes == 0 || held->size_bytes < tsm_bytes ||
+      held->size_bytes - tsm_bytes > kEmptyLogBytesMax) {
+    return false;
+  }
+  std::string request = "\x03\x07";  // The snapshotter's upload, here of an empty tar.
+  for (int shift = 56; shift >= 0; shift -= 8) request += static_cast<char>(shard.value() >> shift);
+  const auto connection = client.Send(node.address, request.append(tsm::TarEndMark()));
+  std::array<char, 1> response{};
+  return connection &&
+         client.AwaitResponse(node.address, **connection, response, kReopenPatience).has_value();
+}
+
+}  // namespace almanac::backup
