@@ -1,8 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(backup
-  SOURCES archive.cc directory.cc manifest.cc nodes.cc plan.cc repository.cc sha256.cc shard_files.cc transfers.cc verify.cc
-          restore/loader.cc restore/prepared_shard.cc restore/present_owners.cc restore/restore_plan.cc
+  SOURCES archive.cc directory.cc held_file.cc manifest.cc manifest_parser.cc manifest_splitter.cc nodes.cc plan.cc
+          repository.cc settlement.cc sha256.cc shard_files.cc survey.cc transfers.cc verify.cc
+          restore/loader.cc restore/omissions.cc restore/prepared_shard.cc restore/present_owners.cc restore/restore_plan.cc
           restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
   DEPS almanac_base almanac_datanode almanac_model almanac_tsm almanac_wire
   PRIVATE_DEPS Boost::json OpenSSL::Crypto PkgConfig::deflate ZLIB::ZLIB)

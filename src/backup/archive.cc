@@ -12,6 +12,7 @@
 #include <libdeflate.h>
 #include <zlib.h>
 
+#include "backup/directory.h"
 #include "base/check.h"
 
 namespace almanac::backup {
@@ -120,13 +121,22 @@ class GzipSource final : public tsm::Source {
   bool is_inside_member_ = false;
 };
 
+/// Names the archive, and in place of damage the conversion that it has evidently been through.
+tl::unexpected<Error> ArchiveError(File& file, const std::string& path, Error error) {
+  std::string start(kMemberBytes, '\0');
+  start.resize(file.ReadAt(0, start).value_or(0));
+  const std::string conversion = DescribeConversion(start);
+  if (error.code == ErrorCode::kCorrupt && !conversion.empty()) error.message = conversion;
+  return Annotate(error, path);
+}
+
 }  // namespace
 
 Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry, const ShardFileOptions& options,
-                   const FileVisitor& visit) {
+                   const FileVisitor& visit, NewerArchives* newer) {
   GzipSource tar(gzip);
   const std::string shard_path = ShardPath(entry.database, entry.policy, entry.shard);
-  if (Status read = ReadShardFiles(tar, shard_path, options, visit); !read) return read;
+  if (Status read = ReadShardFiles(tar, shard_path, options, visit, newer); !read) return read;
   const Result<std::string> sha256 = tar.Finish();
   if (!sha256) return tl::unexpected(sha256.error());
   if (!entry.sha256.empty() && *sha256 != entry.sha256) {
@@ -136,20 +146,55 @@ Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry, const ShardFile
 }
 
 Status ReadArchive(const std::string& directory, const ArchiveEntry& entry,
-                   const ShardFileOptions& options, const FileVisitor& visit) {
+                   const ShardFileOptions& options, const FileVisitor& visit,
+                   NewerArchives* newer) {
   const std::string path = JoinPath(directory, entry.file_name);
-  const Result<std::unique_ptr<File>> file = options.files.Open(path, OpenMode::kRead);
+  const Result<std::unique_ptr<File>> file = OpenToRead(options.files, path);
   if (!file) return tl::unexpected(file.error());
   tsm::FileSource gzip(**file);
   Status visited;
-  Status read =
-      ReadArchive(gzip, entry, options,
-                  [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
-                    visited = visit(name, size, content);
-                    return visited;
-                  });
-  if (!read && visited) return Annotate(read.error(), path);
+  const auto remember = [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
+    visited = visit(name, size, content);
+    return visited;
+  };
+  Status read = ReadArchive(gzip, entry, options, remember, newer);
+  if (!read && visited) return ArchiveError(**file, path, read.error());
   return read;
+}
+
+Status ReadArchives(const std::string& directory, const ShardArchives& archives,
+                    const ShardFileOptions& options, const FileVisitor& visit) {
+  if (archives.size() == 1) return ReadArchive(directory, archives.front(), options, visit);
+  NewerArchives newer;
+  for (const ArchiveEntry& entry : archives) {
+    if (Status read = ReadArchive(directory, entry, options, visit, &newer); !read) return read;
+  }
+  const std::optional<tsm::FileName> missing = newer.FindMissing();
+  if (!missing) return {};
+  return Fail(ErrorCode::kCorrupt,
+              "no archive of shard " + std::to_string(archives.front().shard.value()) + " in " +
+                  directory + " has " + tsm::FormatFileName(*missing) +
+                  ", although one has its tombstone; a backup is missing or its -since was too "
+                  "late, so add a backup with an earlier -since");
+}
+
+Status CheckArchiveChecksum(FileSystem& files, const std::string& directory,
+                            const ArchiveEntry& entry) {
+  const std::string path = JoinPath(directory, entry.file_name);
+  const Result<std::unique_ptr<File>> file = OpenToRead(files, path);
+  if (!file) return tl::unexpected(file.error());
+  Sha256 hash;
+  tsm::FileSource source(**file);
+  const Status read = (*file)->Size().and_then([&](std::uint64_t size) {
+    return tsm::Copy(source, size, [&](std::string_view bytes) {
+      hash.Add(bytes);
+      return Status();
+    });
+  });
+  if (!read) return Annotate(read.error(), path);
+  if (hash.Finish() == entry.sha256) return {};
+  return ArchiveError(**file, path,
+                      {ErrorCode::kCorrupt, "the archive's SHA-256 differs from the manifest's"});
 }
 
 struct ArchiveWriter::Compressor {

@@ -23,10 +23,19 @@ namespace almanac::backup {
 /// known only at the end, so use nothing that was visited until this has succeeded. Errors name
 /// the archive, except those of `visit`.
 [[nodiscard]] Status ReadArchive(const std::string& directory, const ArchiveEntry& entry,
-                                 const ShardFileOptions& options, const FileVisitor& visit);
+                                 const ShardFileOptions& options, const FileVisitor& visit,
+                                 NewerArchives* newer = nullptr);
 /// The same for the bytes of an archive. Errors do not name it.
 [[nodiscard]] Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry,
-                                 const ShardFileOptions& options, const FileVisitor& visit);
+                                 const ShardFileOptions& options, const FileVisitor& visit,
+                                 NewerArchives* newer = nullptr);
+/// Visits the union of the archives: each name once, in no particular order. kCorrupt also if a
+/// tombstone shows that a backup is missing.
+[[nodiscard]] Status ReadArchives(const std::string& directory, const ShardArchives& archives,
+                                  const ShardFileOptions& options, const FileVisitor& visit);
+/// Compares the archive with its SHA-256, without unpacking it.
+[[nodiscard]] Status CheckArchiveChecksum(FileSystem& files, const std::string& directory,
+                                          const ArchiveEntry& entry);
 
 /// Compresses TSM files into a sink, in members of 1 MiB.
 class ArchiveWriter {

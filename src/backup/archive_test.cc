@@ -37,10 +37,10 @@ class ArchiveTest : public ::testing::Test {
     tsm::MemorySource source(bytes);
     return ReadArchive(source, entry_, options_, keep_);
   }
-  Status Untar(const std::string& members) {
+  Status Untar(const std::string& members, NewerArchives* newer = nullptr) {
     const std::string tar = members + std::string(tsm::TarEndMark());
     tsm::MemorySource source(tar);
-    return ReadShardFiles(source, "db/rp/3/", options_, keep_);
+    return ReadShardFiles(source, "db/rp/3/", options_, keep_, newer);
   }
 
   testing::FaultyFileSystem files_;
@@ -118,6 +118,38 @@ TEST_F(ArchiveTest, RefusesATombstoneThatWouldNotBeApplied) {
   EXPECT_FALSE(Untar(first + tombstone));
   EXPECT_FALSE(Untar(tombstone + TarMember("db/rp/3/2-1.tsm", TsmFileUpTo(2))));
   EXPECT_FALSE(Untar(first + first));
+}
+
+TEST_F(ArchiveTest, AnIncrementDeletesFromOlderArchivesButNotFromLaterWrites) {
+  tsm::Tombstones some;
+  some.Add("k", {4, 9});
+  const std::string file = TsmFileUpTo(9);
+  const auto with = [&](const std::string& name) { return TarMember("db/rp/3/" + name, file); };
+  const std::string tombstone = TarMember("db/rp/3/2-2.tombstone", some.Encode());
+  NewerArchives newer;
+  ASSERT_TRUE(Untar(tombstone + with("3-1.tsm") + with("4-1.tsm"), &newer));
+  EXPECT_EQ(newer.FindMissing(), (tsm::FileName{2, 2, false}));
+  // The backups overlap, and 2-2 is the compaction of 1-1 and 2-1.
+  ASSERT_TRUE(Untar(with("2-2.tsm") + with("3-1.tsm"), &newer));
+  ASSERT_TRUE(Untar(with("1-1.tsm") + with("2-1.tsm"), &newer));
+  EXPECT_EQ(newer.FindMissing(), std::nullopt);
+  EXPECT_EQ(seen_, (std::map<std::string, std::string>{{"000000001-000000001.tsm", TsmFileUpTo(3)},
+                                                       {"000000002-000000001.tsm", TsmFileUpTo(3)},
+                                                       {"000000002-000000002.tsm", TsmFileUpTo(3)},
+                                                       {"000000003-000000001.tsm", file},
+                                                       {"000000004-000000001.tsm", file}}));
+}
+
+TEST_F(ArchiveTest, AFileWhoseNameWasUsedAgainIsNotCutByTheOldTombstone) {
+  tsm::Tombstones all;
+  all.Add("k", {});
+  NewerArchives newer;
+  ASSERT_TRUE(Untar(TarMember("db/rp/3/1-1.tsm", TsmFileUpTo(2)), &newer));
+  ASSERT_TRUE(Untar(TarMember("db/rp/3/1-1.tombstone", all.Encode()) +
+                        TarMember("db/rp/3/1-1.tsm", TsmFileUpTo(9)),
+                    &newer));
+  EXPECT_EQ(seen_,
+            (std::map<std::string, std::string>{{"000000001-000000001.tsm", TsmFileUpTo(2)}}));
 }
 
 }  // namespace

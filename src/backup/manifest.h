@@ -17,6 +17,7 @@
 #include "base/error.h"
 #include "base/strong_id.h"
 #include "tsm/block.h"
+#include "tsm/stream.h"
 
 namespace almanac::backup {
 
@@ -33,6 +34,7 @@ using CopyStamps = std::map<NodeId, CopyStamp>;
 
 /// One shard's archive. File names are plain names within the backup's directory.
 struct ArchiveEntry {
+  /// InfluxDB leaves these two empty if -shard is given without them.
   std::string database;
   std::string policy;
   ShardId shard;
@@ -46,6 +48,10 @@ struct ArchiveEntry {
   std::uint64_t file_bytes = 0;  ///< Of the archive itself.
   friend bool operator==(const ArchiveEntry&, const ArchiveEntry&) = default;
 };
+
+/// The archives whose union is one shard, newest first. Not empty.
+using ShardArchives = std::vector<ArchiveEntry>;
+[[nodiscard]] std::uint64_t TarBytesOf(const ShardArchives& archives);
 
 struct MetaEntry {
   std::string file_name;
@@ -64,6 +70,9 @@ struct Selection {
 };
 /// As flags, such as "-db telegraf -rp autogen"; empty for everything.
 [[nodiscard]] std::string Describe(const Selection& selection);
+
+/// "shard 3" or "shards 3, 5, 8"; a long list ends with the number of the others.
+[[nodiscard]] std::string NameShardIds(const std::vector<ShardId>& shards);
 
 struct Manifest {
   std::string name;  ///< Its file's name, such as "20261224T081400Z.manifest".
@@ -85,9 +94,12 @@ struct Manifest {
 
 /// Begins with a checksum of the rest, so that an edit is noticed. `cluster_id` must be set.
 [[nodiscard]] std::string EncodeManifest(const Manifest& manifest);
-/// Reads Almanac's manifests and InfluxDB's. kCorrupt for anything else, for an edited one of
-/// Almanac's, for a shard listed twice, and for a file name that is not a plain name with the
-/// right ending. The error does not name the file.
+/// Reads Almanac's manifests and InfluxDB 1.x's, in UTF-8 or UTF-16 and with any white space.
+/// kInvalid for one of InfluxDB 2.x. kCorrupt for anything else, for an edited one of Almanac's,
+/// for a shard listed twice, and for a file name that is not a plain name with the right ending.
+/// The error does not name the file. It needs less than 3 times `size` of memory, plus 10 MiB.
+[[nodiscard]] Result<Manifest> ParseManifest(tsm::Source& text, std::uint64_t size,
+                                             std::string name);
 [[nodiscard]] Result<Manifest> ParseManifest(std::string_view text, std::string name);
 
 }  // namespace almanac::backup

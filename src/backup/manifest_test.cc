@@ -43,7 +43,7 @@ TEST(Manifest, EveryChangedOrMissingByteIsNoticed) {
     std::string edited = text;
     edited[at] = static_cast<char>(edited[at] ^ 1);
     EXPECT_FALSE(ParseManifest(edited, "m")) << edited;
-    EXPECT_FALSE(ParseManifest(text.substr(0, at), "m")) << at;
+    EXPECT_EQ(ParseManifest(text.substr(0, at), "m").has_value(), text[at] == '\n') << at;
   }
   EXPECT_FALSE(ParseManifest("{" + text.substr(text.find(',') + 1), "m")) << "without the checksum";
 }
@@ -65,6 +65,64 @@ TEST(Manifest, RefusesPathsWrongTypesAndRepeatedShards) {
     EXPECT_FALSE(ParseManifest(StockManifest("[" + entries + "]"), "m")) << entries;
   }
   EXPECT_FALSE(ParseManifest("{}", "m"));
+}
+
+TEST(Manifest, SurvivesTheConversionsOfText) {
+  Manifest manifest = SampleManifest();
+  manifest.selection = {};
+  manifest.files[0].database = "a b";
+  for (std::uint64_t id = 4; id < 500; ++id) {
+    manifest.files.push_back(manifest.files[0]);
+    manifest.files.back().shard = ShardId(id);
+  }
+  const std::string text = EncodeManifest(manifest);
+  std::string indented;
+  std::string little = "\xff\xfe";
+  std::string big;
+  for (const char c : text) {
+    indented += c == ',' || c == '[' || c == '\n' ? c + std::string("\r\n\t") : std::string(1, c);
+    little += {c, '\0'};
+    big += {'\0', c};
+  }
+  for (const std::string& saved : {"\xef\xbb\xbf" + text, indented, little, big}) {
+    EXPECT_TRUE(ParseManifest(saved, "m") == manifest) << saved.substr(0, 20);
+  }
+  std::string renamed = text;
+  renamed.erase(renamed.find("a b") + 1, 1);
+  EXPECT_FALSE(ParseManifest(renamed, "m")) << "a space within a name counts";
+}
+
+TEST(Manifest, RefusesBrokenLists) {
+  const std::string entry = StockEntry("x.tar.gz");
+  for (const std::string& list : {"[" + entry + ",]", "[," + entry + "]", "[" + entry + "}",
+                                  "[" + entry + entry + "]", "[[" + entry + "]]", entry}) {
+    EXPECT_FALSE(ParseManifest(StockManifest(list), "m")) << list;
+  }
+  EXPECT_TRUE(ParseManifest(StockManifest("[ ]"), "m"));
+}
+
+TEST(Manifest, RefusesALargeFileOfAnotherKindAtItsStart) {
+  for (const std::string start :
+       {"[", R"({"files":[)", R"({"other":[)", R"({"files":[{"copies":[)"}) {
+    std::uint64_t taken = 0;
+    tsm::FunctionSource numbers([&](std::span<char> out) -> Result<std::size_t> {
+      for (char& c : out) {
+        c = taken < start.size() ? start[taken] : "1,"[(taken - start.size()) % 2];
+        ++taken;
+      }
+      return out.size();
+    });
+    EXPECT_EQ(ParseManifest(numbers, 100'000'000, "m").error().code, ErrorCode::kCorrupt);
+    EXPECT_LT(taken, 1U << 20) << start;
+  }
+}
+
+TEST(Manifest, NamesTheFormatOfInfluxDb2) {
+  for (const std::string rest :
+       {R"("files": [{"bucketID": "a", "fileName": "1.s1.tar.gz"}]})", R"("buckets": []})"}) {
+    const auto read = ParseManifest(R"({"kv": {"fileName": "1.bolt.gz"}, )" + rest, "m");
+    EXPECT_THAT(read.error().message, ::testing::HasSubstr("InfluxDB 2.x"));
+  }
 }
 
 }  // namespace

@@ -7,14 +7,12 @@
 #include "backup/nodes.h"
 
 #include <algorithm>
-#include <memory>
 #include <ranges>
-#include <system_error>
 #include <utility>
 
 #include "base/go/go_time.h"
-#include "base/os/thread.h"
 #include "base/os/waiting.h"
+#include "datanode/fan_out.h"
 
 namespace almanac::backup {
 namespace {
@@ -23,7 +21,9 @@ namespace {
 constexpr std::size_t kLanesAtOnceMax = 8;
 /// A node lists nothing while it receives a shard.
 constexpr std::chrono::seconds kListingPatience{60};
-constexpr std::chrono::seconds kQueuePollInterval{1};
+/// A response costs a node with 2,000 shards 0.3 s and 6 MB, so the pause doubles up to the limit.
+constexpr std::chrono::seconds kFirstQueuePause{1};
+constexpr std::chrono::seconds kQueuePauseMax{15};
 
 Listing ListingOf(const datanode::Client& client, const std::string& address) {
   Listing listing;
@@ -49,23 +49,12 @@ Listing ListingOf(const datanode::Client& client, const std::string& address) {
 }  // namespace
 
 void RunLanes(const Lanes& lanes) {
-  std::mutex mutex;
-  auto next = lanes.begin();
-  const auto work = [&] {
-    for (std::unique_lock lock(mutex); next != lanes.end(); lock.lock()) {
-      const auto& tasks = (next++)->second;
-      lock.unlock();
-      for (const auto& task : tasks) task();
-    }
-  };
-  std::vector<std::unique_ptr<Thread>> threads;
-  try {
-    while (threads.size() + 1 < std::min(lanes.size(), kLanesAtOnceMax)) {
-      threads.push_back(std::make_unique<Thread>("backup", work));
-    }
-  } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch): fewer threads will do.
-  }
-  work();
+  std::vector<const Lanes::mapped_type*> list;
+  list.reserve(lanes.size());
+  for (const auto& [node, tasks] : lanes) list.push_back(&tasks);
+  datanode::CallInParallel(list.size(), kLanesAtOnceMax, [&list](std::size_t i) {
+    for (const auto& task : *list[i]) task();
+  });
 }
 
 Nodes::Nodes(datanode::Client client, const std::vector<model::Node>& nodes)
@@ -106,11 +95,12 @@ std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const datanode::Hand
   return found;
 }
 
-QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe,
-                                const std::set<ShardId>& shards, Duration patience,
-                                const std::function<void()>& on_wait) {
+QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<ShardId> shards,
+                                Duration patience,
+                                const std::function<void(std::set<ShardId>*)>& on_wait) {
   using State = datanode::HandoffQueues::State;
   QueueVerdict verdict;
+  if (shards.empty()) return verdict;
   std::set<NodeId> asked;
   for (const auto& [id, node] : nodes_) asked.insert(id);
   std::map<NodeId, datanode::QueueList> pending;
@@ -122,20 +112,22 @@ QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe,
   }
   if (pending.empty()) return verdict;
   const Listings listings = List();
-  const auto can_drain = [&listings](const auto& queue) {
-    const NodeId target = queue.first.first;
-    return listings.contains(target) && listings.at(target).failure.empty();
+  const auto can_drain = [&](const auto& queue) {
+    const auto& [target, shard] = queue.first;
+    return shards.contains(shard) && listings.contains(target) &&
+           listings.at(target).failure.empty();
   };
   const Clock& clock = client_.clock();
   const Deadline deadline = clock.Now() + patience;
-  for (bool is_first = true; clock.Now() < deadline; is_first = false) {
+  for (Duration pause = kFirstQueuePause; clock.Now() < deadline;
+       pause = std::min<Duration>(2 * pause, kQueuePauseMax)) {
     asked.clear();
     for (const auto& [id, queues] : pending) {
       if (std::ranges::any_of(queues, can_drain)) asked.insert(id);
     }
     if (asked.empty()) break;
-    if (is_first) on_wait();
-    SleepFor(clock, kQueuePollInterval);
+    on_wait(&shards);
+    SleepFor(clock, std::min<Duration>(pause, deadline - clock.Now()));
     for (const auto& [id, found] : ListQueues(probe, asked)) {
       if (found.state != State::kListed) continue;
       const auto& present = found.queues;

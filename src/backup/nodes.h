@@ -44,11 +44,11 @@ class Nodes {
   [[nodiscard]] Listings List();
 
   /// Waits until each handoff queue of `shards` that exists now has once been absent, and so holds
-  /// no earlier write. It does not wait for a queue whose target is down. Calls `on_wait` once if
-  /// it has to wait.
+  /// no earlier write. It does not wait for a queue whose target is down. Calls `on_wait` before
+  /// each pause, which may remove shards that no longer matter.
   [[nodiscard]] QueueVerdict AwaitQueues(const datanode::HandoffProbe& probe,
-                                         const std::set<ShardId>& shards, Duration patience,
-                                         const std::function<void()>& on_wait);
+                                         std::set<ShardId> shards, Duration patience,
+                                         const std::function<void(std::set<ShardId>*)>& on_wait);
 
   /// Runs `call` unless the node is down. After a failure, a node that no longer responds counts
   /// as down, so that it costs one timeout and not one for each of its shards.

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace almanac::backup {
 namespace {
@@ -17,6 +18,7 @@ bool IsSelected(const std::string& name, const std::string& wanted) {
 }
 
 Need NeedOfListedShard(const ShardWork& shard) {
+  if (!shard.archive && LargestCopyBytes(shard) <= kEmptyCopyBytesMax) return Need::kRecheck;
   if (!shard.archive || !shard.may_reuse) return Need::kCopy;
   Need need = Need::kNothing;
   for (const auto& [node, now] : shard.copies) {
@@ -76,7 +78,7 @@ Status CheckSelection(const model::PublicState& state, const Selection& selectio
 std::vector<std::string> Assess(const Listings& listings, ShardWork* shard) {
   const ShardId id = shard->path.id;
   std::vector<std::string> doubts;
-  std::vector<std::string> without_copy;
+  std::vector<NodeId> unlisted;
   shard->copies.clear();
   if (shard->owners.empty()) doubts.emplace_back("the shard has no owner");
   for (const NodeId owner : shard->owners) {
@@ -98,19 +100,28 @@ std::vector<std::string> Assess(const Listings& listings, ShardWork* shard) {
           "its owner " + listing.address +
           (listing.failure.empty() ? " cannot open it: " + broken->second : " did not respond"));
     } else {
-      without_copy.push_back("its owner " + listing.address + " lists no copy");
+      unlisted.push_back(node);
     }
   }
   const bool had_points = shard->archive && shard->archive->tsm_bytes > 0;
-  if (!shard->copies.empty()) {
-    shard->need = NeedOfListedShard(*shard);
-  } else {
-    shard->need = is_any_owner_unknown || had_points ? Need::kNothing : Need::kProbe;
+  shard->need = shard->copies.empty() ? Need::kNothing : NeedOfListedShard(*shard);
+  if (is_any_owner_unknown || had_points || LargestCopyBytes(*shard) > kEmptyCopyBytesMax) {
+    for (const NodeId node : std::exchange(unlisted, {})) {
+      doubts.push_back("its owner " + listings.at(node).address + " lists no copy");
+    }
   }
-  if (shard->need != Need::kProbe) {
-    doubts.insert(doubts.end(), without_copy.begin(), without_copy.end());
-  }
+  shard->unlisted = std::move(unlisted);
   return doubts;
+}
+
+bool LacksCopy(const Listings& listings, const ShardWork& shard) {
+  return std::ranges::any_of(shard.owners, [&](NodeId owner) {
+    const auto found = listings.find(owner);
+    if (found == listings.end() || !found->second.failure.empty()) return false;
+    if (found->second.broken.contains(shard.path.id)) return true;
+    return !found->second.copies.contains(shard.path.id) &&
+           std::ranges::find(shard.unlisted, owner) == shard.unlisted.end();
+  });
 }
 
 std::uint64_t LargestCopyBytes(const ShardWork& shard) {

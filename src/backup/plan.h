@@ -19,6 +19,10 @@
 
 namespace almanac::backup {
 
+/// The empty write that creates a shard leaves a few bytes of log. Every TSM file is larger, but
+/// the log of one point need not be.
+inline constexpr std::uint64_t kEmptyCopyBytesMax = 31;
+
 /// One data node's shards.
 struct Listing {
   std::string address;
@@ -29,9 +33,10 @@ struct Listing {
 using Listings = std::map<NodeId, Listing>;
 
 enum class Need : std::uint8_t {
-  kNothing,  ///< The earlier archive is current, or no copy can be read.
-  kProbe,    ///< No owner lists the shard. It was never written, or it failed to open.
-  kRecheck,  ///< Only times differ, as after a restart. The earlier archive may be current.
+  kNothing,  ///< The earlier archive is current, or there is no copy to read.
+  /// The copies may hold nothing new: only their times differ, as after a restart, or they are as
+  /// small as empty ones.
+  kRecheck,
   kCopy,
 };
 
@@ -45,6 +50,9 @@ struct ShardWork {
   bool may_reuse = false;
   CopyStamps copies = {};  ///< Of the owners that list it.
   Need need = Need::kNothing;
+  /// Of a shard without known points, the owners that do not list it. They have never written it,
+  /// or it failed to open.
+  std::vector<NodeId> unlisted = {};
   /// A comparison has shown that each copy has all values.
   bool are_copies_equal = false;
   bool has_conflicts = false;  ///< Copies have different values for a key and time.
@@ -52,14 +60,18 @@ struct ShardWork {
   std::vector<std::string> doubts = {};
 };
 
-/// The shards of live groups, by rising id. `_internal` is left out unless `selection` names it.
+/// The shards of the groups that the metadata has not deleted, expired or not, by rising id.
+/// `_internal` is left out unless `selection` names it.
 [[nodiscard]] std::vector<ShardWork> SelectShards(const model::PublicState& state,
                                                   const Selection& selection);
 /// kNotFound if `selection` names something that does not exist.
 [[nodiscard]] Status CheckSelection(const model::PublicState& state, const Selection& selection);
 
-/// Sets `copies` and `need`. Returns the doubts that the listings raise.
+/// Sets `copies`, `need` and `unlisted`. Returns the doubts that the listings raise.
 [[nodiscard]] std::vector<std::string> Assess(const Listings& listings, ShardWork* shard);
+
+/// Whether an owner that responded lacks the copy that it should have, or cannot open it.
+[[nodiscard]] bool LacksCopy(const Listings& listings, const ShardWork& shard);
 
 /// The listed size of the largest copy.
 [[nodiscard]] std::uint64_t LargestCopyBytes(const ShardWork& shard);

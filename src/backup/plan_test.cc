@@ -57,12 +57,26 @@ TEST_F(BackupPlan, ProbesAnUnlistedShardOnlyIfItMayNeverHaveBeenWritten) {
   at(2).copies.clear();
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
   shard_.archive.reset();
-  EXPECT_EQ(NeedAndDoubts(), Is(Need::kProbe, 0));
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 0));
+  EXPECT_EQ(shard_.unlisted, shard_.owners);
+  EXPECT_FALSE(LacksCopy(listings_, shard_));
   at(2).broken[id_] = "engine is closed";
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 2));
+  EXPECT_TRUE(shard_.unlisted.empty());
+  EXPECT_TRUE(LacksCopy(listings_, shard_));
   shard_.owners.clear();
   at(2).broken.clear();
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 1));
+}
+
+TEST_F(BackupPlan, ACopyThatMayBeEmptyIsCheckedBeforeItIsCopied) {
+  shard_.archive.reset();
+  at(1).copies[id_] = {kEmptyCopyBytesMax, {5}};
+  at(2).copies.clear();
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kRecheck, 0));
+  EXPECT_EQ(shard_.unlisted, std::vector{NodeId(2)});
+  at(1).copies[id_] = {kEmptyCopyBytesMax + 1, {5}};
+  EXPECT_EQ(NeedAndDoubts(), Is(Need::kCopy, 1));
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "backup/directory.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "base/os/real_path.h"
 
 namespace almanac::backup {
 namespace {
@@ -28,19 +29,6 @@ std::string StampOf(std::string_view file_name) {
   return std::string(file_name.substr(0, file_name.find('.')));
 }
 
-std::string ParentOf(const std::string& directory) {
-  const std::size_t slash = directory.rfind('/', directory.find_last_not_of('/'));
-  return slash == std::string::npos ? "." : directory.substr(0, std::max<std::size_t>(slash, 1));
-}
-
-/// The time of a name such as "20261224T081400Z.manifest".
-std::optional<WallTime> TimeOfName(const std::string& name) {
-  std::string text = StampOf(name);
-  if (text.size() != 16) return std::nullopt;
-  text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
-  return ParseGoTime(text).value_or(std::nullopt);
-}
-
 void AddNamesOf(const Manifest& manifest, std::set<std::string>* names) {
   names->insert(manifest.meta.file_name);
   for (const ArchiveEntry& entry : manifest.files) names->insert(entry.file_name);
@@ -54,22 +42,6 @@ Result<Manifest> ReadOwnManifest(FileSystem& files, const std::string& directory
               JoinPath(directory, name) + " was written by another program; use another directory");
 }
 
-Status CheckChecksum(FileSystem& files, const std::string& path, const std::string& sha256) {
-  const Result<std::unique_ptr<File>> file = files.Open(path, OpenMode::kRead);
-  if (!file) return tl::unexpected(file.error());
-  Sha256 hash;
-  std::string buffer(std::size_t{1} << 20, '\0');
-  for (std::uint64_t offset = 0;;) {
-    const Result<std::size_t> count = (*file)->ReadAt(offset, buffer);
-    if (!count) return tl::unexpected(count.error());
-    if (*count == 0) break;
-    hash.Add(std::string_view(buffer).substr(0, *count));
-    offset += *count;
-  }
-  if (hash.Finish() == sha256) return {};
-  return Fail(ErrorCode::kCorrupt, path + ": the file's SHA-256 differs from the manifest's");
-}
-
 /// An archive may be deleted only if the one that replaces it in `kept` is intact.
 Status CheckReplacements(FileSystem& files, const std::string& directory, const Manifest& kept,
                          const std::map<std::string, ShardId>& archives,
@@ -80,12 +52,26 @@ Status CheckReplacements(FileSystem& files, const std::string& directory, const 
   }
   for (const ArchiveEntry& entry : kept.files) {
     if (!replaced.contains(entry.shard)) continue;
-    const Status intact = CheckChecksum(files, JoinPath(directory, entry.file_name), entry.sha256);
+    const Status intact = CheckArchiveChecksum(files, directory, entry);
     if (intact) continue;
     return Fail(intact.error().code,
                 intact.error().message + "; make a backup with -strategy full, then prune again");
   }
   return {};
+}
+
+/// A needed file may be a link to an unneeded one, as after a deduplication.
+void KeepLinkTargets(const std::string& directory, const std::vector<DirectoryEntry>& entries,
+                     const std::set<std::string>& unneeded, std::set<std::string>* needed) {
+  std::set<std::string> targets;
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.kind != FileKind::kLink || !needed->contains(entry.name)) continue;
+    if (auto target = FollowLink(JoinPath(directory, entry.name))) targets.insert(*target);
+  }
+  if (targets.empty()) return;
+  for (const std::string& name : unneeded) {
+    if (targets.contains(FollowLink(JoinPath(directory, name)).value_or(""))) needed->insert(name);
+  }
 }
 
 }  // namespace
@@ -122,16 +108,20 @@ Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::strin
 }
 
 bool IsPresent(FileSystem& files, const std::string& directory, const ArchiveEntry& entry) {
-  const Result<FileStatus> status = files.Stat(JoinPath(directory, entry.file_name));
-  return status && status->kind == FileKind::kFile && status->size == entry.file_bytes;
+  const auto file = OpenToRead(files, JoinPath(directory, entry.file_name));
+  return file && (*file)->Size() == entry.file_bytes;
 }
 
 Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
                                                      const std::string& directory) {
-  const Status made = files.MakeDirectory(directory);
-  if (!made && made.error().code != ErrorCode::kExists) return tl::unexpected(made.error());
-  // The parent may be unreadable. The directory's own sync then has to do.
-  if (made) static_cast<void>(files.SyncDirectory(ThroughLink(files, ParentOf(directory))));
+  if (Status made = MakeDirectories(files, directory); !made) return tl::unexpected(made.error());
+  // In a copy that consists of links, these two lead to the files of another directory.
+  for (const std::string_view name : {kLockName, kJournalName}) {
+    const Result<FileStatus> status = files.Stat(JoinPath(directory, name));
+    if (!status || status->kind != FileKind::kLink) continue;
+    const Status removed = files.RemoveFile(JoinPath(directory, name));
+    if (!removed) return tl::unexpected(removed.error());
+  }
   Result<std::unique_ptr<FileLock>> lock = files.Lock(JoinPath(directory, kLockName));
   if (!lock && lock.error().code == ErrorCode::kUnavailable) {
     return Annotate(lock.error(), "another backup uses the directory");
@@ -170,8 +160,11 @@ Status Repository::AppendToJournal(const Manifest& record) {
 
 Status Repository::SweepJournal(const std::set<std::string>& needed) {
   if (records_.empty()) return {};
-  std::map<std::string, MetaEntry> runs;
-  for (const Manifest& record : records_) runs[StampOf(record.meta.file_name)] = record.meta;
+  // A run has two versions of its .meta file if it has replaced it.
+  std::map<std::string, std::map<std::string, MetaEntry>> runs;
+  for (const Manifest& record : records_) {
+    runs[StampOf(record.meta.file_name)][record.meta.sha256] = record.meta;
+  }
   const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
   if (!entries) return tl::unexpected(entries.error());
   for (const DirectoryEntry& entry : *entries) {
@@ -181,9 +174,11 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
         entry.name.starts_with(run->first + ".s") &&
         (entry.name.ends_with(".tar.gz") || entry.name.ends_with(kPendingEnding));
     // An only-meta backup may have taken the name, if the run ended before it wrote this file.
-    const bool is_meta =
-        entry.name == run->second.file_name && ReadMetaFile(files_, directory_, run->second);
-    const bool is_temporary = entry.name == TemporaryName(run->second.file_name) ||
+    const bool is_meta = std::ranges::any_of(run->second, [&](const auto& version) {
+      return entry.name == version.second.file_name &&
+             ReadMetaFile(files_, directory_, version.second);
+    });
+    const bool is_temporary = entry.name == TemporaryName(run->first + ".meta") ||
                               entry.name == TemporaryName(run->first + ".manifest");
     if (!is_archive && !is_meta && !is_temporary) continue;
     if (Status removed = Remove(entry.name); !removed) return removed;
@@ -235,7 +230,6 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   if (!stamp) return tl::unexpected(stamp.error());
   stamp_ = *stamp;
   head_.name = stamp_ + std::string(kManifestEnding);
-  head_.meta = {stamp_ + ".meta", metadata_bytes, Sha256::Of(meta_file)};
   head_.cluster_id = cluster_id;
   head_.selection = selection;
   auto journal = files_.Open(PathOf(kJournalName), OpenMode::kCreate);
@@ -244,6 +238,11 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   }
   if (!journal) return tl::unexpected(journal.error());
   journal_ = std::move(*journal);
+  return ReplaceMeta(meta_file, metadata_bytes);
+}
+
+Status Repository::ReplaceMeta(std::string_view meta_file, std::uint64_t metadata_bytes) {
+  head_.meta = {stamp_ + ".meta", metadata_bytes, Sha256::Of(meta_file)};
   records_.push_back(head_);
   return AppendToJournal(head_).and_then([this] { return journal_->Sync(); }).and_then([&] {
     return ReplaceFile(files_, directory_, head_.meta.file_name, meta_file);
@@ -297,6 +296,8 @@ Status Repository::Commit(Manifest* manifest) {
 Result<Pruned> Repository::Prune(std::size_t count) {
   const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
   if (!entries) return tl::unexpected(entries.error());
+  const Result<std::vector<std::string>> names = ListManifests(files_, directory_);
+  if (!names) return tl::unexpected(names.error());
   Pruned pruned;
   std::set<std::string> needed;
   std::set<std::string> unneeded;
@@ -306,8 +307,8 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::optional<Manifest> complete;
   std::map<std::string, ShardId> archives;
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
-    const bool is_leftover = entry->name.ends_with(kPrunedEnding);
-    if (!is_leftover && !entry->name.ends_with(kManifestEnding)) continue;
+    const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
+    if (!is_leftover && !std::ranges::binary_search(*names, entry->name)) continue;
     const Result<Manifest> manifest = ReadOwnManifest(files_, directory_, entry->name);
     if (!manifest) return tl::unexpected(manifest.error());
     bool is_kept = false;
@@ -329,6 +330,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
     }
     AddNamesOf(*manifest, is_kept ? &needed : &unneeded);
   }
+  KeepLinkTargets(directory_, *entries, unneeded, &needed);
   Status status =
       CheckReplacements(files_, directory_, complete.value_or(newest.value_or(Manifest())),
                         archives, needed)

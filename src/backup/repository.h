@@ -51,7 +51,7 @@ struct Pruned {
 /// WriteArchive is thread-safe; the other calls are thread-compatible.
 class Repository {
  public:
-  /// Creates the directory if necessary. kUnavailable if another run holds it.
+  /// Creates the directory and its parents if necessary. kUnavailable if another run holds it.
   [[nodiscard]] static Result<std::unique_ptr<Repository>> Lock(FileSystem& files,
                                                                 const std::string& directory);
 
@@ -60,6 +60,8 @@ class Repository {
   [[nodiscard]] Status Begin(std::uint64_t cluster_id, const Selection& selection,
                              std::string_view meta_file, std::uint64_t metadata_bytes,
                              WallTime now);
+  /// Gives the backup newer metadata, before Commit.
+  [[nodiscard]] Status ReplaceMeta(std::string_view meta_file, std::uint64_t metadata_bytes);
   /// The archives of the newest backup, and those of interrupted runs, that are present.
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& previous() const { return previous_; }
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& resumed() const { return resumed_; }

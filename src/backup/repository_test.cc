@@ -25,6 +25,7 @@ struct BackupDirectory {
     std::set<std::uint64_t> changed = {1};
     bool has_doubt = false;
     bool commits = true;
+    bool replaces_meta = false;
     std::size_t keep = 0;
   };
 
@@ -50,6 +51,7 @@ struct BackupDirectory {
       manifest.files.push_back(entry);
     }
     if (step.has_doubt) manifest.doubts[ShardId(1)] = {"why"};
+    if (status && step.replaces_meta) status = (*repository)->ReplaceMeta("newer", 5);
     if (status && step.commits) status = (*repository)->Commit(&manifest);
     if (status && step.keep > 0) status = (*repository)->Prune(step.keep).map([](auto&&) {});
     return status;
@@ -146,7 +148,7 @@ TEST(Repository, AFaultAtAnyStepLeavesEveryListedBackupWhole) {
       BackupDirectory directory;
       ASSERT_TRUE(directory.Run({}));
       directory.files.FailAt(directory.files.operations() + step, fault);
-      static_cast<void>(directory.Run({.changed = {1, 2}, .keep = 1}));
+      static_cast<void>(directory.Run({.changed = {1, 2}, .replaces_meta = true, .keep = 1}));
       if (!directory.files.fault_happened()) break;
       directory.files.Reboot(step % 2 == 0 ? testing::Loss::kAll : testing::Loss::kTorn);
       ASSERT_THAT(directory.Faults(), ElementsAre());

@@ -6,7 +6,7 @@
 // Layer: backup.
 #include "backup/shard_files.h"
 
-#include <atomic>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -19,60 +19,6 @@ namespace {
 /// A node starts another file at 2 GB.
 constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 
-/// One TSM file, in memory or on disk.
-class HeldFile {
- public:
-  explicit HeldFile(const ShardFileOptions& options) : options_(options) {}
-
-  /// `size` is what is expected; a rewritten file can turn out larger.
-  Status Begin(std::uint64_t size) {
-    if (size > options_.memory_bytes_max) return MoveToDisk();
-    memory_.reserve(size);
-    return {};
-  }
-
-  [[nodiscard]] tsm::Sink sink() {
-    return [this](std::string_view bytes) -> Status {
-      if (disk_ == nullptr && size_ + bytes.size() > options_.memory_bytes_max) {
-        if (Status moved = MoveToDisk(); !moved) return moved;
-      }
-      const std::uint64_t offset = std::exchange(size_, size_ + bytes.size());
-      if (disk_ != nullptr) return disk_->WriteAt(offset, bytes);
-      memory_ += bytes;
-      return {};
-    };
-  }
-
-  [[nodiscard]] Result<tsm::FileReader> Open() const {
-    return disk_ != nullptr ? tsm::FileReader::Open(*disk_) : tsm::FileReader::Open(memory_);
-  }
-
-  [[nodiscard]] Status Visit(const tsm::FileName& name, const FileVisitor& visit) const {
-    if (disk_ != nullptr) {
-      tsm::FileSource content(*disk_);
-      return visit(name, size_, content);
-    }
-    tsm::MemorySource content(memory_);
-    return visit(name, size_, content);
-  }
-
-  [[nodiscard]] bool is_on_disk() const { return disk_ != nullptr; }
-  [[nodiscard]] std::uint64_t size() const { return size_; }
-
- private:
-  Status MoveToDisk() {
-    Result<std::unique_ptr<File>> file = OpenScratch(options_);
-    if (!file) return tl::unexpected(file.error());
-    disk_ = std::move(*file);
-    return disk_->WriteAt(0, memory_);
-  }
-
-  const ShardFileOptions& options_;
-  std::uint64_t size_ = 0;
-  std::string memory_;
-  std::unique_ptr<File> disk_;
-};
-
 /// Writes what remains of `original` to `cut`, which stays empty if nothing does.
 Status Cut(const HeldFile& original, const tsm::Tombstones& deleted,
            const ShardFileOptions& options, HeldFile* cut) {
@@ -81,7 +27,7 @@ Status Cut(const HeldFile& original, const tsm::Tombstones& deleted,
   if (!index_spool) return tl::unexpected(index_spool.error());
   tsm::FileWriter writer(cut->sink(), index_spool->get());
   return cut->Begin(original.size())
-      .and_then([&] { return original.Open(); })
+      .and_then([&] { return original.OpenAsTsm(); })
       .and_then([&](tsm::FileReader reader) {
         return tsm::Rewrite(reader, deleted, options.keep, writer);
       })
@@ -104,21 +50,6 @@ Result<std::optional<tsm::FileName>> NameInShard(const tsm::TarEntry& entry,
 
 }  // namespace
 
-Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
-  static std::atomic<std::uint64_t> counter{0};
-  for (int attempt = 0;; ++attempt) {
-    const std::string path =
-        JoinPath(options.scratch_directory, ".almanac-scratch-" + std::to_string(counter++));
-    Result<std::unique_ptr<File>> file = options.files.Open(path, OpenMode::kCreate);
-    if (!file && file.error().code == ErrorCode::kExists && attempt < 1000) continue;
-    if (!file) return file;
-    if (Status removed = options.files.RemoveFile(path); !removed) {
-      return tl::unexpected(removed.error());
-    }
-    return file;
-  }
-}
-
 std::string ShardPath(std::string_view database, std::string_view policy, ShardId shard) {
   return std::string(database) + "/" + std::string(policy) + "/" + std::to_string(shard.value()) +
          "/";
@@ -133,24 +64,47 @@ Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& con
   const Result<tsm::FileSummary> summary =
       original.Begin(size)
           .and_then([&] { return tsm::Copy(content, size, original.sink()); })
-          .and_then([&] { return original.Open(); })
+          .and_then([&] { return original.OpenAsTsm(); })
           .and_then([&](tsm::FileReader reader) { return tsm::Check(reader, options.depth); });
   if (!summary) return Annotate(summary.error(), label);
   if (summary->blocks == 0 || !options.keep.Overlaps(summary->times)) return {};
-  if (deleted.empty() && options.keep.Contains(summary->times)) return original.Visit(name, visit);
+  if (deleted.empty() && options.keep.Contains(summary->times)) {
+    return visit(name, size, *original.ReadFrom(0));
+  }
   HeldFile cut(options);
   if (Status done = Cut(original, deleted, options, &cut); !done) {
     return Annotate(done.error(), label);
   }
-  return cut.size() == 0 ? Status() : cut.Visit(name, visit);
+  return cut.size() == 0 ? Status() : visit(name, cut.size(), *cut.ReadFrom(0));
+}
+
+void NewerArchives::AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const {
+  for (auto next = tombstones_.lower_bound(file); next != tombstones_.end(); ++next) {
+    deleted->Add(next->second);
+  }
+}
+
+std::optional<tsm::FileName> NewerArchives::FindMissing() const {
+  for (const auto& [file, deleted] : tombstones_) {
+    if (!Has(file)) return file;
+  }
+  return std::nullopt;
+}
+
+void NewerArchives::Add(std::set<tsm::FileName> files,
+                        std::map<tsm::FileName, tsm::Tombstones> tombstones) {
+  files_.merge(files);
+  tombstones_.merge(tombstones);
+  for (const auto& [file, deleted] : tombstones) tombstones_[file].Add(deleted);
 }
 
 Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
-                      const ShardFileOptions& options, const FileVisitor& visit) {
+                      const ShardFileOptions& options, const FileVisitor& visit,
+                      NewerArchives* newer) {
   tsm::TarReader reader(tar);
   tsm::FileName last;
-  bool has_tombstone = false;  // For the file `last`, which must come next.
-  Result<tsm::Tombstones> tombstones;
+  std::set<tsm::FileName> files;
+  std::map<tsm::FileName, tsm::Tombstones> tombstones;  // Without `newer`, only the unused ones.
   while (true) {
     const Result<std::optional<tsm::TarEntry>> next = reader.Next();
     if (!next) return tl::unexpected(next.error());
@@ -161,23 +115,38 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
     if (!found->has_value()) continue;
     const tsm::FileName name = found->value_or(tsm::FileName());
     const tsm::FileName file{name.generation, name.sequence, false};
-    if (has_tombstone ? name != last : file <= last) {
-      return Fail(ErrorCode::kCorrupt, "its files are out of order, or one is missing");
+    const bool follows_tombstone = !name.is_tombstone && file == last && tombstones.contains(file);
+    if (follows_tombstone ? files.contains(file) : file <= last) {
+      return Fail(ErrorCode::kCorrupt, "its files are out of order");
     }
+    if (newer == nullptr && !follows_tombstone && !tombstones.empty()) break;
     last = file;
-    has_tombstone = name.is_tombstone;
-    if (has_tombstone) {
-      tombstones = reader.ReadAll(tsm::kTombstoneBytesMax).and_then([](const std::string& bytes) {
+    if (name.is_tombstone) {
+      auto read = reader.ReadAll(tsm::kTombstoneBytesMax).and_then([](const std::string& bytes) {
         return tsm::Tombstones::Parse(bytes);
       });
-      if (!tombstones) return Annotate(tombstones.error(), tsm::FormatFileName(name));
+      if (!read) return Annotate(read.error(), tsm::FormatFileName(name));
+      tombstones[file] = std::move(*read);
       continue;
     }
-    Status cleaned = CleanFile(file, entry->size, reader, *tombstones, options, visit);
+    files.insert(file);
+    if (newer != nullptr && newer->Has(file)) continue;
+    tsm::Tombstones deleted = follows_tombstone ? tombstones[file] : tsm::Tombstones();
+    if (newer != nullptr) {
+      newer->AddDeletes(file, &deleted);
+    } else {
+      tombstones.clear();
+    }
+    Status cleaned = CleanFile(file, entry->size, reader, deleted, options, visit);
     if (!cleaned) return cleaned;
-    tombstones = tsm::Tombstones();
   }
-  if (has_tombstone) return Fail(ErrorCode::kCorrupt, "it has a tombstone without its TSM file");
+  if (newer != nullptr) {
+    newer->Add(std::move(files), std::move(tombstones));
+  } else if (!tombstones.empty()) {
+    return Fail(ErrorCode::kCorrupt,
+                "it has a tombstone without its TSM file; if it was made with -since, restore it "
+                "together with the earlier backups, with -unite");
+  }
   return {};
 }
 

@@ -10,12 +10,14 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "backup/held_file.h"
 #include "base/error.h"
-#include "base/os/file_system.h"
 #include "base/strong_id.h"
 #include "tsm/file_reader.h"
 #include "tsm/stream.h"
@@ -23,19 +25,6 @@
 #include "tsm/tombstones.h"
 
 namespace almanac::backup {
-
-struct ShardFileOptions {
-  FileSystem& files;
-  /// Needs room for a shard's largest file (2 GB), and twice that if the file has deletes.
-  std::string scratch_directory;
-  tsm::CheckDepth depth = tsm::CheckDepth::kChecksums;
-  tsm::TimeRange keep = {};
-  /// Larger files go to `scratch_directory`.
-  std::uint64_t memory_bytes_max = 8 << 20;
-};
-
-/// The file loses its name at once, so that it disappears however the process ends.
-[[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Receives a file of `size` bytes, to be read from `content` during the call.
 using FileVisitor =
@@ -51,10 +40,34 @@ using FileVisitor =
                                const tsm::Tombstones& deleted, const ShardFileOptions& options,
                                const FileVisitor& visit);
 
+/// What the newer archives of a shard mean for its older ones. An archive made with `-since` has
+/// only the files that changed, and can have a tombstone without its TSM file.
+class NewerArchives {
+ public:
+  /// A newer archive has a file of that name, which replaces this one.
+  [[nodiscard]] bool Has(const tsm::FileName& file) const { return files_.contains(file); }
+  /// Adds to `*deleted` what they delete from `file`. The tombstone of a greater name counts too,
+  /// because that file may be a compaction of this one, and no later write has a lesser name.
+  void AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const;
+  /// The first file that has a tombstone and is in none of the archives.
+  [[nodiscard]] std::optional<tsm::FileName> FindMissing() const;
+
+  /// Takes in an archive that has been read.
+  void Add(std::set<tsm::FileName> files, std::map<tsm::FileName, tsm::Tombstones> tombstones);
+
+ private:
+  std::set<tsm::FileName> files_;
+  std::map<tsm::FileName, tsm::Tombstones> tombstones_;  ///< By the name of the TSM file.
+};
+
 /// Reads `tar` up to its end mark, and visits each TSM file that has values left, in rising order
-/// of names. Other kinds of file are skipped. kCorrupt for damage, for a path outside `shard_path`
-/// and for a tombstone that does not precede its file. An error of `visit` is returned unchanged.
+/// of names. Other kinds of file are skipped. kCorrupt for damage, and for a path outside
+/// `shard_path`. An error of `visit` is returned unchanged.
+///
+/// With `newer`, it reads `tar` as the next older archive, and adds it to them. Without, a
+/// tombstone that lacks its file is kCorrupt.
 [[nodiscard]] Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
-                                    const ShardFileOptions& options, const FileVisitor& visit);
+                                    const ShardFileOptions& options, const FileVisitor& visit,
+                                    NewerArchives* newer = nullptr);
 
 }  // namespace almanac::backup

@@ -13,10 +13,12 @@
 namespace almanac::backup {
 namespace {
 
-/// A compaction or the network can cut a stream. Damage stays, and the client has already retried
-/// a flush.
+/// A compaction or the network can cut a stream. Damage and deletion stay, and the client has
+/// already retried a flush.
 int AttemptsFor(const Error& error) {
-  return error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kPrecondition ? 1 : 3;
+  const bool is_final = error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kNotFound ||
+                        error.code == ErrorCode::kPrecondition;
+  return is_final ? 1 : 3;
 }
 
 /// The owners with a copy. Of equal copies, that of the least loaded node is last. Otherwise the

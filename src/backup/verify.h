@@ -26,7 +26,7 @@ struct VerifiedBackup {
 
 /// Checks checksums, and decodes every block. An archive that several backups share is read once.
 /// `check_meta` receives the bytes and the path of each `.meta` file. Fails only if the check
-/// cannot be made, as without a manifest or without room for temporary files.
+/// cannot be made, as without a manifest of a known format or without room for temporary files.
 [[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyDirectory(
     const std::string& directory, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta);

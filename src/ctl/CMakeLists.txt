@@ -10,12 +10,12 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
-          restore/review.cc
+          restore/omission_text.cc restore/review.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
           jobs/shard_change.cc output/live_line.cc progress_report.cc status/command.cc status/screen.cc
-          backup/comparison.cc backup/options.cc backup/report.cc backup/run.cc
+          backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test

@@ -120,6 +120,8 @@ struct CommandFlags {
   std::string new_duration;
   std::string abort_id;
   bool list = false;
+  bool unite = false;
+  bool grants = false;
   std::string output = "text";
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);

@@ -12,6 +12,7 @@
 #include "model/backup_extras.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
+#include "wire/portable_backup.h"
 #include "wire/protobuf/backward_writer.h"
 #include "wire/protobuf/field_reader.h"
 
@@ -68,16 +69,29 @@ std::string FindDuplicateInBackup(const model::PublicState& state) {
   return duplicate;
 }
 
+struct UnwrappedBackup {
+  std::string_view metadata;
+  bool has_unread_parts = false;
+};
+
 /// The metadata inside a portable `.meta` file; any other bytes unchanged. Field 1 is a number in
 /// the metadata itself, and bytes in the portable file.
-std::string_view WithoutPortableWrapper(std::string_view bytes) {
+UnwrappedBackup WithoutPortableWrapper(std::string_view bytes) {
   FieldReader reader(bytes);
-  Field data;
-  Field max_node_id;
-  const bool is_portable = reader.Next(&data) && data.number == 1 &&
-                           data.type == WireType::kBytes && reader.Next(&max_node_id) &&
-                           max_node_id.number == 2 && reader.rest().empty();
-  return is_portable ? data.bytes : bytes;
+  UnwrappedBackup found;
+  int metadata_fields = 0;
+  bool has_max_node_id = false;
+  for (Field field; reader.Next(&field);) {
+    if (field.number == 1 && field.type != WireType::kBytes) return {bytes};
+    if (field.number == 1) {
+      found.metadata = field.bytes;
+      ++metadata_fields;
+    }
+    has_max_node_id = has_max_node_id || field.number == 2;
+    found.has_unread_parts = found.has_unread_parts || field.number > 2;
+  }
+  const bool is_portable = metadata_fields == 1 && has_max_node_id && reader.error().empty();
+  return is_portable ? found : UnwrappedBackup{bytes};
 }
 
 }  // namespace
@@ -168,7 +182,25 @@ Status CheckFitsLog(const Backup& backup, const std::string& origin) {
 }
 
 Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
-  bytes = WithoutPortableWrapper(bytes);
+  Result<PortableBackup> backup = DecodePortableBackup(bytes, origin);
+  if (!backup) return tl::unexpected(backup.error());
+  if (!backup->has_unread_parts) return Backup(std::move(*backup));
+  return Fail(ErrorCode::kInvalid,
+              origin +
+                  " has parts that Almanac cannot read, as the nodes, users and roles in a backup "
+                  "of InfluxDB Enterprise; restore its databases with influxd-ctl restore "
+                  "<directory>");
+}
+
+Result<PortableBackup> DecodePortableBackup(std::string_view bytes, const std::string& origin) {
+  constexpr std::string_view kLegacyMagic("\0\0\0\0\x59\x59\x01\x01", 8);
+  if (bytes.starts_with(kLegacyMagic)) {
+    return Fail(ErrorCode::kInvalid, origin +
+                                         " is a backup in InfluxDB's legacy format; make one with "
+                                         "influxd backup -portable");
+  }
+  const UnwrappedBackup unwrapped = WithoutPortableWrapper(bytes);
+  bytes = unwrapped.metadata;
   auto state = DecodeData(bytes);
   if (!state) {
     return Fail(ErrorCode::kInvalid, origin + " does not contain cluster metadata, or is " +
@@ -179,7 +211,8 @@ Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
   }
   // The format has no length and no end mark, but the meta nodes come last and are never loaded.
   // Only a standalone InfluxDB has none, and it has never assigned a node id.
-  if (state->meta_nodes->nodes.empty() && state->max_node_id != NodeId()) {
+  if (state->meta_nodes->nodes.empty() && state->max_node_id != NodeId() &&
+      !unwrapped.has_unread_parts) {
     return Fail(ErrorCode::kInvalid, origin +
                                          " is truncated: it ends before the list of meta nodes; "
                                          "copy it again, or use another backup");
@@ -197,7 +230,7 @@ Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
   }
   auto extras = DecodeBackupExtras(bytes);
   if (!extras) return Annotate(extras.error(), origin);
-  Backup backup{std::move(*state), std::move(*extras)};
+  PortableBackup backup{{std::move(*state), std::move(*extras)}, unwrapped.has_unread_parts};
   if (const Status fits = RehearseBackup(backup, origin); !fits)
     return tl::unexpected(fits.error());
   return backup;

@@ -77,24 +77,25 @@ class ShardLoad {
       if (const Status loaded = Load(shard); !loaded) Stop(loaded.error());
       lock.lock();
       ++progress_.shards;
-      progress_.bytes += shard.archive->tar_bytes;
+      progress_.bytes += TarBytesOf(*shard.archives);
     }
     --working_;
     changed_.NotifyAll();
   }
 
   Status Load(ShardToLoad& shard) {
-    auto prepared = PreparedShard::Read(directory_, *shard.archive, options_, stop_.get_token());
-    if (!prepared) return tl::unexpected(prepared.error());
-    shard.is_empty = prepared->empty();
+    PreparedShard prepared(options_);
+    if (Status read = prepared.Read(directory_, *shard.archives, stop_.get_token()); !read)
+      return read;
+    shard.is_empty = prepared.empty();
     if (shard.is_empty) return {};
     for (std::vector<std::string> waiting = shard.owners; !waiting.empty();) {
       const Result<std::string> node = Claim(waiting);
       if (!node) return tl::unexpected(node.error());
-      const Status loaded = LoadCopy(*node, shard.path, *prepared);
+      const Status loaded = LoadCopy(*node, shard.path, prepared);
       if (!loaded) {
-        return Fail(ErrorCode::kUnavailable, "could not load " + shard.archive->file_name + " on " +
-                                                 *node + ": " + loaded.error().message);
+        return Fail(ErrorCode::kUnavailable, "could not load " + shard.archives->front().file_name +
+                                                 " on " + *node + ": " + loaded.error().message);
       }
       const std::lock_guard lock(mutex_);
       is_busy_[*node] = false;

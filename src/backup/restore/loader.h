@@ -21,10 +21,10 @@
 namespace almanac::backup {
 
 struct ShardToLoad {
-  const ArchiveEntry* archive = nullptr;
+  const ShardArchives* archives = nullptr;
   datanode::ShardPath path;
   std::vector<std::string> owners;  ///< TCP addresses of the nodes that need a copy.
-  bool is_empty = false;            ///< Set by LoadShards(): the archive has no points.
+  bool is_empty = false;            ///< Set by LoadShards(): the archives have no points.
 };
 
 struct LoadProgress {

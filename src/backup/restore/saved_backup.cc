@@ -9,32 +9,23 @@
 
 #include "backup/archive.h"
 #include "backup/directory.h"
-#include "backup/sha256.h"
 #include "base/text/quantities.h"
 
 namespace almanac::backup {
 namespace {
 
-/// The directory within an archive, for each shard of the metadata.
-std::map<ShardId, std::string> SavedShardPaths(const model::PublicState& state) {
-  std::map<ShardId, std::string> paths;
-  state.databases.ForEach([&](const model::Database& database) {
-    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
-        for (const model::Shard& shard : group->shards) {
-          paths[shard.id] = ShardPath(database.name, policy.name, shard.id);
-        }
-      });
-    });
-  });
-  return paths;
+bool IsArchiveOfListedShard(const std::map<ShardId, SavedShard>& shards,
+                            const ArchiveEntry& entry) {
+  const auto found = shards.find(entry.shard);
+  return found != shards.end() && found->second.database->name == entry.database &&
+         found->second.policy->name == entry.policy;
 }
 
-bool IsArchiveOfListedShard(const std::map<ShardId, std::string>& paths,
-                            const ArchiveEntry& entry) {
-  const auto found = paths.find(entry.shard);
-  return found != paths.end() &&
-         found->second == ShardPath(entry.database, entry.policy, entry.shard);
+Result<wire::PortableBackup> ReadSavedMetadata(FileSystem& files, const std::string& directory,
+                                               const MetaEntry& meta) {
+  return ReadMetaFile(files, directory, meta).and_then([&](const std::string& bytes) {
+    return wire::DecodePortableBackup(bytes, JoinPath(directory, meta.file_name));
+  });
 }
 
 /// InfluxDB's manifest has no checksum, but the files of one run share the start of their names.
@@ -44,7 +35,8 @@ void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Ma
   const std::string prefix = meta.substr(0, meta.rfind('.')) + ".s";
   std::set<std::string> unlisted;
   for (const DirectoryEntry& entry : entries) {
-    if (entry.name.starts_with(prefix) && entry.name.ends_with(".tar.gz")) {
+    if (entry.name.starts_with(prefix) && entry.name.ends_with(".tar.gz") &&
+        entry.name.find_first_not_of("0123456789", prefix.size()) + 7 == entry.name.size()) {
       unlisted.insert(entry.name);
     }
   }
@@ -56,27 +48,96 @@ void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Ma
       "; an unlisted archive is not restored, so check whether the manifest was edited");
 }
 
-Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices,
-                          const std::map<ShardId, std::string>& paths, SavedBackup* saved) {
+/// The shards and databases of which one run of InfluxDB's backup has archives.
+struct RunCoverage {
+  explicit RunCoverage(const Manifest& manifest) : name(manifest.name) {
+    for (const ArchiveEntry& entry : manifest.files) {
+      shards.insert(entry.shard);
+      databases.insert(entry.database);
+    }
+  }
+  std::string name;
+  std::set<ShardId> shards;
+  std::set<std::string> databases;
+  std::set<ShardId> skipped;  ///< Of these databases, and in an earlier run.
+};
+
+void WarnOfSkippedShards(const std::vector<RunCoverage>& runs, SavedBackup* saved) {
+  for (const RunCoverage& run : runs) {
+    if (run.skipped.empty()) continue;
+    saved->warnings.push_back(run.name + " has no archive of " +
+                              NameShardIds({run.skipped.begin(), run.skipped.end()}) +
+                              ", so points written shortly before it may be missing");
+  }
+}
+
+Status CheckSameServer(FileSystem& files, const Manifest& earlier, const SavedBackup& saved) {
+  const Result<wire::PortableBackup> metadata =
+      ReadSavedMetadata(files, saved.directory, earlier.meta);
+  if (!metadata) return tl::unexpected(metadata.error());
+  if (metadata->state.cluster_id == saved.metadata.state.cluster_id) return {};
+  return Fail(ErrorCode::kPrecondition,
+              JoinPath(saved.directory, earlier.name) + " and " + saved.manifest.name +
+                  " are backups of different servers; keep each server's in its own directory");
+}
+
+Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices, Repetition repetition,
+                          const std::map<ShardId, SavedShard>& shards, SavedBackup* saved) {
   const auto entries = files.List(ThroughLink(files, choices.directory));
   if (!entries) return tl::unexpected(entries.error());
   WarnOfUnlistedArchives(*entries, saved->manifest, saved);
+  const bool unites = repetition == Repetition::kUnited;
+  std::vector<RunCoverage> later;
+  if (unites) later.emplace_back(saved->manifest);
   bool has_repeated_shard = false;
   for (const std::string& name : choices.manifests | std::views::reverse | std::views::drop(1)) {
     const auto earlier = ReadManifest(files, choices.directory, name);
     if (!earlier) return tl::unexpected(earlier.error());
     if (earlier->is_almanacs()) continue;
+    if (unites && !earlier->files.empty()) {
+      if (Status same = CheckSameServer(files, *earlier, *saved); !same) return same;
+    }
     WarnOfUnlistedArchives(*entries, *earlier, saved);
     for (const ArchiveEntry& entry : earlier->files) {
-      if (!IsArchiveOfListedShard(paths, entry)) continue;
-      has_repeated_shard |= !saved->archives.try_emplace(entry.shard, entry).second;
+      if (!IsArchiveOfListedShard(shards, entry)) continue;
+      ShardArchives& archives = saved->archives[entry.shard];
+      has_repeated_shard = has_repeated_shard || !archives.empty();
+      if (unites || archives.empty()) archives.push_back(entry);
+      for (RunCoverage& run : later) {
+        if (run.databases.contains(entry.database) && !run.shards.contains(entry.shard) &&
+            shards.at(entry.shard).group->is_live()) {
+          run.skipped.insert(entry.shard);
+        }
+      }
     }
+    if (unites) later.emplace_back(*earlier);
   }
-  if (has_repeated_shard) {
+  WarnOfSkippedShards(later, saved);
+  if (has_repeated_shard && !unites) {
     saved->warnings.emplace_back(
         "several backups hold the same shard, and only its newest archive is restored; if that was "
-        "made with -since, -start or -end, it lacks points");
+        "made with -since, -start or -end, it lacks points: add -unite");
   }
+  return {};
+}
+
+/// Adds the archives of the manifest itself.
+Status AddListedArchives(const std::map<ShardId, SavedShard>& shards, SavedBackup* saved) {
+  std::vector<ShardId> too_new;
+  for (const ArchiveEntry& entry : saved->manifest.files) {
+    if (IsArchiveOfListedShard(shards, entry)) {
+      saved->archives[entry.shard] = {entry};
+    } else if (entry.shard > saved->metadata.state.max_shard_id) {
+      too_new.push_back(entry.shard);
+    } else {
+      return Fail(ErrorCode::kCorrupt, JoinPath(saved->directory, saved->manifest.name) +
+                                           " lists " + entry.file_name + " as a shard that " +
+                                           saved->manifest.meta.file_name + " does not have");
+    }
+  }
+  if (too_new.empty()) return {};
+  saved->warnings.push_back("the restore leaves out " + NameShardIds(too_new) +
+                            ", created after the backup's metadata was saved");
   return {};
 }
 
@@ -93,72 +154,55 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
   auto names = ListManifests(files, choices.directory);
   if (!names) return tl::unexpected(names.error());
   // A manifest that is not named by its time, such as a copy, must not pass for the newest.
-  std::ranges::stable_partition(*names, [](const std::string& name) {
-    constexpr std::size_t kDateDigits = 8;
-    return name.find_first_not_of("0123456789") != kDateDigits || name[kDateDigits] != 'T';
-  });
-  if (!chosen.empty()) {
-    const auto found = std::ranges::find(*names, chosen);
-    if (found == names->end()) return Fail(ErrorCode::kNotFound, path + " does not exist");
+  std::ranges::stable_partition(*names, [](const std::string& name) { return !TimeOfName(name); });
+  if (const auto found = std::ranges::find(*names, chosen); found != names->end()) {
     names->erase(found + 1, names->end());
+  } else if (!chosen.empty()) {
+    const Result<FileStatus> status = files.Stat(path);
+    if (status && status->kind == FileKind::kNone) {
+      return Fail(ErrorCode::kNotFound, path + " does not exist");
+    }
+    // It is a second name, and takes the place of the first.
+    const Result<Manifest> manifest = ReadManifest(files, choices.directory, chosen);
+    if (!manifest) return tl::unexpected(manifest.error());
+    const std::optional<WallTime> time = TimeOfName(manifest->meta.file_name);
+    std::erase_if(*names, [&](const std::string& name) { return TimeOfName(name) >= time; });
+    names->push_back(chosen);
   }
-  if (names->empty()) {
-    return Fail(ErrorCode::kNotFound, path + " has no .manifest file, so it is not a backup of " +
-                                          "points in the portable format");
-  }
+  if (names->empty()) return tl::unexpected(ExplainMissingManifests(files, path));
   choices.manifests = std::move(*names);
   return choices;
 }
 
-Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices) {
+Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
+                                    Repetition repetition) {
   const std::string& directory = choices.directory;
   auto manifest = ReadManifest(files, directory, choices.manifests.back());
   if (!manifest) return tl::unexpected(manifest.error());
-  const auto bytes = ReadMetaFile(files, directory, manifest->meta);
-  if (!bytes) return tl::unexpected(bytes.error());
-  auto metadata = wire::DecodeBackup(*bytes, JoinPath(directory, manifest->meta.file_name));
+  if (manifest->is_almanacs() && repetition == Repetition::kUnited) {
+    return Fail(ErrorCode::kPrecondition, "-unite is only for backups of InfluxDB, and " +
+                                              JoinPath(directory, manifest->name) +
+                                              " is Almanac's, which is whole by itself");
+  }
+  auto metadata = ReadSavedMetadata(files, directory, manifest->meta);
   if (!metadata) return tl::unexpected(metadata.error());
   SavedBackup saved{directory, std::move(*manifest), std::move(*metadata), {}, {}};
-  const std::map<ShardId, std::string> paths = SavedShardPaths(saved.metadata.state);
-  for (const ArchiveEntry& entry : saved.manifest.files) {
-    if (IsArchiveOfListedShard(paths, entry)) {
-      saved.archives.emplace(entry.shard, entry);
-    } else if (entry.shard > saved.metadata.state.max_shard_id) {
-      saved.warnings.push_back(entry.file_name + " is not restored, because its shard was " +
-                               "created after the metadata was saved");
-    } else {
-      return Fail(ErrorCode::kCorrupt, JoinPath(directory, saved.manifest.name) + " lists " +
-                                           entry.file_name + " as a shard that " +
-                                           saved.manifest.meta.file_name + " does not have");
-    }
+  const std::map<ShardId, SavedShard> shards = SavedShardsOf(saved.metadata.state);
+  Status added = AddListedArchives(shards, &saved);
+  if (added && !saved.manifest.is_almanacs()) {
+    added = AddEarlierArchives(files, choices, repetition, shards, &saved);
   }
-  if (!saved.manifest.is_almanacs()) {
-    const Status added = AddEarlierArchives(files, choices, paths, &saved);
-    if (!added) return tl::unexpected(added.error());
-  }
+  if (!added) return tl::unexpected(added.error());
   return saved;
 }
 
-Status CheckSavedArchive(const std::string& directory, const ArchiveEntry& entry,
-                         ShardFileOptions options) {
-  if (entry.sha256.empty()) {
-    options.depth = tsm::CheckDepth::kValues;
-    return ReadArchive(directory, entry, options, [](auto&&...) { return Status(); });
+Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
+                          ShardFileOptions options) {
+  if (archives.size() == 1 && !archives.front().sha256.empty()) {
+    return CheckArchiveChecksum(options.files, directory, archives.front());
   }
-  const std::string path = JoinPath(directory, entry.file_name);
-  const auto file = options.files.Open(path, OpenMode::kRead);
-  if (!file) return tl::unexpected(file.error());
-  const auto size = (*file)->Size();
-  if (!size) return tl::unexpected(size.error());
-  Sha256 hash;
-  tsm::FileSource source(**file);
-  const Status read = tsm::Copy(source, *size, [&](std::string_view bytes) {
-    hash.Add(bytes);
-    return Status();
-  });
-  if (!read) return Annotate(read.error(), path);
-  if (hash.Finish() == entry.sha256) return {};
-  return Fail(ErrorCode::kCorrupt, path + " is damaged: its SHA-256 is not that of the manifest");
+  options.depth = tsm::CheckDepth::kValues;
+  return ReadArchives(directory, archives, options, [](auto&&...) { return Status(); });
 }
 
 }  // namespace almanac::backup

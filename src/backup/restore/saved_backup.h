@@ -6,22 +6,23 @@
 // Layer: backup. Every error names its file.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "backup/manifest.h"
 #include "backup/shard_files.h"
-#include "wire/backup_codec.h"
+#include "wire/portable_backup.h"
 
 namespace almanac::backup {
 
 struct SavedBackup {
   std::string directory;
   Manifest manifest;
-  wire::Backup metadata;
+  wire::PortableBackup metadata;
   /// By the shard's id in the backup. Only shards that the metadata lists.
-  std::map<ShardId, ArchiveEntry> archives;
+  std::map<ShardId, ShardArchives> archives;
   std::vector<std::string> warnings;
 };
 
@@ -33,12 +34,17 @@ struct BackupChoices {
 };
 [[nodiscard]] Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path);
 
-/// Reads the last of `choices`. A manifest of InfluxDB lists only the shards of one run, so earlier
-/// ones supply the other shards, as in `influxd restore`.
-[[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices);
+/// Which of a shard's archives count, if several backups of InfluxDB have one.
+enum class Repetition : std::uint8_t { kNewest, kUnited };
 
-/// Checks the archive's SHA-256, or every block if it has none.
-[[nodiscard]] Status CheckSavedArchive(const std::string& directory, const ArchiveEntry& entry,
-                                       ShardFileOptions options);
+/// Reads the last of `choices`. A manifest of InfluxDB lists only the shards of one run, so earlier
+/// ones supply the other shards, as in `influxd restore`. kUnited is refused for Almanac's backups,
+/// and for backups of several servers.
+[[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
+                                                  Repetition repetition);
+
+/// Checks the archives' SHA-256, or every block if they have none.
+[[nodiscard]] Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
+                                        ShardFileOptions options);
 
 }  // namespace almanac::backup

@@ -136,6 +136,7 @@ Result<RestoreSelection> SelectForRestore(const wire::Backup& backup,
   backup.state.databases.ForEach([&](const model::Database& each) { selector.AddDatabase(each); });
   if (options.database.empty()) selector.AddUsers(backup);
   RestoreSelection selection = selector.Take();
+  selection.options = options;
   if (!selection.databases.empty() || !selection.finish.users.empty()) return selection;
   std::string wanted = "database";
   if (!options.database.empty()) wanted += " \"" + options.database + "\"";

@@ -42,6 +42,7 @@ struct BackupCoverage {
 };
 
 struct RestoreSelection {
+  RestoreOptions options;
   std::vector<model::RestoredDatabase> databases;
   /// The users and roles; none unless every database is selected.
   model::FinishRestore finish;

@@ -64,7 +64,7 @@ TEST(RestoreSelection, WarnsAboutWhatANewNameOrDurationLoses) {
   EXPECT_TRUE(selection.databases[0].queries.empty());
   EXPECT_TRUE(selection.finish.users.empty());
   EXPECT_THAT(selection.warnings,
-              ::testing::ElementsAre(testing::HasSubstr("1 expired shard group of db.rp"),
+              ::testing::ElementsAre(::testing::HasSubstr("1 expired shard group of db.rp"),
                                      ::testing::HasSubstr("continuous queries of db")));
 }
 

@@ -5,15 +5,13 @@
 #include <algorithm>
 #include <array>
 
-#include "base/os/thread.h"
+#include "backup/plan.h"
+#include "datanode/fan_out.h"
 #include "tsm/tar.h"
 
 namespace almanac::backup {
 namespace {
 
-constexpr unsigned kTargetListingThreads = 16;
-/// The empty write that creates a shard leaves a few bytes of log. Every TSM file is larger.
-constexpr std::uint64_t kEmptyLogBytesMax = 31;
 /// Reopening rebuilds the shard's index.
 constexpr std::chrono::minutes kReopenPatience{10};
 
@@ -28,14 +26,9 @@ const datanode::HeldShard* TargetNode::Find(ShardId shard) const {
 TargetNodes ListTargetNodes(const datanode::Client& client, const std::vector<model::Node>& asked) {
   TargetNodes nodes;
   for (const model::Node& node : asked) nodes[node.id].address = node.tcp_address;
-  WorkerPool pool("list", kTargetListingThreads, nodes.size() + 1);
-  for (auto& entry : nodes) {
-    const auto list = [&client, &node = entry.second] {
-      node.shards = client.ListShards(node.address, datanode::kSilenceMax);
-    };
-    if (!pool.Submit(list)) list();
-  }
-  pool.Stop();
+  datanode::CallInParallel(asked.size(), datanode::kCallsAtOnce, [&](std::size_t i) {
+    nodes.at(asked[i].id).shards = client.ListShards(asked[i].tcp_address, datanode::kSilenceMax);
+  });
   return nodes;
 }
 
@@ -71,7 +64,7 @@ bool ReopenIfLoaded(const datanode::Client& client, const TargetNode& node, Shar
                     std::uint64_t tsm_bytes) {
   const datanode::HeldShard* held = node.Find(shard);
   if (held == nullptr || tsm_bytes == 0 || held->size_bytes < tsm_bytes ||
-      held->size_bytes - tsm_bytes > kEmptyLogBytesMax) {
+      held->size_bytes - tsm_bytes > kEmptyCopyBytesMax) {
     return false;
   }
   std::string request = "\x03\x07";  // The snapshotter's upload, here of an empty tar.

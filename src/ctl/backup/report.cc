@@ -15,7 +15,7 @@
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
 #include "ctl/output/table.h"
-#include "wire/backup_codec.h"
+#include "wire/portable_backup.h"
 
 namespace almanac::ctl {
 namespace {
@@ -90,6 +90,14 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       invocation.out() << "Doubt about shard " << shard << ": " << PrintableText(reason) << "\n";
     }
   }
+  std::string deleted;
+  for (const ShardId id : summary.deleted) {
+    deleted += (deleted.empty() ? "" : ",") + std::to_string(id.value());
+  }
+  if (!deleted.empty()) {
+    invocation.out() << "Left out " << backup::NameShardIds(summary.deleted)
+                     << ", deleted during the backup\n";
+  }
   const std::uint64_t bytes = summary.bytes + metadata.bytes.size();
   invocation.out() << "Copied " << summary.copied << " of " << FormatCount(summary.shards, "shard")
                    << " for " << manifest.name << "\nBacked up to " << options.directory << " in "
@@ -103,6 +111,7 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Number("shards", summary.shards)
       .Number("copied", summary.copied)
       .Raw("doubts", "[" + doubts + "]")
+      .Raw("deleted", "[" + deleted + "]")
       .Texts("unseen-queues", manifest.unseen_queues);
   invocation.SetAnswer(answer.ToString());
   return answer;
@@ -133,15 +142,16 @@ CommandResult VerifyAndReport(Invocation& invocation, const std::string& directo
   // The backup's own directory may be read-only.
   std::string scratch = environment.Variable("TMPDIR").value_or("");
   if (scratch.empty()) scratch = "/var/tmp";
-  const auto backups = backup::VerifyDirectory(
-      directory, {*environment.files, scratch},
-      [](std::string_view bytes, const std::string& path) {
-        const Result<wire::Backup> decoded = wire::DecodeBackup(bytes, path);
-        // The metadata of an empty cluster is whole, although it cannot be
-        // restored.
-        if (decoded || decoded.error().code == ErrorCode::kPrecondition) return Status();
-        return Status(tl::unexpected(decoded.error()));
-      });
+  const auto backups =
+      backup::VerifyDirectory(directory, {*environment.files, scratch},
+                              [](std::string_view bytes, const std::string& path) {
+                                const auto decoded = wire::DecodePortableBackup(bytes, path);
+                                // The metadata of an empty cluster is whole, although it cannot be
+                                // restored.
+                                if (decoded || decoded.error().code == ErrorCode::kPrecondition)
+                                  return Status();
+                                return Status(tl::unexpected(decoded.error()));
+                              });
   if (!backups) return OperationError(backups.error().message);
   std::string list;
   std::vector<std::string> first_faults;

@@ -7,15 +7,19 @@
 #include "ctl/backup/run.h"
 
 #include <algorithm>
+#include <functional>
+#include <set>
 #include <utility>
 
 #include "backup/nodes.h"
+#include "backup/settlement.h"
+#include "backup/survey.h"
 #include "backup/transfers.h"
 #include "base/go/go_duration.h"
-#include "base/os/waiting.h"
 #include "base/text/quantities.h"
 #include "credentials/saved_credential.h"
 #include "ctl/backup/comparison.h"
+#include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "wire/backup_codec.h"
@@ -23,8 +27,18 @@
 namespace almanac::ctl {
 namespace {
 
-/// File times lag the clock by a kernel tick. After this pause, a new file is later than any stamp.
-constexpr std::chrono::milliseconds kFileTimeLag{20};
+constexpr std::string_view kHowToResume =
+    "earlier backups are intact; fix the cause, and repeat the command to resume";
+
+std::string PortableMetaOf(const CurrentMetadata& metadata) {
+  return wire::EncodePortableMeta(metadata.bytes, metadata.state.max_node_id);
+}
+
+std::set<ShardId> IdsOf(const std::vector<backup::ShardWork>& shards) {
+  std::set<ShardId> ids;
+  for (const backup::ShardWork& shard : shards) ids.insert(shard.path.id);
+  return ids;
+}
 
 tl::unexpected<CommandError> BackupError(const Error& error, std::string next = "") {
   return tl::unexpected(CommandError{false, error.message, std::move(next)});
@@ -49,11 +63,11 @@ class PointBackup {
       : invocation_(invocation),
         flags_(flags),
         options_(options),
-        state_(metadata.state),
         clock_(invocation.environment().clock),
         dialer_(clock_, DataStreamOptions(invocation, flags)),
-        nodes_(datanode::Client(clock_, dialer_, stop_.get_token()), state_.data_nodes->nodes),
-        shards_(backup::SelectShards(state_, options.selection)) {}
+        nodes_(datanode::Client(clock_, dialer_, stop_.get_token()),
+               metadata.state.data_nodes->nodes),
+        shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
   /// Later calls take precedence.
   void Offer(const std::map<ShardId, backup::ArchiveEntry>& archives, bool may_reuse) {
@@ -76,46 +90,25 @@ class PointBackup {
     summary.shards = shards_.size();
     for (backup::ShardWork& shard : shards_) {
       static_cast<void>(backup::Assess(listings, &shard));
-      if (shard.need != backup::Need::kCopy && shard.need != backup::Need::kRecheck) continue;
+      const bool is_empty = shard.need == backup::Need::kRecheck && !shard.archive;
+      if (shard.need == backup::Need::kNothing || is_empty) continue;
       ++summary.copied;
       summary.bytes += backup::LargestCopyBytes(shard);
     }
     return summary;
   }
 
-  tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository) {
+  tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository,
+                                                CurrentMetadata* saved) {
     BackupSummary summary;
     if (CommandResult ready = AwaitHandoff(&summary.manifest).and_then([&] { return Survey(); });
         !ready) {
       return tl::unexpected(ready.error());
     }
-    ProbeAndRecheck();
-    std::vector<backup::ShardWork*> changed;
-    std::vector<backup::ShardWork*> replicated;
-    for (backup::ShardWork& shard : shards_) {
-      if (shard.need != backup::Need::kCopy) continue;
-      changed.push_back(&shard);
-      if (shard.copies.size() > 1) replicated.push_back(&shard);
-    }
-    if (!replicated.empty()) {
-      invocation_.out() << "Comparing the replicas of " << FormatCount(replicated.size(), "shard")
-                        << "..." << std::endl;
-      CompareCopies(invocation_, replicated, options_.patience);
-    }
-    const Environment& environment = invocation_.environment();
-    ProgressReport progress(invocation_, {.uses_stderr = true});
-    backup::Transfers transfers({nodes_,
-                                 repository,
-                                 {*environment.files, options_.directory,
-                                  tsm::CheckDepth::kChecksums, options_.selection.times},
-                                 stop_,
-                                 options_.bytes_per_second,
-                                 std::bind_front(ReportSavedShard, std::ref(invocation_)),
-                                 std::bind_front(ReportTransfers, std::ref(progress))});
-    const std::string next =
-        "earlier backups are intact; fix the cause, and repeat the command to resume";
-    if (Status copied = transfers.Run(changed); !copied) return BackupError(copied.error(), next);
-    if (CommandResult same = CheckOwners(); !same) return tl::unexpected(same.error());
+    const Result<std::uint64_t> bytes = CopyChanged(repository);
+    if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
+    const auto deleted = Settle(repository, saved);
+    if (!deleted) return tl::unexpected(deleted.error());
     for (backup::ShardWork& shard : shards_) {
       if (shard.has_conflicts) {
         shard.doubts.emplace_back("its replicas have different values for the same points");
@@ -125,10 +118,11 @@ class PointBackup {
       if (shard.was_copied) ++summary.copied;
     }
     if (Status done = repository.Commit(&summary.manifest); !done) {
-      return BackupError(done.error(), next);
+      return BackupError(done.error(), std::string(kHowToResume));
     }
     summary.shards = shards_.size();
-    summary.bytes = transfers.bytes_read();
+    summary.bytes = *bytes;
+    summary.deleted = *deleted;
     return summary;
   }
 
@@ -153,44 +147,31 @@ class PointBackup {
     client_options.tls = stream.tls;
     const auto client = http::Client::Create(clock_, client_options);
     if (!client) return BackupError(client.error());
-    std::set<ShardId> ids;
-    for (const backup::ShardWork& shard : shards_) ids.insert(shard.path.id);
-    queues_ = nodes_.AwaitQueues({clock_, **client, access}, ids, options_.patience, [this] {
-      invocation_.out() << "Waiting up to " << FormatGoDuration(options_.patience)
-                        << " for hinted handoff..." << std::endl;
-    });
+    bool is_first_wait = true;
+    const auto on_wait = [&](std::set<ShardId>* ids) {
+      if (std::exchange(is_first_wait, false)) {
+        invocation_.out() << "Waiting up to " << FormatGoDuration(options_.patience)
+                          << " for hinted handoff..." << std::endl;
+      } else if (const auto now = ReadCurrentMetadata(invocation_); now && now->is_confirmed) {
+        const std::set<ShardId> live = IdsOf(backup::SelectShards(now->state, options_.selection));
+        std::erase_if(*ids, [&live](ShardId id) { return !live.contains(id); });
+      }
+    };
+    queues_ =
+        nodes_.AwaitQueues({clock_, **client, access}, IdsOf(shards_), options_.patience, on_wait);
     for (const auto& [address, reason] : queues_.unseen) manifest->unseen_queues.push_back(address);
     return {};
   }
 
-  /// Lists the nodes. A flush changes a copy's listing, so changed copies are flushed first: the
-  /// next backup then finds the stamps that this one records.
   CommandResult Survey() {
     backup::Listings listings = nodes_.List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return any;
-    backup::Lanes lanes;
-    for (backup::ShardWork& shard : shards_) {
-      static_cast<void>(backup::Assess(listings, &shard));
-      if (shard.need != backup::Need::kCopy) continue;
-      for (const auto& copy : shard.copies) {
-        lanes[copy.first].emplace_back([this, node = copy.first, id = shard.path.id] {
-          // The transfer proves its own flush, and reports a failure.
-          static_cast<void>(nodes_.Call(node, [&](const std::string& address) {
-            return datanode::StreamsShard(nodes_.client(), address, id).map([](bool) {});
-          }));
-        });
-      }
-    }
-    backup::RunLanes(lanes);
-    if (!lanes.empty()) listings = nodes_.List();
-    SleepFor(clock_, kFileTimeLag);
-    WarnOfSilentNodes(listings);
+    WarnOfSilentNodes(backup::Survey(nodes_, std::move(listings), shards_));
     for (const auto& [address, reason] : queues_.unseen) {
       invocation_.Warn("the backup may lack writes that are queued on data node " + address + ": " +
                        reason);
     }
     for (backup::ShardWork& shard : shards_) {
-      shard.doubts = backup::Assess(listings, &shard);
       const auto queued = queues_.doubts.find(shard.path.id);
       if (queued == queues_.doubts.end()) continue;
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
@@ -198,73 +179,55 @@ class PointBackup {
     return {};
   }
 
-  void ProbeAndRecheck() {
-    backup::Lanes lanes;
+  /// Returns the bytes that it read.
+  Result<std::uint64_t> CopyChanged(backup::Repository& repository) {
+    std::vector<backup::ShardWork*> changed;
+    std::vector<backup::ShardWork*> replicated;
     for (backup::ShardWork& shard : shards_) {
-      if (shard.need == backup::Need::kProbe) {
-        lanes[shard.owners.front()].emplace_back([this, work = &shard] { Probe(*work); });
-      } else if (shard.need == backup::Need::kRecheck) {
-        lanes[shard.copies.begin()->first].emplace_back([this, work = &shard] { Recheck(*work); });
-      }
+      if (shard.need != backup::Need::kCopy) continue;
+      changed.push_back(&shard);
+      if (shard.copies.size() > 1) replicated.push_back(&shard);
     }
-    backup::RunLanes(lanes);
+    if (!replicated.empty()) {
+      invocation_.out() << "Comparing the replicas of " << FormatCount(replicated.size(), "shard")
+                        << "..." << std::endl;
+      CompareCopies(invocation_, replicated, options_.patience);
+    }
+    ProgressReport progress(invocation_, {.uses_stderr = true});
+    backup::Transfers transfers({nodes_,
+                                 repository,
+                                 {*invocation_.environment().files, options_.directory,
+                                  tsm::CheckDepth::kChecksums, options_.selection.times},
+                                 stop_,
+                                 options_.bytes_per_second,
+                                 std::bind_front(ReportSavedShard, std::ref(invocation_)),
+                                 std::bind_front(ReportTransfers, std::ref(progress))});
+    return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
   }
 
-  /// An empty write succeeds for a shard that was never written, and fails for one that cannot
-  /// open.
-  void Probe(backup::ShardWork& shard) {
-    for (const NodeId owner : shard.owners) {
-      const Status created = nodes_.Call(owner, [&](const std::string& address) {
-        return nodes_.client().CreateShard(address, shard.path);
-      });
-      if (created) continue;
-      shard.doubts.push_back("its owner " + nodes_.AddressOf(owner) +
-                             " cannot open it: " + created.error().message);
-    }
-  }
-
-  /// The archive is current if no copy has a file that is newer than its stamp.
-  void Recheck(backup::ShardWork& shard) {
-    shard.need = backup::Need::kCopy;
-    if (!shard.archive) return;
-    for (const auto& [node, stamp] : shard.copies) {
-      const backup::CopyStamp before = shard.archive->copies.at(node);
-      bool is_same = before == stamp;
-      if (is_same) continue;
-      static_cast<void>(nodes_.Call(node, [&](const std::string& address) -> Status {
-        const auto stream = datanode::ShardStream::Open(nodes_.client(), address, shard.path,
-                                                        {.since = before.modified.unix_nanos});
-        if (!stream) return tl::unexpected(stream.error());
-        return (*stream)->Next().map([&](const std::optional<datanode::ShardFile>& file) {
-          is_same = !file && !(*stream)->has_lone_tombstone();
-        });
-      }));
-      if (!is_same) return;
-    }
-    for (const auto& [node, stamp] : shard.copies) shard.archive->copies[node] = stamp;
-    shard.need = backup::Need::kNothing;
-  }
-
-  /// A move may have taken points to a node that this run did not read.
-  CommandResult CheckOwners() {
-    const auto current = ReadCurrentMetadata(invocation_);
-    if (!current) return tl::unexpected(current.error());
-    std::map<ShardId, std::vector<NodeId>> owners;
-    for (backup::ShardWork& shard : backup::SelectShards(current->state, options_.selection)) {
-      owners[shard.path.id] = std::move(shard.owners);
-    }
-    for (backup::ShardWork& shard : shards_) {
-      const auto now = owners.find(shard.path.id);
-      if (now == owners.end() || now->second == shard.owners) continue;
-      shard.doubts.emplace_back("its owners changed during the backup");
-    }
-    return {};
+  /// With the metadata of the start, a restore would create a dropped database without its points.
+  tl::expected<std::vector<ShardId>, CommandError> Settle(backup::Repository& repository,
+                                                          CurrentMetadata* saved) {
+    tl::expected<CurrentMetadata, CommandError> current;
+    const auto read = [&]() -> Result<model::PublicState> {
+      current = FetchForPoints(invocation_, options_.selection);
+      if (!current) return Fail(ErrorCode::kUnavailable, current.error().message);
+      return current->state;
+    };
+    auto deleted = backup::Settle({nodes_, options_.selection, read,
+                                   std::min<Duration>(options_.patience, backup::kDropPatience)},
+                                  shards_);
+    if (!deleted) return tl::unexpected(current.error());
+    if (deleted->empty()) return *deleted;
+    *saved = std::move(*current);
+    const Status replaced = repository.ReplaceMeta(PortableMetaOf(*saved), saved->bytes.size());
+    if (!replaced) return BackupError(replaced.error(), std::string(kHowToResume));
+    return *deleted;
   }
 
   Invocation& invocation_;
   const CommandFlags& flags_;
   const BackupOptions& options_;
-  const model::PublicState& state_;
   const Clock& clock_;
   std::stop_source stop_;
   datanode::TcpDialer dialer_;
@@ -278,19 +241,18 @@ class PointBackup {
 tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
                                                        const CommandFlags& flags,
                                                        const BackupOptions& options,
-                                                       const CurrentMetadata& metadata,
+                                                       CurrentMetadata* metadata,
                                                        backup::Repository& repository) {
   const Status begun =
-      repository.Begin(metadata.state.cluster_id, options.selection,
-                       wire::EncodePortableMeta(metadata.bytes, metadata.state.max_node_id),
-                       metadata.bytes.size(), invocation.environment().clock.WallNow());
+      repository.Begin(metadata->state.cluster_id, options.selection, PortableMetaOf(*metadata),
+                       metadata->bytes.size(), invocation.environment().clock.WallNow());
   if (!begun) return BackupError(begun.error());
-  invocation.out() << "Backing up meta data... Done. " << metadata.bytes.size()
+  invocation.out() << "Backing up meta data... Done. " << metadata->bytes.size()
                    << " bytes transferred" << std::endl;
-  PointBackup run(invocation, flags, options, metadata);
+  PointBackup run(invocation, flags, options, *metadata);
   run.Offer(repository.previous(), /*may_reuse=*/!options.is_full);
   run.Offer(repository.resumed(), /*may_reuse=*/true);
-  return run.Run(repository);
+  return run.Run(repository, metadata);
 }
 
 tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,

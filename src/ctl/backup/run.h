@@ -4,10 +4,11 @@
 // A backup of points: waits for handoff, flushes, compares replicas, copies what changed, commits.
 //
 // Layer: ctl. The backup holds every point that was acknowledged before `metadata` was read, or
-// names the shard among its doubts.
+// names the shard among its doubts. It leaves out the shards that are deleted before it ends.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "backup/repository.h"
 #include "ctl/backup/options.h"
@@ -20,11 +21,13 @@ struct BackupSummary {
   std::uint64_t shards = 0;
   std::uint64_t copied = 0;  ///< Shards that were, or would be, transferred.
   std::uint64_t bytes = 0;
+  std::vector<ShardId> deleted;  ///< During the run. The other numbers leave them out.
 };
 
+/// If shards are deleted meanwhile, it saves the metadata of its end, and puts that in `*metadata`.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> BackUpPoints(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
-    const CurrentMetadata& metadata, backup::Repository& repository);
+    CurrentMetadata* metadata, backup::Repository& repository);
 
 /// From the nodes' listings alone, so a shard that was only restarted counts as changed.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(

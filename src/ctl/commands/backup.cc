@@ -5,46 +5,19 @@
 #include <ostream>
 
 #include "backup/directory.h"
-#include "backup/plan.h"
 #include "backup/repository.h"
 #include "base/check.h"
 #include "base/go/go_duration.h"
+#include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/run.h"
 #include "ctl/commands.h"
 #include "ctl/current_metadata.h"
-#include "wire/backup_codec.h"
 
 namespace almanac::ctl {
 namespace {
-
-/// An error if password hashes are missing.
-tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
-  auto current = ReadCurrentMetadata(invocation);
-  const std::string as_cluster = "a backup needs the cluster token: " +
-                                 invocation.RunHereAs(kByClusterToken, invocation.command_line());
-  if (!current) {
-    if (current.error().status == 401 || current.error().status == 403) {
-      current.error().next = as_cluster;
-    }
-    return current;
-  }
-  if (const auto user = wire::FindUserWithoutHash(current->state)) {
-    return tl::unexpected(
-        CommandError{false, current->server + " sent no password hash for user \"" + *user + "\"",
-                     as_cluster + "; if you used it, set this user's password again"});
-  }
-  const auto extras = ReadBackupExtras(invocation, *current);
-  if (!extras) return tl::unexpected(extras.error());
-  // In front, because a truncated file is recognized by its missing end.
-  current->bytes.insert(0, *extras);
-  if (!current->is_confirmed) {
-    invocation.Warn(current->server + " knows no leader, so its metadata may be out of date");
-  }
-  return current;
-}
 
 CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory) {
   const Environment& environment = invocation.environment();
@@ -54,8 +27,8 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
   if (!fetched) return tl::unexpected(fetched.error());
   const std::string bytes = std::to_string(fetched->bytes.size());
   invocation.out() << "Backing up meta data... Done. " << bytes << " bytes transferred\n";
-  const Status made = files.MakeDirectory(directory);
-  if (!made && made.error().code != ErrorCode::kExists) return OperationError(made.error().message);
+  const Status made = backup::MakeDirectories(files, directory);
+  if (!made) return OperationError(made.error().message);
   const auto stamp = backup::FreeStamp(files, directory, environment.clock.WallNow());
   if (!stamp) return OperationError(stamp.error().message);
   const std::string name = *stamp + ".meta";
@@ -73,27 +46,11 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
   return {};
 }
 
-/// Outdated metadata could lack a shard, and the backup would not know.
-tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
-                                                           const BackupOptions& options) {
-  auto metadata = FetchMetadata(invocation);
-  if (!metadata) return metadata;
-  if (!metadata->is_confirmed) {
-    return OperationError(
-        "a backup of points needs current metadata; retry when there is a leader");
-  }
-  if (const Status known = backup::CheckSelection(metadata->state, options.selection); !known) {
-    return tl::unexpected(
-        CommandError{false, known.error().message, "see " + invocation.RunHere("show-shards")});
-  }
-  return metadata;
-}
-
 CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
                          const BackupOptions& options) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
-  const auto metadata = FetchForPoints(invocation, options);
+  auto metadata = FetchForPoints(invocation, options.selection);
   if (!metadata) return tl::unexpected(metadata.error());
   if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
     return fits;
@@ -103,7 +60,7 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
   }
   const auto repository = backup::Repository::Lock(*environment.files, options.directory);
   if (!repository) return OperationError(repository.error().message);
-  const auto summary = BackUpPoints(invocation, flags, options, *metadata, **repository);
+  const auto summary = BackUpPoints(invocation, flags, options, &*metadata, **repository);
   if (!summary) return tl::unexpected(summary.error());
   JsonObject answer =
       ReportBackup(invocation, options, *metadata, *summary, environment.clock.Now() - began);

@@ -20,7 +20,8 @@ namespace {
 constexpr std::uint64_t kRestoredReplicasMax = 1000;
 
 bool SelectsForRestore(const CommandFlags& flags) {
-  return !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
+  return flags.unite || flags.grants ||
+         !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
            flags.new_replicas + flags.new_duration)
               .empty();
 }
@@ -105,7 +106,8 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   const auto choices = backup::FindBackups(files, path);
   if (!choices) return OperationError(choices.error().message);
   if (flags.list) return ListSavedBackups(invocation, *choices);
-  const auto saved = backup::ReadSavedBackup(files, *choices);
+  const auto saved = backup::ReadSavedBackup(
+      files, *choices, flags.unite ? backup::Repetition::kUnited : backup::Repetition::kNewest);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
   const backup::Selection& limit = saved->manifest.selection;
   backup::BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
@@ -135,6 +137,10 @@ Command RestoreCommand() {
             &CommandFlags::new_replicas},
            {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
             &CommandFlags::new_duration},
+           {"grants", "", "also give existing users and roles their rights on the databases",
+            &CommandFlags::grants},
+           {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
+            &CommandFlags::unite},
            {"list", "", "list the backups in the directory", &CommandFlags::list},
            {"abort", "id", "abandon an interrupted restore; takes no directory",
             &CommandFlags::abort_id},

@@ -14,6 +14,7 @@
 #include "ctl/current_metadata.h"
 #include "ctl/output/table.h"
 #include "ctl/progress_report.h"
+#include "ctl/restore/omission_text.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
 #include "model/restores.h"
@@ -102,7 +103,9 @@ class PointsRestoreRun {
     if (CommandResult begun = Begin(); !begun) return begun;
     if (CommandResult loaded = Load(); !loaded) return Interrupted(loaded.error());
     if (CommandResult finished = Finish(); !finished) return finished;
+    CommandResult granted = Grant();
     AwaitDataNodes();
+    if (!granted) return granted;
     Report();
     return {};
   }
@@ -127,17 +130,23 @@ class PointsRestoreRun {
     }
     target_.state = std::move(live->state);
     review_ = ReviewRestore(saved_, selection_, target_);
+    if (flags.grants) grants_ = std::exchange(review_.omissions.grants, {});
+    for (const backup::SavedGrant& grant : grants_) {
+      review_.would.push_back("grant " + SavedGrantText(grant));
+    }
+    left_out_ = OmissionTexts(invocation_, review_.omissions);
+    for (const std::string& text : left_out_) review_.would.push_back("leave out " + text);
     return {};
   }
 
   CommandResult CheckArchives() {
     ProgressReport report(invocation_, {});
     backup::LoadProgress progress;
-    for (const backup::ArchiveEntry* entry : review_.archives) {
+    for (const backup::ShardArchives* archives : review_.archives) {
       report.Show(ProgressOfLoad("Checked", progress, review_.archives.size()));
-      const Status checked = backup::CheckSavedArchive(saved_.directory, *entry, options_);
+      const Status checked = backup::CheckSavedArchives(saved_.directory, *archives, options_);
       if (!checked) return NothingRestored({false, checked.error().message, ""});
-      progress = {progress.shards + 1, progress.bytes + entry->tar_bytes};
+      progress = {progress.shards + 1, progress.bytes + backup::TarBytesOf(*archives)};
     }
     return {};
   }
@@ -214,13 +223,16 @@ class PointsRestoreRun {
     if (!all) return tl::unexpected(all.error());
     if (all->empty()) return {};
     ListAgain();  // Until the hold was taken, another process could change the copies.
-    backup::CreateUpcomingShards(client_, target_.state, target_.nodes);
+    // The metadata of the review may list databases that have been dropped since.
+    const auto live = meta_.ReadMetadata();
+    if (!live) return tl::unexpected(live.error());
+    backup::CreateUpcomingShards(client_, *live, target_.nodes);
     std::vector<backup::ShardToLoad> pending;
     for (backup::ShardToLoad shard : *all) {
       if (CommandResult held = meta_.Renew(); !held) return held;
       kept_copies_ += std::erase_if(shard.owners, [&](const std::string& owner) {
         return backup::ReopenIfLoaded(client_, NodeAt(owner), shard.path.id,
-                                      shard.archive->tsm_bytes);
+                                      shard.archives->front().tsm_bytes);
       });
       if (!shard.owners.empty()) pending.push_back(std::move(shard));
     }
@@ -236,7 +248,7 @@ class PointsRestoreRun {
       if (pending.empty()) return {};
     }
     return OperationError(pending.front().owners.front() + " does not list its copy of " +
-                          pending.front().archive->file_name + "; check that node's log");
+                          pending.front().archives->front().file_name + "; check that node's log");
   }
 
   CommandResult Upload(std::vector<backup::ShardToLoad>& shards) {
@@ -310,6 +322,23 @@ class PointsRestoreRun {
             model::ShardIndex::Build(databases).Find(databases, reserved_shard_));
   }
 
+  /// The restore cannot be repeated now, so an error lists the commands that remain.
+  CommandResult Grant() {
+    CommandError error{.message = "", .next = "", .names_node = true};
+    for (const backup::SavedGrant& grant : grants_) {
+      // After a failure that is not this grant's own, the others would only wait and fail too.
+      if (error.message.empty() || error.status / 100 == 4) {
+        const CommandResult granted = meta_.Grant(grant);
+        if (granted) continue;
+        error.status = granted.error().status;
+        error.message = "the databases were restored, but the grant of " + SavedGrantText(grant) +
+                        " failed: " + granted.error().message;
+      }
+      error.next += (error.next.empty() ? "run: " : "; ") + GrantCommand(invocation_, grant);
+    }
+    return error.message.empty() ? CommandResult() : tl::unexpected(std::move(error));
+  }
+
   void AwaitDataNodes() {
     if (selection_.databases.empty()) return;
     const Deadline deadline = clock_.Now() + kRestoreBarrierPatience;
@@ -329,17 +358,25 @@ class PointsRestoreRun {
     std::vector<std::string> names;
     names.reserve(selection_.databases.size());
     for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
-    invocation_.Report("Restored " + FormatCount(names.size(), "database") + " with " +
-                           FormatCount(review_.archives.size(), "shard") + " (" +
-                           FormatBytes(review_.bytes) + ") from " + saved_.manifest.name,
-                       JsonObject()
-                           .Text("backup", saved_.manifest.name)
-                           .Texts("databases", names)
-                           .Number("shards", review_.archives.size())
-                           .Number("bytes", review_.bytes)
-                           .Number("kept_copies", kept_copies_)
-                           .Texts("kept_users", review_.kept_users)
-                           .Texts("kept_roles", review_.kept_roles));
+    const std::vector<ShardId>& lacking = review_.omissions.shards;
+    std::string ids;
+    for (const ShardId id : lacking) ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
+    invocation_.Report(
+        "Restored " + FormatCount(names.size(), "database") + " with " +
+            FormatCount(review_.archives.size(), "shard") + " (" + FormatBytes(review_.bytes) +
+            ") from " + saved_.manifest.name +
+            (lacking.empty() ? "" : ", which has no archive of " + backup::NameShardIds(lacking)),
+        JsonObject()
+            .Text("backup", saved_.manifest.name)
+            .Texts("databases", names)
+            .Number("shards", review_.archives.size())
+            .Number("bytes", review_.bytes)
+            .Number("kept_copies", kept_copies_)
+            .Texts("kept_users", review_.kept_users)
+            .Texts("kept_roles", review_.kept_roles)
+            .Number("grants", grants_.size())
+            .Raw("shards_without_archive", "[" + ids + "]")
+            .Texts("left_out", left_out_));
   }
 
   using ExtraCommands = std::vector<model::Command>;
@@ -353,6 +390,8 @@ class PointsRestoreRun {
   RestoreClient meta_;
   RestoreTarget target_;
   RestoreReview review_;
+  std::vector<backup::SavedGrant> grants_;  ///< With -grants.
+  std::vector<std::string> left_out_;
   std::vector<model::Node> owners_;
   ShardId reserved_shard_;  ///< Any one of them.
   std::size_t kept_copies_ = 0;

@@ -166,6 +166,24 @@ CommandResult RestoreClient::Take(std::uint64_t id) {
   return {};
 }
 
+CommandResult RestoreClient::Grant(const backup::SavedGrant& grant) {
+  boost::json::object request{{"action", "add-permissions"}};
+  boost::json::object& subject = request[grant.kind].emplace_object();
+  subject["name"] = grant.name;
+  boost::json::array& list =
+      subject["permissions"].emplace_object()[grant.database].emplace_array();
+  for (const std::string_view name : model::PermissionNames(grant.bits)) {
+    list.emplace_back(std::string(name));
+  }
+  Question question;
+  question.method = "POST";
+  question.path = "/" + grant.kind;
+  question.body = boost::json::serialize(request);
+  const Answer answer = Ask(std::move(question));
+  if (!answer) return Refused(answer.error());
+  return {};
+}
+
 CommandResult RestoreClient::Renew() {
   const Instant now = invocation_.environment().clock.Now();
   if (now < held_until_ - kRestoreHold + kRestoreRenewalInterval) return {};

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/restore/omissions.h"
 #include "ctl/commands.h"
 #include "model/cluster.h"
 #include "model/commands.h"
@@ -45,6 +46,8 @@ class RestoreClient {
   /// Both take the hold, and wait for that of a killed process to expire.
   [[nodiscard]] CommandResult Begin(model::BeginRestore command);
   [[nodiscard]] CommandResult Take(std::uint64_t id);
+
+  [[nodiscard]] CommandResult Grant(const backup::SavedGrant& grant);
 
   // The rest needs the hold.
 

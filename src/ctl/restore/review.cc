@@ -26,10 +26,11 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
     model::ForEachRestoredShard(one, [&](auto&, auto&, const model::RestoredShard& shard) {
       const auto found = saved.archives.find(shard.source);
       if (found == saved.archives.end()) return;
-      const backup::ArchiveEntry& entry = found->second;
-      review.archives.push_back(&entry);
-      review.bytes += entry.tar_bytes;
-      source.Add(entry.file_name).Add(entry.sha256).Add(entry.tar_bytes);
+      review.archives.push_back(&found->second);
+      review.bytes += backup::TarBytesOf(found->second);
+      for (const backup::ArchiveEntry& entry : found->second) {
+        source.Add(entry.file_name).Add(entry.sha256).Add(entry.tar_bytes);
+      }
     });
     review.would.push_back("create database " + database.name + " with " +
                            FormatCount(review.archives.size() - shards_before, "shard") + " (" +
@@ -145,6 +146,7 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
   ReviewArchives(saved, selection, review);
   ReviewDoubts(saved, review);
   ReviewUsers(selection.finish, target, review);
+  review.omissions = backup::FindOmissions(saved, selection, target.state, target.roles);
   ReviewNames(selection, target, review);
   ReviewNodes(selection, target, review);
   return review;

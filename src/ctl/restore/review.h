@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/restore/omissions.h"
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
 #include "backup/restore/target_nodes.h"
@@ -26,11 +27,12 @@ struct RestoreTarget {
 
 struct RestoreReview {
   std::string source;  ///< Equal for a repetition of the same restore.
-  std::vector<const backup::ArchiveEntry*> archives;
+  std::vector<const backup::ShardArchives*> archives;
   std::uint64_t bytes = 0;  ///< Of the archives' tars.
   std::vector<std::string> would;
   std::vector<std::string> kept_users;
   std::vector<std::string> kept_roles;
+  backup::Omissions omissions;
   std::vector<std::string> warnings;
   std::vector<CommandError> against;
 };

@@ -1,0 +1,59 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Bytes that are needed again: in memory while they are few, and otherwise in a temporary file.
+//
+// Layer: backup.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "base/os/file_system.h"
+#include "tsm/file_reader.h"
+#include "tsm/stream.h"
+
+namespace almanac::backup {
+
+struct ShardFileOptions {
+  FileSystem& files;
+  /// Needs room for a shard's largest file (2 GB), and twice that if the file has deletes.
+  std::string scratch_directory;
+  tsm::CheckDepth depth = tsm::CheckDepth::kChecksums;
+  tsm::TimeRange keep = {};
+  /// Larger files go to `scratch_directory`.
+  std::uint64_t memory_bytes_max = 8 << 20;
+};
+
+/// The file loses its name at once, so that it disappears however the process ends.
+[[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
+
+/// Thread-compatible.
+class HeldFile {
+ public:
+  /// `options` outlive it.
+  explicit HeldFile(const ShardFileOptions& options) : options_(options) {}
+
+  /// Optional. `size` is what is expected; a rewritten file can turn out larger.
+  [[nodiscard]] Status Begin(std::uint64_t size);
+  [[nodiscard]] Status Append(std::string_view bytes);
+  [[nodiscard]] tsm::Sink sink();
+
+  [[nodiscard]] Result<tsm::FileReader> OpenAsTsm() const;
+  [[nodiscard]] std::unique_ptr<tsm::Source> ReadFrom(std::uint64_t offset) const;
+  [[nodiscard]] bool is_on_disk() const { return disk_ != nullptr; }
+  [[nodiscard]] std::uint64_t size() const { return size_; }
+
+ private:
+  [[nodiscard]] Status MoveToDisk();
+
+  const ShardFileOptions& options_;
+  std::uint64_t size_ = 0;
+  std::string memory_;
+  std::unique_ptr<File> disk_;
+};
+
+}  // namespace almanac::backup

@@ -1,0 +1,140 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/settlement.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/os/waiting.h"
+
+namespace almanac::backup {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstDropPause{100};
+/// For a DROP that had deleted the files just before a copy was created, and so left no other sign.
+constexpr std::chrono::seconds kDropCommitLag{1};
+
+class Settlement {
+ public:
+  Settlement(const SettlementEnvironment& environment, std::vector<ShardWork>& shards)
+      : env_(environment), clock_(env_.nodes.client().clock()), shards_(shards) {}
+
+  Result<std::vector<ShardId>> Run() {
+    const bool is_plain = std::ranges::all_of(shards_, [](const ShardWork& shard) {
+      return shard.doubts.empty() && shard.unlisted.empty();
+    });
+    Status status = is_plain ? Refresh() : AwaitDrops();
+    if (status && CreateUnlistedCopies()) {
+      SleepFor(clock_, kDropCommitLag);
+      status = AwaitDrops();
+      if (status) RemoveCreatedCopiesOfDeleted();
+    }
+    if (!status) return tl::unexpected(status.error());
+    // A move may have taken points to a node that this run did not read.
+    for (ShardWork& shard : shards_) {
+      if (!moved_.contains(shard.path.id)) continue;
+      shard.doubts.emplace_back("its owners changed during the backup");
+    }
+    return std::vector(deleted_.begin(), deleted_.end());
+  }
+
+ private:
+  Status Refresh() {
+    const Result<model::PublicState> state = env_.read_metadata();
+    if (!state) return tl::unexpected(state.error());
+    std::map<ShardId, std::vector<NodeId>> owners;
+    for (ShardWork& shard : SelectShards(*state, env_.selection)) {
+      owners[shard.path.id] = std::move(shard.owners);
+    }
+    std::erase_if(shards_, [&](const ShardWork& shard) {
+      const auto now = owners.find(shard.path.id);
+      if (now == owners.end()) {
+        deleted_.insert(shard.path.id);
+      } else if (now->second != shard.owners) {
+        moved_.insert(shard.path.id);
+      }
+      return now == owners.end();
+    });
+    return {};
+  }
+
+  /// Lists the nodes, and reads the metadata until it explains each missing copy.
+  Status AwaitDrops() {
+    listings_ = env_.nodes.List();
+    const Deadline deadline = clock_.Now() + env_.patience;
+    for (Duration pause = kFirstDropPause;; pause *= 2) {
+      if (Status read = Refresh(); !read) return read;
+      std::set<ShardId> unexplained;
+      for (const ShardWork& shard : shards_) {
+        const ShardId id = shard.path.id;
+        if (moved_.contains(id) || lost_.contains(id) || !LacksCopy(listings_, shard)) continue;
+        unexplained.insert(id);
+      }
+      if (unexplained.empty() || clock_.Now() >= deadline) {
+        lost_.merge(unexplained);
+        return {};
+      }
+      SleepFor(clock_, std::min<Duration>(pause, deadline - clock_.Now()));
+    }
+  }
+
+  /// No other request tells a shard that was never written from one that failed to open. Returns
+  /// whether there were any.
+  bool CreateUnlistedCopies() {
+    Lanes lanes;
+    for (ShardWork& shard : shards_) {
+      const ShardId id = shard.path.id;
+      std::vector<NodeId> owners = std::exchange(shard.unlisted, {});
+      std::erase_if(owners, [&](NodeId node) { return listings_.at(node).copies.contains(id); });
+      if (owners.empty() || moved_.contains(id)) continue;
+      created_[id] = owners;
+      lanes[owners.front()].emplace_back([this, owners, work = &shard] { Create(owners, *work); });
+    }
+    RunLanes(lanes);
+    return !lanes.empty();
+  }
+
+  void Create(const std::vector<NodeId>& owners, ShardWork& shard) {
+    for (const NodeId owner : owners) {
+      const Status created = env_.nodes.Call(owner, [&](const std::string& address) {
+        return env_.nodes.client().CreateShard(address, shard.path);
+      });
+      if (created) continue;
+      shard.doubts.push_back("its owner " + env_.nodes.AddressOf(owner) +
+                             " cannot open it: " + created.error().message);
+    }
+  }
+
+  /// A copy that this misses is reported as a stray.
+  void RemoveCreatedCopiesOfDeleted() {
+    for (const auto& [id, owners] : created_) {
+      if (!deleted_.contains(id)) continue;
+      for (const NodeId owner : owners) {
+        const Listing& listing = listings_.at(owner);
+        const auto copy = listing.copies.find(id);
+        if (copy == listing.copies.end() || copy->second.bytes > kEmptyCopyBytesMax) continue;
+        static_cast<void>(env_.nodes.client().EnsureRemoved(listing.address, id));
+      }
+    }
+  }
+
+  const SettlementEnvironment& env_;
+  const Clock& clock_;
+  std::vector<ShardWork>& shards_;
+  Listings listings_;
+  std::set<ShardId> deleted_;
+  std::set<ShardId> moved_;
+  std::set<ShardId> lost_;  ///< A copy is missing, and the wait for a deletion is over.
+  std::map<ShardId, std::vector<NodeId>> created_;
+};
+
+}  // namespace
+
+Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
+                                    std::vector<ShardWork>& shards) {
+  return Settlement(environment, shards).Run();
+}
+
+}  // namespace almanac::backup

@@ -1,0 +1,20 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds out which shards a backup has to copy.
+//
+// Layer: backup. Blocking.
+#pragma once
+
+#include <vector>
+
+#include "backup/nodes.h"
+#include "backup/plan.h"
+
+namespace almanac::backup {
+
+/// Gives each shard its copies, its first doubts, and kCopy or kNothing as its need. `listings` are
+/// current. Returns the listings on which the result rests.
+[[nodiscard]] Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards);
+
+}  // namespace almanac::backup

@@ -1,0 +1,41 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/omission_text.h"
+
+#include "base/text/shell_word.h"
+
+namespace almanac::ctl {
+
+std::string SavedGrantText(const backup::SavedGrant& grant) {
+  return model::ScopeText(grant.bits, grant.database) + " to " + grant.kind + " " + grant.name;
+}
+
+std::string GrantCommand(const Invocation& invocation, const backup::SavedGrant& grant) {
+  std::string command = grant.kind + " grant " + ShellWord(grant.name);
+  for (const std::string_view name : model::PermissionNames(grant.bits)) {
+    command += " " + std::string(name);
+  }
+  return invocation.RunHere(command + " -database " + ShellWord(grant.database));
+}
+
+std::vector<std::string> OmissionTexts(const Invocation& invocation,
+                                       const backup::Omissions& omissions) {
+  std::vector<std::string> texts;
+  if (!omissions.shards.empty()) {
+    texts.push_back(backup::NameShardIds(omissions.shards) +
+                    " of the backup, without an archive: never written, or not saved");
+  }
+  texts.insert(texts.end(), omissions.others.begin(), omissions.others.end());
+  for (const backup::SavedGrant& grant : omissions.grants) {
+    texts.push_back("the grant of " + SavedGrantText(grant) +
+                    ", which needs -grants, or afterwards: " + GrantCommand(invocation, grant));
+  }
+  for (const auto& [user, role] : omissions.memberships) {
+    texts.push_back(
+        "the existing user " + user + " as a member of role " + role + "; to add it afterwards: " +
+        invocation.RunHere("role add-users " + ShellWord(role) + " " + ShellWord(user)));
+  }
+  return texts;
+}
+
+}  // namespace almanac::ctl
