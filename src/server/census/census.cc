@@ -247,15 +247,13 @@ void Census::ClassifyShards(CensusReport* draft) {
   const Instant began = env_.clock.Now();
   for (DataNodeReport& node : next.nodes) {
     if (!node.listing) continue;
-    node.unowned =
-        FindUnownedCopies(*next.cluster, node.node.id, *node.listing, env_.clock.WallNow());
+    node.unowned = FindUnownedCopies(*next.cluster, node.node.id, *node.listing);
     for (UnownedCopy& copy : node.unowned) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
   }
-  next.shards = HasSameInputs(*last, next)
-                    ? last->shards
-                    : std::make_shared<const ShardTally>(TallyShards(next, env_.clock.WallNow()));
+  next.shards = HasSameInputs(*last, next) ? last->shards
+                                           : std::make_shared<const ShardTally>(TallyShards(next));
   tally_took_ = env_.clock.Now() - began;
   const std::vector<Announcement> announced = env_.announcements.All();
   for (DataNodeReport& node : next.nodes) {

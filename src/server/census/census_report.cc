@@ -7,9 +7,11 @@
 #include <iterator>
 #include <utility>
 
+#include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "model/lookups.h"
 #include "model/observations.h"
+#include "server/census/lost_shards.h"
 
 namespace almanac::server {
 namespace {
@@ -113,9 +115,10 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
     const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
     const Digest version =
         DigestBuilder().Add(held.size_bytes).Add(held.last_modified).Add(held.error).Finish();
-    copies.push_back({shard, held.size_bytes, !held.error.empty(),
-                      before == nullptr ? now : before->seen_since, version.value,
-                      held.state != "cold"});
+    copies.push_back(
+        {shard, held.size_bytes, !held.error.empty(), before == nullptr ? now : before->seen_since,
+         version.value, held.state != "cold",
+         ParseGoTime(held.last_modified).value_or(std::nullopt).value_or(WallTime()).unix_nanos});
     bytes += held.size_bytes;
     const model::ShardView known = model::FindShard(*cluster, shard);
     if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;
@@ -139,6 +142,12 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
 const ListedCopy* ShardListing::Find(ShardId shard) const {
   const auto found = std::ranges::lower_bound(copies, shard, {}, &ListedCopy::shard);
   return found != copies.end() && found->shard == shard ? &*found : nullptr;
+}
+
+bool ShardListing::LacksWritten(NodeId node, ShardId shard) const {
+  if (Find(shard) != nullptr || !cluster || !HasHadPoints(*cluster, shard)) return false;
+  const model::ShardView then = model::FindShard(*cluster, shard);
+  return then && then.owners->Contains(node);
 }
 
 std::string_view DataNodeReport::state_name() const {
@@ -182,6 +191,12 @@ std::set<std::pair<ShardId, NodeId>> CensusReport::QueuedCopies() const {
   return queued;
 }
 
+WallTime CensusReport::TimeOn(NodeId node, WallTime now) const {
+  const DataNodeReport* found = Find(node);
+  if (found == nullptr || !found->activity) return now;
+  return {ClampedSum(now.unix_nanos, found->activity->clock_offset.value_or(Duration()).count())};
+}
+
 std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) const {
   const DataNodeReport* holder = Find(node);
   if (holder == nullptr || !holder->listing) return std::nullopt;
@@ -215,8 +230,12 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
       list = &out.down;
     } else if (node->listing) {
       const ListedCopy* copy = node->listing->Find(shard.id);
-      if (copy != nullptr ? copy->has_error
-                          : std::ranges::binary_search(node->listing->lost, shard.id)) {
+      const auto is_lost = [&] {
+        if (cluster && IsGivenUp(*cluster, shard.id)) return false;
+        return std::ranges::binary_search(node->listing->lost, shard.id) ||
+               (!written_by && node->listing->LacksWritten(owner.node_id, shard.id));
+      };
+      if (copy != nullptr ? copy->has_error : is_lost()) {
         list = &out.missing;
       } else if (copy == nullptr && written_by) {
         const bool is_absent = ProvesAbsence(*node->listing, owner.node_id, shard.id, *written_by);
@@ -238,31 +257,29 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
   return out;
 }
 
-bool IsKept(const model::Database& database, const model::RetentionPolicy& policy,
-            const model::ShardGroup& group, WallTime now) {
-  if (!group.is_live() || database.name == kMonitorDatabaseName) return false;
-  return policy.duration == 0 || ClampedSum(group.end_time, policy.duration) >= now.unix_nanos;
+bool IsKept(const model::Database& database, const model::ShardGroup& group) {
+  return group.is_live() && database.name != kMonitorDatabaseName;
 }
 
-void ForEachKeptGroup(const model::Cluster& cluster, WallTime now, const GroupVisitor& visit) {
+void ForEachKeptGroup(const model::Cluster& cluster, const GroupVisitor& visit) {
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
-        if (IsKept(database, policy, *group, now)) visit(database, policy, *group);
+        if (IsKept(database, *group)) visit(database, policy, *group);
       });
     });
   });
 }
 
-void ForEachKeptShard(const model::Cluster& cluster, WallTime now, const ShardVisitor& visit) {
-  ForEachKeptGroup(cluster, now,
+void ForEachKeptShard(const model::Cluster& cluster, const ShardVisitor& visit) {
+  ForEachKeptGroup(cluster,
                    [&](const model::Database& database, const model::RetentionPolicy& policy,
                        const model::ShardGroup& group) {
                      for (const model::Shard& shard : group.shards) visit(database, policy, shard);
                    });
 }
 
-ShardTally TallyShards(const CensusReport& report, WallTime now) {
+ShardTally TallyShards(const CensusReport& report) {
   ShardTally tally;
   std::map<ShardHealth, std::vector<ShardFault>, std::greater<>> by_kind;
   const auto count = [&](const model::Database& database, const model::RetentionPolicy& policy,
@@ -284,7 +301,7 @@ ShardTally TallyShards(const CensusReport& report, WallTime now) {
       faults.push_back({shard.id, database.name, policy.name, std::move(standing)});
     }
   };
-  ForEachKeptShard(*report.cluster, now, count);
+  ForEachKeptShard(*report.cluster, count);
   for (auto& [health, faults] : by_kind) {
     std::ranges::sort(faults, {}, &ShardFault::shard);
     faults.resize(std::min(faults.size(), ShardTally::kFaultsMax - tally.faults.size()));

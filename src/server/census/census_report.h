@@ -41,6 +41,7 @@ struct ListedCopy {
   Instant seen_since;         ///< Every listing of this node has had the shard since then.
   std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
   bool is_hot = false;        ///< It has unflushed points or uncompacted files, so it will shrink.
+  std::int64_t modified_at = 0;  ///< Unix nanoseconds, by the node's clock. 0: unknown.
 };
 
 /// One response to ListShards. It omits shards that were never written or failed to open.
@@ -54,6 +55,8 @@ struct ShardListing {
   std::uint64_t internal_bytes = 0;  ///< The part of `bytes` in `_internal`.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
+  /// Whether it omits a shard of `node` that was noted as written before it was asked for.
+  [[nodiscard]] bool LacksWritten(NodeId node, ShardId shard) const;
   /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
   void Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
             const ShardListing* previous, Instant now);
@@ -171,6 +174,8 @@ struct CensusReport {
 
   /// The owners' copies for which a running node lists a handoff queue, even an empty one.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
+  /// What the node's clock shows when this server's shows `now`, as far as is known.
+  [[nodiscard]] WallTime TimeOn(NodeId node, WallTime now) const;
   [[nodiscard]] const DataNodeReport* Find(NodeId node) const;
   /// The size of that copy. Nothing: not listed, which means unknown, not empty.
   [[nodiscard]] std::optional<std::uint64_t> BytesOf(NodeId node, ShardId shard) const;
@@ -181,9 +186,9 @@ struct CensusReport {
   [[nodiscard]] ShardStanding Classify(const model::Shard& shard, std::uint32_t replica_n) const;
 };
 
-/// Whether the group's points still matter: it is neither deleted nor expired, nor in `_internal`.
-[[nodiscard]] bool IsKept(const model::Database& database, const model::RetentionPolicy& policy,
-                          const model::ShardGroup& group, WallTime now);
+/// Whether the group's points still matter: it is neither deleted nor in `_internal`. An expired
+/// group counts until a data node deletes it, because this server's clock may be wrong.
+[[nodiscard]] bool IsKept(const model::Database& database, const model::ShardGroup& group);
 
 using GroupVisitor = std::function<void(const model::Database&, const model::RetentionPolicy&,
                                         const model::ShardGroup&)>;
@@ -191,10 +196,10 @@ using ShardVisitor =
     std::function<void(const model::Database&, const model::RetentionPolicy&, const model::Shard&)>;
 
 /// Each of these is a pass over all groups: for worker threads.
-void ForEachKeptGroup(const model::Cluster& cluster, WallTime now, const GroupVisitor& visit);
-void ForEachKeptShard(const model::Cluster& cluster, WallTime now, const ShardVisitor& visit);
+void ForEachKeptGroup(const model::Cluster& cluster, const GroupVisitor& visit);
+void ForEachKeptShard(const model::Cluster& cluster, const ShardVisitor& visit);
 
 /// Classifies every shard of `report.cluster` by `report.nodes`. A pass over all groups.
-[[nodiscard]] ShardTally TallyShards(const CensusReport& report, WallTime now);
+[[nodiscard]] ShardTally TallyShards(const CensusReport& report);
 
 }  // namespace almanac::server

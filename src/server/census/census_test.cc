@@ -76,7 +76,7 @@ TEST_F(ClassifyTest, ACopyIsAStrayOnlyIfItsNodeDidNotOwnItWhenItWasListed) {
                                kEarly,
                                with_nodes(ClusterWith(then, 1, database))};
     return DescribeStrays(
-        "b", FindUnownedCopies(*with_nodes(ClusterWith(now, 1, database)), NodeId(2), listing, {}));
+        "b", FindUnownedCopies(*with_nodes(ClusterWith(now, 1, database)), NodeId(2), listing));
   };
   const std::string only_unknown = "b holds a stray copy of shard 70, which no query reads";
   EXPECT_EQ(strays(OwnedBy({1}), OwnedBy({1}), "db"),
@@ -123,7 +123,7 @@ TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
   report.nodes[1].node.tcp_address = "b:8088";
   report.nodes[1].unowned = {{kId, 7, model::CopyOrigin::kFormerOwner}};
   EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kUnavailable);
-  report.shards = std::make_shared<const ShardTally>(TallyShards(report, WallTime{}));
+  report.shards = std::make_shared<const ShardTally>(TallyShards(report));
   EXPECT_EQ(RescueCommands(report), std::vector<std::string>{"influxd-ctl strays merge b:8088 1"});
   report.nodes[1].unowned[0].is_refused = true;
   EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "another shard's copy";
@@ -145,11 +145,11 @@ TEST(StrayCommands, MergeOnlyWhatTheMetadataKnows) {
 
 TEST_F(ClassifyTest, TheTallyCountsEveryFaultAndListsABoundedNumber) {
   report.cluster = ClusterWith(OwnedBy({1}), ShardTally::kFaultsMax + 1);
-  const ShardTally tally = TallyShards(report, WallTime{});
+  const ShardTally tally = TallyShards(report);
   EXPECT_EQ(tally.under_replicated, ShardTally::kFaultsMax + 1);
   EXPECT_EQ(tally.faults.size(), ShardTally::kFaultsMax);
   report.cluster = ClusterWith(OwnedBy({1}), 1, "_internal");
-  EXPECT_EQ(TallyShards(report, WallTime{}).total, 0U);
+  EXPECT_EQ(TallyShards(report).total, 0U);
 }
 
 TEST_F(ClassifyTest, AnOwnerlessShardBelongsToTheLiveNodeWithTheLargestCopy) {
@@ -157,7 +157,7 @@ TEST_F(ClassifyTest, AnOwnerlessShardBelongsToTheLiveNodeWithTheLargestCopy) {
   report.cluster = ClusterWith(shard);
   for (std::size_t i = 0; i < 3; ++i) List(i, {{kId, 10 + i, false, kEarly}}, kLate, shard);
   report.nodes[2].state = DataNodeState::kDown;
-  EXPECT_EQ(TallyShards(report, WallTime{}).ownerless_files.at(kId), NodeId(2));
+  EXPECT_EQ(TallyShards(report).ownerless_files.at(kId), NodeId(2));
 }
 
 }  // namespace

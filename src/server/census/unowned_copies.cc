@@ -19,11 +19,11 @@ namespace {
 constexpr std::size_t kShardsNamed = 20;
 constexpr std::size_t kShardsPerCommand = 200;
 
-bool IsUnowned(const model::Cluster& cluster, ShardId id, NodeId node, WallTime now) {
+bool IsUnowned(const model::Cluster& cluster, ShardId id, NodeId node) {
   const model::ShardView shard = model::FindShard(cluster, id);
   if (!shard) return !model::IsReservedByRestore(cluster, id);
   return !shard.owners->Contains(node) && HasRegisteredOwner(cluster, *shard.owners) &&
-         IsKept(*shard.database, *shard.policy, *shard.group, now);
+         IsKept(*shard.database, *shard.group);
 }
 
 /// Without shards, the command takes every stray of the node.
@@ -52,11 +52,10 @@ bool HasRegisteredOwner(const model::Cluster& cluster, const model::ShardOwners&
 }
 
 std::vector<UnownedCopy> FindUnownedCopies(const model::Cluster& cluster, NodeId node,
-                                           const ShardListing& listing, WallTime now) {
+                                           const ShardListing& listing) {
   std::vector<UnownedCopy> found;
   for (const ListedCopy& copy : listing.copies) {
-    if (!IsUnowned(cluster, copy.shard, node, now) ||
-        !IsUnowned(*listing.cluster, copy.shard, node, now)) {
+    if (!IsUnowned(cluster, copy.shard, node) || !IsUnowned(*listing.cluster, copy.shard, node)) {
       continue;
     }
     const bool is_in_metadata = static_cast<bool>(model::FindShard(cluster, copy.shard));

@@ -38,7 +38,7 @@ struct UnownedCopy {
 /// those of ownerless shards, which the leader adopts. A copy must be unowned both in `cluster` and
 /// at the time of the listing. By rising shard id.
 [[nodiscard]] std::vector<UnownedCopy> FindUnownedCopies(const model::Cluster& cluster, NodeId node,
-                                                         const ShardListing& listing, WallTime now);
+                                                         const ShardListing& listing);
 
 /// "a:8088 holds 2 stray copies (shards 1, 2) that no query reads"; empty without any.
 [[nodiscard]] std::string DescribeStrays(const std::string& address,

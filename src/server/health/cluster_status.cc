@@ -1,6 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/cluster_status.h"
+#include "server/health/clock_reasons.h"
+#include "server/health/shard_reasons.h"
 
 #include <algorithm>
 #include <set>
@@ -137,8 +139,11 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (const ServerStatus& server : status.servers) {
     if (!server.is_up) std::erase(health.silent_nodes, server.http_address);
   }
-  status.reasons = Assess(health).reasons;
+  // A server without a leader may have old metadata.
+  if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster);
+  for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
+  for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);

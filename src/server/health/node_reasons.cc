@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/text/quantities.h"
+#include "model/observations.h"
 #include "server/health/losses.h"
 
 namespace almanac::server {
@@ -197,7 +198,13 @@ void AddDroppedHandoff(const CensusReport& census, std::vector<HealthReason>* ou
   std::vector<ShardId> shards;
   shards.reserve(census.dropped_handoff.size());
   for (const auto& [shard, seen] : census.dropped_handoff) shards.push_back(shard);
+  // What earlier leaders have seen.
+  model::ObservationsOf(*census.cluster)
+      .notes.ForEach([&](ShardId id, const model::ShardNote& note) {
+        if (note.has_dropped_handoff && !census.dropped_handoff.contains(id)) shards.push_back(id);
+      });
   if (shards.empty()) return;
+  std::ranges::sort(shards);
   out->push_back({.code = "handoff-dropped",
                   .text = "a full or overloaded handoff queue has dropped writes to " +
                           NameShards(shards) + ", so a replica may lack points",

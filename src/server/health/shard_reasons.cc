@@ -5,13 +5,17 @@
 #include <algorithm>
 #include <iterator>
 #include <string>
+#include <utility>
 
+#include "base/text/quantities.h"
+#include "server/census/lost_shards.h"
 #include "server/health/losses.h"
 
 namespace almanac::server {
 namespace {
 
 constexpr std::size_t kDownNodesNamed = 5;
+constexpr std::size_t kLostShardsPerCommand = 20;
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
 std::string DownNodesText(const CensusReport& report, bool are_refused) {
@@ -52,7 +56,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       !refused.empty() ? fix_tokens
                        : "start the owners, or check their logs for shards that failed to open; if "
                          "the files are lost, restore the points from a backup, or accept the loss "
-                         "with remove-shard -force");
+                         "with give-up-shards or remove-shard -force");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -82,13 +86,36 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
-    reasons.push_back({Verdict::kDegraded, "stray-copies", std::move(strays),
+    reasons.push_back({Verdict::kDegraded,
+                       "stray-copies",
+                       std::move(strays),
                        "merge the copies that may hold points which the owners lack, deleted "
                        "points included; delete the others",
                        {"influxd-ctl strays"}});
     AddStrayCommands(node, &reasons.back());
   }
   return reasons;
+}
+
+std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
+  const std::vector<ShardId> lost = LostShards(cluster);
+  if (lost.empty()) return {};
+  std::string command = "influxd-ctl give-up-shards";
+  if (lost.size() > kLostShardsPerCommand) {
+    command += " -all";
+  } else {
+    for (const ShardId shard : lost) command += " " + std::to_string(shard.value());
+  }
+  HealthReason reason{
+      Verdict::kDegraded, "shards-lost",
+      "the files of " + NameShards(lost) + " are gone from every owner, or fail to open",
+      "check the owners' disks and logs; stop a node to put its files back; "
+      "otherwise restore the points from a backup, and give the shards up"};
+  reason.hides_points = true;
+  reason.dangerous.push_back({std::move(command), "gives up the points that " +
+                                                      FormatCount(lost.size(), "shard") +
+                                                      " held before the loss; no file is deleted"});
+  return {std::move(reason)};
 }
 
 HealthReason IdleRestoreReason(const IdleRestore& restore) {

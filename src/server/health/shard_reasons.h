@@ -16,6 +16,9 @@ namespace almanac::server {
 /// Lost replicas only degrade the verdict: this server still serves.
 [[nodiscard]] std::vector<HealthReason> ShardReasons(const CensusReport& report);
 
+/// For the status only. Empty, or one reason.
+[[nodiscard]] std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster);
+
 [[nodiscard]] HealthReason IdleRestoreReason(const IdleRestore& restore);
 
 }  // namespace almanac::server

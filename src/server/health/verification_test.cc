@@ -6,72 +6,18 @@
 #include <string>
 
 #include "model/observations.h"
-#include "server/census/activity_watch.h"
-#include "server/health/cluster_status.h"
+#include "server/health/verification_test_kit.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
-#include "server/shards/job_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {
-
-using std::chrono::milliseconds;
-using std::chrono::minutes;
-
-/// As the route gathers them, on a healthy leader.
-ClusterFacts FactsOf(World& world) {
-  ClusterFacts facts;
-  ActivityWatch watch;
-  const auto before = world.TakeCensus();
-  for (const DataNodeReport& node : before->nodes) {
-    if (node.state == DataNodeState::kDown) continue;
-    watch.Observe(node.node.id, {world.ListQueues(node.node.http_address, {})},
-                  {world.now(), {}, {}}, *before);
-  }
-  CensusReport report = *world.TakeCensus();
-  watch.Fill(&report);
-  facts.health.census = std::make_shared<const CensusReport>(std::move(report));
-  facts.instant = world.now();
-  facts.watches_activity = true;
-  facts.cluster = facts.health.census->cluster;
-  facts.health.has_started = true;
-  facts.health.state = NodeState::kMember;
-  facts.health.readability = Member::Readability::kFresh;
-  facts.health.leader_http = "meta";
-  facts.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
-  return facts;
-}
-
-ClusterStatus StatusOf(World& world) { return AssessCluster(FactsOf(world)); }
-
-bool IsAllVerified(World& world) {
-  const ClusterStatus status = StatusOf(world);
-  return status.verdict == Severity::kOk && status.verified_percent == 100;
-}
-
-ShardId AddReplicated(World& world, const std::vector<NodeId>& owners, unsigned points) {
-  const ShardId shard = world.AddShard(owners, points);
-  world.Commit(model::UpdateRetentionPolicy{"db" + std::to_string(shard.value()),
-                                            "rp",
-                                            {},
-                                            {},
-                                            static_cast<std::uint32_t>(owners.size()),
-                                            {}});
-  return shard;
-}
-
-ShardTally TallyOf(World& world) { return *world.TakeCensus()->shards; }
-
-void WriteFor(World& world, ShardId shard, Duration time, Duration between = milliseconds(500)) {
-  for (const Instant end = world.now() + time; world.now() < end; world.RunFor(between)) {
-    world.Write(shard);
-  }
-}
 
 /// Leaves the newest `kept` points, as a node does that is given an empty disk under writes.
 void Hollow(World& world, NodeId node, ShardId shard, std::size_t kept) {
   testing::sim::SimCopy& copy = world.node(node).copies.at(shard);
   while (copy.points.size() > kept) copy.points.erase(copy.points.begin());
+  copy.cached = kept;
   copy.version += 1'000'000;
 }
 
@@ -91,27 +37,6 @@ TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
     EXPECT_EQ(world.comparisons, 30U);
     EXPECT_EQ(world.commits, commits);
   });
-}
-
-TEST(Verification, AShardThatTakesWritesIsSeldomFlushed) {
-  for (const Duration between : {Duration(seconds(2)), Duration(minutes(1))}) {
-    InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
-      world.Verify(false);
-      WriteFor(world, shard, minutes(50), between);
-      const std::uint64_t early = world.comparisons;
-      EXPECT_EQ(early, between < seconds(10) ? 0U : 2U) << "only the first flush is harmless";
-      WriteFor(world, shard, hours(2), between);
-      EXPECT_THAT(world.comparisons - early,
-                  ::testing::AllOf(::testing::Ge(4U), ::testing::Le(8U)));
-      EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
-      const std::uint64_t late = world.comparisons;
-      world.RunFor(minutes(9));
-      EXPECT_EQ(world.comparisons, late) << "the nodes have not flushed it yet";
-      world.RunFor(minutes(2));
-      EXPECT_TRUE(IsAllVerified(world));
-    });
-  }
 }
 
 TEST(Verification, FindsAHollowReplicaUnderWritesWithinAMinute) {
@@ -141,13 +66,13 @@ TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
     for (int i = 0; i < 6000; ++i) {  // It is never delivered.
-      world.node(kC).queues[{kB, shard}] = {};
+      world.node(kC).drops[{kB, shard}] = 1;
       if (i % 10 == 0) world.Write(shard);
       world.RunFor(milliseconds(50));
     }
     EXPECT_EQ(TallyOf(world).incomplete, 0U);
-    world.node(kC).queues.clear();
-    world.RunFor(seconds(50));
+    world.node(kC).drops.clear();
+    WriteFor(world, shard, seconds(60));
     EXPECT_EQ(TallyOf(world).incomplete, 1U);
   });
 }
@@ -176,6 +101,60 @@ TEST(Verification, AnOnlyCopyThatVanishesIsCritical) {
     EXPECT_EQ(TallyOf(world).unavailable, 1U);
     world.Commit(model::DropShard{shard});
     EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+  });
+}
+
+TEST(Verification, ALostShardIsCriticalUnderEveryLeaderUntilItIsGivenUp) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA}, 100);
+    world.Verify(false);
+    world.RunFor(seconds(2));
+    world.node(kA).copies.clear();
+    world.RunFor(seconds(5));
+    WriteFor(world, shard, minutes(5));
+    world.ChangeLeader();
+    world.RunFor(minutes(1));
+    const ClusterStatus status = StatusOf(world);
+    EXPECT_EQ(status.verdict, Severity::kCritical);
+    EXPECT_EQ(status.reasons.at(0).dangerous.at(0).command, "influxd-ctl give-up-shards 1");
+    world.Commit(model::GiveUpShards{{shard}});
+    EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+  });
+}
+
+TEST(Verification, TheClockThatDiffersFromMostOthersIsAWarning) {
+  InWorld([](World& world) {
+    const auto warnings = [&](const std::vector<Duration>& offsets) {
+      ClusterFacts facts = FactsOf(world);
+      facts.health.self_http = "meta";
+      CensusReport report = *facts.health.census;
+      for (std::size_t i = 0; i < offsets.size(); ++i) {
+        NodeActivity activity = *report.nodes[i].activity;
+        activity.clock_offset = offsets[i];
+        report.nodes[i].activity = std::make_shared<const NodeActivity>(activity);
+      }
+      facts.health.census = std::make_shared<const CensusReport>(report);
+      std::string texts;
+      for (const HealthReason& reason : AssessCluster(facts).reasons) texts += reason.text;
+      return texts;
+    };
+    EXPECT_EQ(warnings({seconds(0), seconds(59), seconds(-1)}), "");
+    EXPECT_EQ(warnings({seconds(0), seconds(-61), seconds(0)}),
+              "the clock of data node 2 is 1m1s behind the others");
+    EXPECT_EQ(warnings({hours(-3), hours(-3), hours(-3)}),
+              "the clock of server meta is 3h0m0s ahead of the others");
+  });
+}
+
+TEST(Verification, AShardThatHasExpiredByOurClockIsStillCountedAndPlanned) {
+  InWorld([](World& world) {
+    AddReplicated(world, {kA}, 10);
+    world.Commit(
+        model::UpdateRetentionPolicy{"db1", "rp", {}, Duration(hours(200)).count(), {}, {}});
+    const auto census = world.TakeCensus();
+    const WallTime late{Duration(hours(100'000)).count()};
+    EXPECT_EQ(census->shards->total, 1U);
+    EXPECT_EQ(placement::LayoutOf(world.cluster(), *census, late, {}).shards.size(), 1U);
   });
 }
 

@@ -18,6 +18,7 @@
 #include "model/restores.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
+#include "server/census/lost_shards.h"
 #include "server/membership/cluster_members.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/verify/verifier.h"
@@ -398,6 +399,30 @@ void AddRequests(const MetricsSources& from, Families& to) {
   }
 }
 
+void AddVerification(const Verifier& verifier, const model::Cluster& cluster, Families& to) {
+  to.Counter("verify_read_bytes_total", "Shard files that verification has read.",
+             verifier.bytes_read());
+  to.Gauge("shards_lost", "Shards whose files are gone from every owner.",
+           static_cast<double>(LostShards(cluster).size()));
+  const std::optional<VerificationBacklog> backlog = verifier.backlog();
+  if (!backlog) return;
+  using Fractional = std::chrono::duration<double>;
+  to.Gauge("verify_backlog_shards", "Shards that wait for a comparison.",
+           static_cast<double>(backlog->shards));
+  to.Gauge("verify_backlog_bytes", "The size of all their copies.",
+           static_cast<double>(backlog->bytes));
+  if (const std::optional<Duration> left = backlog->time_left) {
+    to.Gauge("verify_backlog_seconds", "How long their comparisons will take.",
+             Fractional(*left).count());
+  }
+  to.Gauge("verify_longest_wait_seconds", "The longest wait for a comparison so far.",
+           Fractional(backlog->longest_wait).count());
+  to.Gauge("shards_at_rest", "Replicated shards that take no writes.",
+           static_cast<double>(backlog->at_rest));
+  to.Gauge("shards_at_rest_verified", "Those whose replicas are known to be equal.",
+           static_cast<double>(backlog->verified_at_rest));
+}
+
 }  // namespace
 
 std::string MetricsText(const MetricsSources& sources) {
@@ -413,8 +438,7 @@ std::string MetricsText(const MetricsSources& sources) {
   AddDataNodes(*facts.health.census, facts.instant, families);
   if (facts.watches_activity) AddWorkload(*facts.health.census, facts.instant, families);
   AddVerdict(facts, families);
-  families.Counter("verify_read_bytes_total", "Shard files that verification has read.",
-                   sources.verifier.bytes_read());
+  AddVerification(sources.verifier, *view->cluster, families);
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);
   AddJobWork(sources.jobs.measurements(), families);
   AddRequests(sources, families);

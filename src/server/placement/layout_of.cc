@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "base/numbers.h"
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
@@ -52,9 +51,7 @@ class LayoutBuilder {
 
   void AddGroup(const model::Database& database, const model::RetentionPolicy& policy,
                 const model::ShardGroup& group) {
-    const bool has_expired =
-        policy.duration != 0 && ClampedSum(group.end_time, policy.duration) < now_.unix_nanos;
-    if (!group.is_live() || has_expired) return;
+    if (!group.is_live()) return;
     for (const model::Shard& shard : group.shards) {
       if (scope_.only_shard.value_or(shard.id) != shard.id) continue;
       Shard planned{shard.id, std::max<std::size_t>(policy.replica_n, 1), ReplicasOf(shard)};

@@ -28,7 +28,7 @@ struct LayoutScope {
   std::string database = {};  ///< The shards of all others are excluded. Empty: none is.
 };
 
-/// Omits shards that are deleted or expired at `now`, and owners that are no data nodes.
+/// Omits deleted shards, and owners that are no data nodes. `now` only says which groups are over.
 [[nodiscard]] Layout LayoutOf(const model::Cluster& cluster, const CensusReport& census,
                               WallTime now, const LayoutScope& scope);
 

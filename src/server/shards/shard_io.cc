@@ -100,9 +100,9 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
 }
 
 ShardObservation ShardIo::Window(const Request& request) const {
-  const std::string why =
-      WhyNotRemoveNow(*env_.store.cluster(), request.at.task().shard, request.node.id,
-                      env_.clock.WallNow(), LongGrace(move_grace_));
+  const std::string why = WhyNotRemoveNow(
+      *env_.store.cluster(), request.at.task().shard, request.node.id,
+      env_.census()->TimeOn(request.node.id, env_.clock.WallNow()), LongGrace(move_grace_));
   if (why.empty()) return {};
   return Observed(OperationVerdict::kOutOfWindow,
                   "a deletion on " + request.node.tcp_address +
@@ -190,7 +190,8 @@ ShardObservation ShardIo::Upload(const Request& request) {
   const copies::UploadReport report =
       env_.copies.Upload({IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
                          {request.operation.omits_tombstoned,
-                          UpcomingShards(at.cluster, target.id, env_.clock.WallNow())},
+                          UpcomingShards(at.cluster, target.id,
+                                         env_.census()->TimeOn(target.id, env_.clock.WallNow()))},
                          request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   if (report.outcome == copies::Outcome::kDone) {

@@ -15,6 +15,7 @@ namespace almanac::testing::sim {
 namespace {
 
 constexpr std::chrono::milliseconds kShardWorldTick{50};
+constexpr std::chrono::minutes kShardWorldIdleFlush{10};
 
 NodeId NodeAt(const std::string& address) { return NodeId(std::stoull(address)); }
 
@@ -55,6 +56,22 @@ std::map<ShardId, datanode::HeldShard> HeldBy(NodeId id, const SimDataNode& data
   return listing;
 }
 
+datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node) {
+  using State = datanode::HandoffQueues::State;
+  if (data_node.hides_queues) return {{State::kHidden, {}, "status 401"}};
+  datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
+  statistics.started =
+      WallTime{1 + data_node.returned_at.value_or(Instant()).time_since_epoch().count()};
+  for (const auto& [key, points] : data_node.queues) statistics.handoff.queues.try_emplace(key);
+  for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
+  for (const auto& [shard, copy] : data_node.copies) {
+    statistics.shards[shard].cache_bytes = copy.cached;
+    statistics.shards[shard].file_bytes =
+        copy.points.size() - std::min(copy.cached, copy.points.size());
+  }
+  return statistics;
+}
+
 }  // namespace
 
 class ShardWorld::Leader final : public server::JobStore {
@@ -64,7 +81,11 @@ class ShardWorld::Leader final : public server::JobStore {
         driver_(world.config_, {*this, world, world.clock_, world.random_,
                                 [&world] { return world.TakeCensus(); }}),
         verifier_(world.config_, {*this, world, world, world.clock_,
-                                  [&world] { return world.TakeCensus(); }, [] {}}) {}
+                                  [&world] { return world.TakeCensus(); }, [] {},
+                                  [&world](Instant not_before) {
+                                    ++world.statistics_requests;
+                                    return world.RefreshActivity(not_before);
+                                  }}) {}
 
   server::JobDriver& driver() { return driver_; }
   server::Verifier& verifier() { return verifier_; }
@@ -152,6 +173,7 @@ ShardId ShardWorld::AddShard(const std::vector<NodeId>& owners, unsigned points)
       Commit(model::RemoveShardOwner{shard, id});
     } else {
       Store(data_node, shard, written);
+      if (points > 0) data_node.copies[shard].cached = 0;
     }
   }
   for (auto& [id, data_node] : nodes_) data_node.metadata = cluster_;
@@ -164,14 +186,21 @@ bool ShardWorld::Store(SimDataNode& target, ShardId shard, const PointSet& point
   copy.is_unflushed = target.is_full;
   if (!target.is_full) copy.points.insert(points.begin(), points.end());
   copy.version = ++last_number_;
+  copy.cached += points.size();
+  copy.written_at = now();
   return !target.is_full;
 }
 
-void ShardWorld::Write(ShardId shard) {
+void ShardWorld::Flush(SimDataNode& data_node, ShardId shard) {
+  const auto copy = data_node.copies.find(shard);
+  if (copy != data_node.copies.end() && std::exchange(copy->second.cached, 0) > 0) ++forced_flushes;
+}
+
+void ShardWorld::Write(ShardId shard, std::optional<Duration> delay) {
   const NodeId coordinator(1 + random_.Below(nodes_.size()));
   if (!node(coordinator).is_up) return;
-  const std::chrono::milliseconds delay(random_.Below(random_.Chance(0.1) ? 1800 : 20));
-  queue_.After(delay,
+  if (!delay) delay = std::chrono::milliseconds(random_.Below(random_.Chance(0.1) ? 1800 : 20));
+  queue_.After(*delay,
                [this, coordinator, shard, owners = OwnersIn(*node(coordinator).metadata, shard)] {
                  Deliver(coordinator, shard, owners);
                });
@@ -192,6 +221,9 @@ void ShardWorld::Deliver(NodeId coordinator, ShardId shard, std::vector<NodeId> 
 void ShardWorld::Advance(SimDataNode& data_node) {
   if (!data_node.is_up) return;
   if (random_.Chance(0.1)) data_node.metadata = cluster_;
+  for (auto& [shard, copy] : data_node.copies) {
+    if (now() - copy.written_at >= kShardWorldIdleFlush) copy.cached = 0;
+  }
   std::erase_if(data_node.queues, [&](const auto& queue) {
     SimDataNode& target = node(queue.first.first);
     if (!target.is_up || !random_.Chance(0.02)) return false;
@@ -221,18 +253,24 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
 
 void ShardWorld::ChangeLeader() {
   if (!leaders_.empty()) leaders_.back()->Depose();
+  activity_ = {};
+  counted_at_ = Instant::min();
   leaders_.push_back(std::make_unique<Leader>(*this));
 }
 
 server::Verifier& ShardWorld::verifier() { return leaders_.back()->verifier(); }
 
-void ShardWorld::Verify(bool repairs) {
-  config_.verify_interval = server::ShardsConfig().verify_interval;
+void ShardWorld::Verify(bool repairs, std::optional<Duration> interval) {
+  config_.verify_interval = interval;
   config_.auto_repair = repairs;
   ChangeLeader();
 }
 
 std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
+  return RefreshActivity(now() - server::kActivityInterval);
+}
+
+std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant not_before) {
   server::CensusReport report{cluster_, {}, nullptr};
   for (const model::Node& registered : cluster_->public_state().data_nodes->nodes) {
     const SimDataNode& data_node = node(registered.id);
@@ -248,7 +286,16 @@ std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
     listing.Fill(registered.id, HeldBy(registered.id, data_node), seen.listing.get(), now());
     seen.listing = std::make_shared<const server::ShardListing>(std::move(listing));
   }
-  report.shards = std::make_shared<server::ShardTally>(TallyShards(report, clock_.WallNow()));
+  if (counted_at_ < not_before) {
+    counted_at_ = now();
+    for (const server::DataNodeReport& seen : report.nodes) {
+      if (seen.state == server::DataNodeState::kDown) continue;
+      activity_.Observe(seen.node.id, StatisticsOf(node(seen.node.id)),
+                        {now(), wall_now(), wall_now()}, report);
+    }
+  }
+  activity_.Fill(&report);
+  report.shards = std::make_shared<server::ShardTally>(TallyShards(report));
   census_ = std::make_shared<const server::CensusReport>(std::move(report));
   return census_;
 }
@@ -314,13 +361,16 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   const ShardId shard = pair.shard.id;
   if (options.mode == server::copies::Mode::kCompare) ++comparisons;
   if (unmergeable.contains(shard)) return {kRefused, "a damaged file"};
-  const SimDataNode* source = Reach(pair.source, stop);
+  Wait(comparison_time, stop);
+  SimDataNode* source = Reach(pair.source, stop);
   if (source == nullptr) return {kRetry, "connection refused"};
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
+  Flush(*source, shard);
   const SimCopy ours = source->copies.at(shard);
   if (ours.is_unflushed) return {kSourceUnflushed, "no flush"};
   SimDataNode* target = Reach(pair.destination, stop);
   if (target == nullptr) return {kRetry, "connection refused"};
+  Flush(*target, shard);
   const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
   if (theirs.is_unflushed) return {kDestinationUnflushed, "no flush"};
   const PointSet lacking = Without(ours.points, theirs.points);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/census/activity_watch.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "testing/sim/event_queue.h"
@@ -32,6 +33,8 @@ struct SimCopy {
   PointSet deleted{};         ///< Still in the files, so an upload would revive them.
   bool is_unflushed = false;  ///< A write has reached only the cache of a full node.
   std::uint64_t version = 0;
+  std::size_t cached = 0;  ///< Points that are in no file yet.
+  Instant written_at{};
 };
 
 struct SimDataNode {
@@ -45,6 +48,7 @@ struct SimDataNode {
   std::shared_ptr<const model::Cluster> metadata;  ///< What it has installed.
   std::map<ShardId, SimCopy> copies;
   std::map<std::pair<NodeId, ShardId>, PointSet> queues;
+  std::map<std::pair<NodeId, ShardId>, std::uint64_t> drops;  ///< Of queues, which are listed.
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
@@ -65,22 +69,25 @@ class ShardWorld final : public server::copies::ShardCopies {
   [[nodiscard]] server::Verifier& verifier();
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Instant now() const { return clock_.Now(); }
+  [[nodiscard]] WallTime wall_now() const { return clock_.WallNow(); }
   [[nodiscard]] std::vector<NodeId> Owners(ShardId shard) const;
 
   model::Outcome Commit(const model::Command& command);
   /// A shard in a database of its own, with these owners and `points` acknowledged points.
   ShardId AddShard(const std::vector<NodeId>& owners, unsigned points);
   /// A write through a random node, which routes it by the metadata that it has.
-  void Write(ShardId shard);
+  void Write(ShardId shard, std::optional<Duration> delay = std::nullopt);
   /// Lets time pass: metadata spreads, handoff flows, and the drivers tick.
   void RunFor(Duration time);
   void Crash(NodeId id, Duration downtime);
   /// The old leader continues for a moment, and the new one starts with an empty memory.
   void ChangeLeader();
   /// Turns verification on, with a new leader.
-  void Verify(bool repairs);
+  void Verify(bool repairs, std::optional<Duration> interval = std::nullopt);
   /// What a round of the census would report now.
   [[nodiscard]] std::shared_ptr<const server::CensusReport> TakeCensus();
+  /// The same, with statistics from after `not_before`.
+  [[nodiscard]] std::shared_ptr<const server::CensusReport> RefreshActivity(Instant not_before);
   /// Ends the workers of all leaders.
   void Stop();
   /// Acknowledged points that an owner lacks, summed over the owners of all shards.
@@ -96,6 +103,9 @@ class ShardWorld final : public server::copies::ShardCopies {
   std::uint64_t listings = 0;
   std::uint64_t comparisons = 0;
   std::uint64_t uploads = 0;
+  std::uint64_t forced_flushes = 0;       ///< Files that merges and comparisons have added.
+  std::uint64_t statistics_requests = 0;  ///< By verifiers.
+  Duration comparison_time{};
   Duration upload_time_max = std::chrono::milliseconds(400);
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
   std::function<void()> on_uploaded;
@@ -130,6 +140,7 @@ class ShardWorld final : public server::copies::ShardCopies {
   bool Store(SimDataNode& target, ShardId shard, const PointSet& points);
   void Deliver(NodeId coordinator, ShardId shard, std::vector<NodeId> owners);
   void Advance(SimDataNode& data_node);
+  void Flush(SimDataNode& data_node, ShardId shard);
 
   EventQueue& queue_;
   SimClock clock_;
@@ -140,6 +151,8 @@ class ShardWorld final : public server::copies::ShardCopies {
   std::uint64_t last_number_ = 0;  ///< Of points and versions.
   server::ShardsConfig config_;
   std::shared_ptr<const server::CensusReport> census_;  ///< The last one; may be null.
+  server::ActivityWatch activity_;
+  Instant counted_at_ = Instant::min();
   std::vector<std::unique_ptr<Leader>> leaders_;
 };
 

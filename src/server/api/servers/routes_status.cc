@@ -128,6 +128,20 @@ boost::json::array StatusRestoresJson(const ClusterFacts& facts) {
   return out;
 }
 
+boost::json::object BacklogJson(const VerificationBacklog& backlog) {
+  using std::chrono::seconds;
+  boost::json::object out{
+      {"shards", backlog.shards},
+      {"bytes", backlog.bytes},
+      {"longest_wait_seconds", std::chrono::floor<seconds>(backlog.longest_wait).count()},
+      {"shards_at_rest", backlog.at_rest},
+      {"verified_at_rest", backlog.verified_at_rest},
+      {"verified_at_rest_percent", backlog.verified_percent()},
+      {"busy_shards", backlog.busy}};
+  if (backlog.time_left) out["seconds"] = std::chrono::ceil<seconds>(*backlog.time_left).count();
+  return out;
+}
+
 void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   const ClusterStatus status = AssessCluster(facts);
   boost::json::object out{
@@ -143,6 +157,9 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"survives", boost::json::object{{"servers", status.spare_servers},
                                        {"data_nodes", status.spare_data_nodes}}},
       {"open_restores", StatusRestoresJson(facts)}};
+  if (const auto backlog = call->context().data.verifier.backlog()) {
+    out["verification_backlog"] = BacklogJson(*backlog);
+  }
   out["statistics"] = facts.watches_activity ? "on" : "off";
   out["unchecked"] = facts.watches_activity
                          ? boost::json::array()

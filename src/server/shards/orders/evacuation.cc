@@ -29,9 +29,9 @@ constexpr int kEvacuationJobsMax = 4;
 constexpr int kAdoptionLooksMax = 10;
 constexpr std::chrono::milliseconds kBetweenAdoptionLooks{500};
 
-bool IsKeptShard(const model::Cluster& cluster, ShardId shard, WallTime now) {
+bool IsKeptShard(const model::Cluster& cluster, ShardId shard) {
   const auto found = model::FindShard(cluster, shard);
-  return found && IsKept(*found.database, *found.policy, *found.group, now);
+  return found && IsKept(*found.database, *found.group);
 }
 
 Status CheckNoJobUses(const model::Cluster& cluster, const model::Node& node,
@@ -93,8 +93,7 @@ Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
   NodeSurvey survey;
   survey.report = std::move(*report);
   if (!listed) survey.unreachable = listed.error();
-  survey.holdings =
-      SurveyHoldings(*survey.report, node, listed ? &*listed : nullptr, env_.clock.WallNow());
+  survey.holdings = SurveyHoldings(*survey.report, node, listed ? &*listed : nullptr);
   return survey;
 }
 
@@ -112,7 +111,7 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
     for (const auto& [target, shard] : std::views::keys(found.queues)) {
       const auto receiver = std::ranges::find(members, target, &model::Node::id);
       if (receiver == members.end() || (sender.id != node.id && target != node.id) ||
-          !IsKeptShard(*view->cluster, shard, env_.clock.WallNow())) {
+          !IsKeptShard(*view->cluster, shard)) {
         continue;
       }
       return Fail(ErrorCode::kPrecondition,
@@ -261,7 +260,7 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
   const auto report = env_.census.Refresh();
   if (!report) return tl::unexpected(report.error());
   std::vector<ShardId> adopted;
-  for (const auto& [shard, holder] : FindSpareCopies(**report, node, env_.clock.WallNow())) {
+  for (const auto& [shard, holder] : FindSpareCopies(**report, node)) {
     // A stray copy may be that of another cluster's shard.
     const model::Cluster& cluster = *(*report)->cluster;
     const std::string& address = (*report)->Find(holder)->node.tcp_address;
@@ -297,8 +296,7 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
     const auto found = model::FindShard(cluster, shard);
     if (!found || found.database->name == kMonitorDatabaseName) continue;
     // The removal itself may have ended the group of a new shard.
-    const bool matters =
-        shard > evacuation.newest_shard || IsKeptShard(cluster, shard, env_.clock.WallNow());
+    const bool matters = shard > evacuation.newest_shard || IsKeptShard(cluster, shard);
     if (matters && !evacuation.left_in_place.contains(shard)) written.push_back(shard);
   }
   if (!written.empty()) {

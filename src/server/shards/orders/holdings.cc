@@ -60,21 +60,20 @@ void SurveyShard(const CensusReport& report, const model::Node& node, const Held
 }  // namespace
 
 Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
-                        const HeldShards* listed, WallTime now) {
+                        const HeldShards* listed) {
   Holdings out;
   const auto is_orphaned = [&](const model::Shard& shard) {
     return HasNoOwnerBut(report, node.id, shard);
   };
-  ForEachKeptGroup(
-      *report.cluster, now,
-      [&](const model::Database&, const model::RetentionPolicy&, const model::ShardGroup& group) {
-        for (const model::Shard& shard : group.shards) {
-          SurveyShard(report, node, listed, shard, &out);
-        }
-        if (!group.shards.empty() && std::ranges::all_of(group.shards, is_orphaned)) {
-          out.in_ending_groups.push_back(group.shards.front().id);
-        }
-      });
+  ForEachKeptGroup(*report.cluster, [&](const model::Database&, const model::RetentionPolicy&,
+                                        const model::ShardGroup& group) {
+    for (const model::Shard& shard : group.shards) {
+      SurveyShard(report, node, listed, shard, &out);
+    }
+    if (!group.shards.empty() && std::ranges::all_of(group.shards, is_orphaned)) {
+      out.in_ending_groups.push_back(group.shards.front().id);
+    }
+  });
   if (listed != nullptr) {
     for (const auto& [shard, held] : *listed) {
       if (!model::FindShard(*report.cluster, shard)) out.unknown.push_back(shard);
@@ -87,24 +86,22 @@ Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
   return out;
 }
 
-std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report, const model::Node& node,
-                                          WallTime now) {
+std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report, const model::Node& node) {
   std::map<ShardId, NodeId> holders;
-  ForEachKeptShard(
-      *report.cluster, now,
-      [&](const model::Database&, const model::RetentionPolicy&, const model::Shard& shard) {
-        if (!HasNoOwnerBut(report, node.id, shard)) return;
-        std::optional<std::uint64_t> largest;
-        for (const DataNodeReport& other : report.nodes) {
-          if (other.state == DataNodeState::kDown || other.node.tcp_address == node.tcp_address) {
-            continue;
-          }
-          if (const auto bytes = report.BytesOf(other.node.id, shard.id); bytes > largest) {
-            largest = bytes;
-            holders[shard.id] = other.node.id;
-          }
-        }
-      });
+  ForEachKeptShard(*report.cluster, [&](const model::Database&, const model::RetentionPolicy&,
+                                        const model::Shard& shard) {
+    if (!HasNoOwnerBut(report, node.id, shard)) return;
+    std::optional<std::uint64_t> largest;
+    for (const DataNodeReport& other : report.nodes) {
+      if (other.state == DataNodeState::kDown || other.node.tcp_address == node.tcp_address) {
+        continue;
+      }
+      if (const auto bytes = report.BytesOf(other.node.id, shard.id); bytes > largest) {
+        largest = bytes;
+        holders[shard.id] = other.node.id;
+      }
+    }
+  });
   return holders;
 }
 

@@ -43,12 +43,12 @@ struct Holdings {
 /// A pass over all groups of `report.cluster`. `listed` is null if the node did not respond; it is
 /// then assumed to hold every shard that it owns.
 [[nodiscard]] Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
-                                      const HeldShards* listed, WallTime now);
+                                      const HeldShards* listed);
 
 /// For each kept shard that has no owner but `node`: the running node with the largest copy, if
 /// any.
 [[nodiscard]] std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report,
-                                                        const model::Node& node, WallTime now);
+                                                        const model::Node& node);
 
 /// Whether an owner at another address is up.
 [[nodiscard]] bool HasOtherLiveOwner(const CensusReport& report, const model::Node& node,

@@ -242,8 +242,7 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   const auto view = env_.store.view();
   const auto before = FindIdleShard(*view->cluster, shard);
   if (!before) return tl::unexpected(before.error());
-  if (force == Force::kYes ||
-      !IsKept(*before->database, *before->policy, *before->group, env_.clock.WallNow())) {
+  if (force == Force::kYes || !IsKept(*before->database, *before->group)) {
     return std::optional<model::ShardTask>();
   }
   const auto listed = env_.rpc.ListShards(node.tcp_address);
@@ -313,7 +312,7 @@ std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
   for (const auto& [shard, held] : *listed)
     listing.copies.push_back({shard, held.size_bytes, false, {}});
   const std::vector<UnownedCopy> unowned =
-      FindUnownedCopies(*env_.store.view()->cluster, node, listing, env_.clock.WallNow());
+      FindUnownedCopies(*env_.store.view()->cluster, node, listing);
   const std::string strays = DescribeStrays(address, unowned);
   return strays.empty() ? "" : strays + "; " + AdviseOnStrays(address, unowned);
 }
@@ -335,8 +334,8 @@ Result<Preview> ShardMoves::PreviewRemove(const std::string& from, ShardId shard
   if (!node) return PreviewOf(node.error(), {});
   Preview preview;
   const auto found = model::FindShard(*(*report)->cluster, shard);
-  if (found && IsKept(*found.database, *found.policy, *found.group, env_.clock.WallNow()) &&
-      found.owners->Contains(node->id) && !HasOtherLiveOwner(**report, *node, *found.owners)) {
+  if (found && IsKept(*found.database, *found.group) && found.owners->Contains(node->id) &&
+      !HasOtherLiveOwner(**report, *node, *found.owners)) {
     preview.last_copies = {shard};
   }
   const auto task = PlanRemoval(*node, shard, force);

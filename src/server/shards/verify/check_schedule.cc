@@ -6,34 +6,69 @@
 #include <tuple>
 #include <utility>
 
+#include "model/lookups.h"
 #include "model/observations.h"
 #include "model/shard_jobs.h"
+#include "server/census/activity.h"
 
 namespace almanac::server {
 namespace {
 
+/// The longest wait after failures and findings, unless verify-interval is set.
+constexpr Duration kUsualInterval = std::chrono::hours(1);
 /// 10 s by default, and never more: findings must not wait for a longer interval.
 constexpr int kTicksPerInterval = 360;
 constexpr Duration kShortestTick = std::chrono::milliseconds(50);
 constexpr Duration kLongestTick = std::chrono::seconds(10);
-/// A data node flushes a shard after 10 idle minutes, so a comparison then adds no file.
-constexpr int kTicksUntilFlushed = 60;
-/// A node's return casts doubt on the shards that are first seen changed within this time.
-constexpr int kTicksAfterReturn = 6;
+/// A data node flushes a shard after 10 idle minutes.
+constexpr int kTicksUntilFlushed = 61;
+/// A cache is also empty between a flush and the next write. Most clients write once a minute.
+constexpr int kTicksUntilQuiet = 7;
 constexpr unsigned kDoublingsMax = 16;
-/// Several times what a shard's log holds before a flush.
-constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
 
-double Fullness(const ReplicaCheck& check) {
-  return static_cast<double>(check.smallest() + 1) / static_cast<double>(check.largest() + 1);
+CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
+  CheckedOwner owner{.id = node.node.id, .address = node.node.tcp_address};
+  const ListedCopy* copy = node.listing->Find(shard);
+  if (copy != nullptr && !copy->has_error) owner.bytes = copy->bytes;
+  owner.is_cold = copy == nullptr || !copy->is_hot;
+  owner.returned_at = node.returned_at;
+  if (!node.activity || !node.activity_problem.empty()) return owner;
+  const auto& shards = node.activity->statistics.shards;
+  const auto counters = shards.find(shard);
+  owner.cache_bytes = counters == shards.end() ? 0 : counters->second.cache_bytes;
+  owner.file_bytes = counters == shards.end() ? 0 : counters->second.file_bytes;
+  owner.counted_at = node.activity->asked_at;
+  owner.restarted_at = node.activity->restarted_at;
+  return owner;
+}
+
+/// Handoff holds a comparison back, unless an owner without a queue is far too small.
+bool IsHeldBack(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
+  if (std::ranges::none_of(check.owners, &CheckedOwner::has_queue)) return false;
+  return std::ranges::none_of(check.owners, [&](const CheckedOwner& owner) {
+    const bool is_reported =
+        verdict != nullptr &&
+        std::ranges::count(verdict->incomplete, owner.id, &model::IncompleteCopy::node) > 0;
+    return !owner.has_queue && !is_reported && owner.bytes < check.largest() / 2;
+  });
+}
+
+bool HasDroppedHandoff(const model::Cluster& cluster, const CensusReport& report, ShardId shard) {
+  const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
+  return report.dropped_handoff.contains(shard) || (note != nullptr && note->has_dropped_handoff);
+}
+
+bool HasSilentOwner(const model::Cluster& cluster, const CensusReport& report, ShardId id) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  return shard && shard.is_live && !report.ListingsOf({id, shard.owners->list(), {}});
 }
 
 }  // namespace
 
-std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const CensusReport& report,
-                                        WallTime now) {
+std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const CensusReport& report) {
   const auto& verdicts = model::ObservationsOf(cluster).verdicts;
   const auto busy = model::BusyShards(model::JobsOf(cluster));
+  const auto queued = report.QueuedCopies();
   std::vector<ReplicaCheck> changed;
   const auto visit = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::ShardGroup& group) {
@@ -51,126 +86,110 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         if (node == nullptr || std::ranges::count(check.owners, owner.node_id, &CheckedOwner::id)) {
           continue;
         }
-        check.owners.push_back({owner.node_id, node->node.tcp_address,
-                                report.BytesOf(owner.node_id, shard.id).value_or(0)});
+        check.owners.push_back(OwnerOf(*node, shard.id));
+        check.owners.back().has_queue = queued.contains({shard.id, owner.node_id});
+        check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
+      if (verdict != nullptr) check.compared_at = verdict->compared_at;
       if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
         changed.push_back(std::move(check));
       }
     }
   };
-  ForEachKeptGroup(cluster, now, visit);
-  std::ranges::stable_sort(changed, {}, Fullness);
+  ForEachKeptGroup(cluster, visit);
   return changed;
 }
 
-bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner) {
-  return owner.bytes < check.largest() / 4 && check.largest() - owner.bytes > kHollowGapBytes;
-}
-
-CheckSchedule::CheckSchedule(Duration interval)
+CheckSchedule::CheckSchedule(std::optional<Duration> interval)
     : interval_(interval),
-      tick_(std::clamp<Duration>(interval / kTicksPerInterval, kShortestTick, kLongestTick)) {}
+      tick_(std::clamp<Duration>(interval.value_or(kUsualInterval) / kTicksPerInterval,
+                                 kShortestTick, kLongestTick)) {}
 
-// Replicas that get the same writes keep their difference in size, however fast their logs grow.
-void CheckSchedule::Observe(const ReplicaCheck& check, const CensusReport& report, Watch* watch) {
-  Instant listed_at = Instant::max();
-  watch->is_cold = true;
-  for (const CheckedOwner& owner : check.owners) {
-    const DataNodeReport& node = *report.Find(owner.id);
-    const ListedCopy* copy = node.listing->Find(check.shard.id);
-    listed_at = std::min(listed_at, node.listing->asked_at);
-    watch->is_cold = watch->is_cold && (copy == nullptr || !copy->is_hot);
-    watch->is_suspect = watch->is_suspect || node.returned_at > watch->began;
+bool CheckSchedule::IsAtRest(const ReplicaCheck& check, const Watch& watch, WallTime wall) const {
+  const Duration quiet = check.listed_at - watch.unchanged_since;
+  // A shard that was just compared gets one more look, because our own flush changed its listing.
+  const bool is_settling = watch.was_compared && watch.unchanged_since <= watch.ended + tick_;
+  if (interval_) {
+    return std::ranges::all_of(check.owners, &CheckedOwner::is_cold) ||
+           quiet >= tick_ * (check.compared_at == 0 || is_settling ? 1 : kTicksUntilFlushed);
   }
-  if (std::exchange(watch->listings, check.listings) != check.listings) {
-    watch->unchanged_since = listed_at;
-  }
-  if (std::exchange(watch->listed_at, listed_at) == listed_at) return;
-  const std::uint64_t gap = check.largest() - check.smallest();
-  watch->least_gap = std::min(watch->least_gap, gap);
-  watch->least_size = std::min(watch->least_size, check.largest());
-  const bool is_skewed = gap > watch->least_gap + watch->least_size / 2;
-  watch->skewed_listings = is_skewed ? watch->skewed_listings + 1 : 0;
+  const bool is_current = check.shard.start <= wall.unix_nanos && wall.unix_nanos < check.shard.end;
+  if (quiet < (is_current ? tick_ * kTicksUntilQuiet : tick_ / 2)) return false;
+  return std::ranges::all_of(check.owners, [&](const CheckedOwner& owner) {
+    if (owner.is_cold) return true;
+    if (owner.cache_bytes == 0U && owner.counted_at >= watch.unchanged_since) return true;
+    // Without recent statistics, trust the node's default. A start fills the cache from the log.
+    const Instant since =
+        std::max(watch.unchanged_since, owner.returned_at.value_or(Instant::min()));
+    return (!owner.cache_bytes ||
+            owner.counted_at + tick_ * kTicksUntilFlushed < check.listed_at) &&
+           check.listed_at - since >= tick_ * kTicksUntilFlushed;
+  });
 }
 
-std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const Watch& watch,
+std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const ReplicaCheck& check, const Watch& watch,
                                                      const model::ShardVerdict* verdict,
                                                      Instant now) const {
   const Duration since = now - watch.ended;
   const Duration wait = std::min<Duration>(tick_ * (1 << std::min(watch.setbacks, kDoublingsMax)),
-                                           std::max(interval_, tick_));
-  const bool has_finding = verdict != nullptr && !verdict->is_clean();
+                                           std::max(interval_.value_or(kUsualInterval), tick_));
   if (watch.was_compared && since < (watch.has_failed ? wait : tick_)) return std::nullopt;
-  // Compared, but without a verdict: it has just been repaired.
-  if (watch.is_suspect || watch.skewed_listings > 1 || (watch.was_compared && verdict == nullptr) ||
-      (has_finding && since >= wait)) {
-    return CheckUrgency::kSuspect;
-  }
-  // Neither a shard's first flush nor a look at the result of our own gives it a second file.
-  const bool is_settling = watch.was_compared && watch.unchanged_since <= watch.ended + tick_;
-  const Duration rest = verdict == nullptr || is_settling ? tick_ : tick_ * kTicksUntilFlushed;
-  if (watch.is_cold || watch.listed_at - watch.unchanged_since >= rest) {
-    return verdict != nullptr ? CheckUrgency::kChanged : CheckUrgency::kRoutine;
-  }
-  return since >= interval_ ? std::optional(CheckUrgency::kRoutine) : std::nullopt;
+  if (IsHeldBack(check, verdict)) return std::nullopt;
+  const bool has_finding = verdict != nullptr && !verdict->is_clean();
+  if (watch.is_suspect || (has_finding && since >= wait)) return CheckUrgency::kSuspect;
+  if (check.is_at_rest) return CheckUrgency::kResting;
+  return interval_ && since >= *interval_ ? std::optional(CheckUrgency::kPeriodic) : std::nullopt;
 }
 
-std::vector<ReplicaCheck> CheckSchedule::Due(std::vector<ReplicaCheck> changed,
-                                             const model::Cluster& cluster,
-                                             const CensusReport& report, Instant now) {
+DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& report,
+                             Instant statistics_at, Instant now, WallTime wall) {
   std::map<ShardId, Watch> kept;
-  std::vector<ReplicaCheck> due;
-  for (ReplicaCheck& check : changed) {
+  DueChecks due;
+  for (ReplicaCheck& check : ChangedShards(cluster, report)) {
     const ShardId shard = check.shard.id;
     auto known = watches_.extract(shard);
-    Watch& watch = kept[shard];
-    watch = known ? known.mapped()
-                  : Watch{.began = now - tick_ * kTicksAfterReturn,
-                          .ended = now,
-                          .least_size = check.largest()};
-    Observe(check, report, &watch);
-    const auto urgency = UrgencyOf(watch, model::ObservationsOf(cluster).verdicts.Find(shard), now);
+    Watch& watch = kept[shard] = known ? std::move(known.mapped()) : Watch{.ended = now};
+    if (std::exchange(watch.listings, check.listings) != check.listings) {
+      watch.unchanged_since = check.listed_at;
+    }
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
+    const LossSign sign = watch.loss.Observe(check, statistics_at, tick_);
+    due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
+    // The verifier forgets a clean verdict from before the drop.
+    watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident ||
+                       (verdict == nullptr && HasDroppedHandoff(cluster, report, shard));
+    check.is_at_rest = IsAtRest(check, watch, wall);
+    ++(check.is_at_rest ? due.at_rest : due.busy);
+    const auto urgency = UrgencyOf(check, watch, verdict, now);
+    watch.due_since = urgency ? std::optional(watch.due_since.value_or(now)) : std::nullopt;
     if (!urgency) continue;
     check.urgency = *urgency;
-    due.push_back(std::move(check));
+    check.due_since = watch.due_since.value_or(now);
+    due.checks.push_back(std::move(check));
   }
   std::erase_if(watches_, [&](const auto& entry) {
-    return !entry.second.was_compared || now - entry.second.ended > tick_ * kTicksAfterReturn;
+    const auto& [shard, watch] = entry;
+    return (!watch.was_compared || now - watch.ended > tick_ * kTicksUntilQuiet) &&
+           !HasSilentOwner(cluster, report, shard);
   });
   watches_.merge(kept);
-  std::ranges::stable_sort(due, {}, &ReplicaCheck::urgency);
+  // A new leader finds all shards due at the same time.
+  std::ranges::stable_sort(due.checks, {}, [](const ReplicaCheck& check) {
+    return std::tuple(check.urgency, check.due_since, check.compared_at);
+  });
   return due;
 }
 
-bool CheckSchedule::Postpones(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
-  if (std::ranges::none_of(check.owners, &CheckedOwner::has_queue)) return false;
-  Watch& watch = watches_[check.shard.id];
-  watch.is_suspect = true;
-  watch.setbacks = std::min(watch.setbacks, 1U);
-  return std::ranges::none_of(check.owners, [&](const CheckedOwner& owner) {
-    const bool is_reported =
-        verdict != nullptr &&
-        std::ranges::count(verdict->incomplete, owner.id, &model::IncompleteCopy::node) > 0;
-    return !owner.has_queue && !is_reported && owner.bytes < check.largest() / 2;
-  });
-}
-
 bool CheckSchedule::Conclude(const ReplicaCheck& check, const model::ShardVerdict* verdict,
-                             Instant began, Instant now) {
+                             Instant now) {
   Watch& watch = watches_[check.shard.id];
   watch.was_compared = true;
-  watch.began = began;
   watch.ended = now;
+  watch.due_since.reset();
   watch.setbacks = verdict != nullptr && verdict->is_clean() ? 0 : watch.setbacks + 1;
   watch.has_failed = verdict == nullptr;
-  if (verdict == nullptr) {
-    watch.is_suspect = true;
-    return false;
-  }
-  watch.least_gap = check.largest() - check.smallest();
-  watch.least_size = check.largest();
-  watch.skewed_listings = 0;
+  if (verdict == nullptr) return false;
+  watch.loss.Accept(check);
   watch.is_unconfirmed = !verdict->is_clean() && !watch.is_unconfirmed;
   watch.is_suspect = watch.is_unconfirmed;
   return !watch.is_unconfirmed;

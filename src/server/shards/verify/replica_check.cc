@@ -21,6 +21,12 @@ std::uint64_t ReplicaCheck::smallest() const {
   return std::ranges::min_element(owners, {}, &CheckedOwner::bytes)->bytes;
 }
 
+std::uint64_t ReplicaCheck::total() const {
+  std::uint64_t bytes = 0;
+  for (const CheckedOwner& owner : owners) bytes += owner.bytes;
+  return bytes;
+}
+
 std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
                                                    copies::ShardCopies& copies,
                                                    copies::Progress& progress,
@@ -28,7 +34,8 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
   using copies::Outcome;
   // Whole passes also notice an old file that has gone.
   const copies::MergeOptions options{.mode = copies::Mode::kCompare,
-                                     .is_proof = check.urgency != CheckUrgency::kRoutine,
+                                     .is_proof = check.urgency == CheckUrgency::kSuspect ||
+                                                 (check.is_at_rest && check.compared_at != 0),
                                      .missing_max = kCountedValuesMax};
   model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
   std::map<NodeId, std::uint64_t> missing;

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "model/observation_commands.h"
 #include "server/shards/copies/shard_copies.h"
 
@@ -19,9 +20,9 @@ namespace almanac::server {
 
 /// The most urgent first.
 enum class CheckUrgency : std::uint8_t {
-  kSuspect,  ///< Something suggests that a replica is incomplete.
-  kChanged,  ///< Its writes have ended.
-  kRoutine,  ///< It takes writes, or has never been compared.
+  kSuspect,   ///< Something suggests that a replica is incomplete.
+  kPeriodic,  ///< It takes writes, and verify-interval has passed.
+  kResting,   ///< It has changed, and its writes have ended.
 };
 
 struct CheckedOwner {
@@ -29,16 +30,28 @@ struct CheckedOwner {
   std::string address;
   std::uint64_t bytes = 0;
   bool has_queue = false;  ///< Handoff is queued for it, so what it lacks is no finding.
+  bool is_cold = false;    ///< Listed as flushed and compacted, or not at all.
+  std::optional<Instant> returned_at{};
+  /// From the node's statistics, if it shows them.
+  std::optional<std::uint64_t> cache_bytes{};
+  std::optional<std::uint64_t> file_bytes{};
+  Instant counted_at{};
+  std::optional<Instant> restarted_at{};
 };
 
 struct ReplicaCheck {
   copies::ShardIdentity shard;
   std::vector<CheckedOwner> owners;
-  std::uint64_t listings = 0;  ///< CensusReport::ListingsOf(), from before the comparison.
-  CheckUrgency urgency = CheckUrgency::kRoutine;
+  std::uint64_t listings = 0;          ///< CensusReport::ListingsOf(), from before the comparison.
+  Instant listed_at = Instant::max();  ///< The oldest of those listings.
+  std::int64_t compared_at = 0;        ///< Of its verdict; 0 without one.
+  bool is_at_rest = false;
+  CheckUrgency urgency = CheckUrgency::kResting;
+  Instant due_since{};
 
   [[nodiscard]] std::uint64_t largest() const;
   [[nodiscard]] std::uint64_t smallest() const;
+  [[nodiscard]] std::uint64_t total() const;
 };
 
 /// Nothing if a node failed or `stop` was triggered. The caller sets `compared_at`.

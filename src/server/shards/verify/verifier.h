@@ -1,13 +1,15 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Compares replicas in the background on the leader, records the verdicts, and starts automatic
-// repairs (decision 0041).
+// Compares replicas in the background on the leader, records the verdicts and the notes on shards,
+// and starts automatic repairs (decision 0041). It knows the data nodes from the census.
 //
 // Layer: server/shards.
 #pragma once
 
 #include <array>
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -22,12 +24,12 @@
 
 #include "base/clock.h"
 #include "base/os/thread.h"
-#include "base/os/waiting.h"
 #include "config/config.h"
-#include "server/census/handoff_watch.h"
 #include "server/placement/layout.h"
 #include "server/shards/job_store.h"
+#include "server/shards/verify/backlog.h"
 #include "server/shards/verify/check_schedule.h"
+#include "server/shards/verify/shard_ledger.h"
 
 namespace almanac::server {
 
@@ -40,6 +42,8 @@ struct VerifierEnvironment {
   std::function<std::shared_ptr<const CensusReport>()> report;
   /// Asks for newer listings in a later report.
   std::function<void()> hurry;
+  /// A report for which the nodes were asked for their statistics after that time. Blocks.
+  std::function<Result<std::shared_ptr<const CensusReport>>(Instant)> refresh;
 };
 
 /// Thread-safe.
@@ -56,14 +60,10 @@ class Verifier {
   void Stop();
 
   [[nodiscard]] bool is_enabled() const { return config_.verifies(); }
-  [[nodiscard]] std::uint64_t bytes_read() const { return progress_.bytes_read; }
+  [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }
 
-  /// The shards for which a running node lists a handoff queue, as of some time after the call
-  /// began. Blocks; simultaneous callers share the answer.
-  [[nodiscard]] std::set<ShardId> QueuedShards(const CensusReport& report);
-
-  /// As of this leader's last listing of the queues. Never blocks.
-  [[nodiscard]] HandoffFaults handoff_faults();
+  /// As of this leader's last round; nothing before it, and if verification is off. Never blocks.
+  [[nodiscard]] std::optional<VerificationBacklog> backlog() const;
 
   /// Sets `is_incomplete` and `is_uncompared` for `heal`. First compares the shards without a
   /// current verdict, which blocks for some seconds at most.
@@ -71,7 +71,6 @@ class Verifier {
                  placement::Layout* layout);
 
  private:
-  using Queues = std::set<std::pair<ShardId, NodeId>>;  ///< By the owner that they are for.
   struct Finished {
     ReplicaCheck check;
     std::optional<model::ShardVerdict> verdict;
@@ -84,50 +83,57 @@ class Verifier {
     bool is_running = false;
   };
 
-  [[nodiscard]] Queues ListQueues(const CensusReport& report);
+  static constexpr std::size_t kVerdictsPerEntry = 2000;
 
-  void Round(Term term);
+  void Round(Term term, bool compares);
   /// These need the turn of Round().
-  void Record(const std::vector<Finished>& finished, const Queues& queued);
+  void CompareRound();
+  void UpdateNotes();
+  [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before);
+  [[nodiscard]] Instant StatisticsTime(const CensusReport& report) const;
+  void Record(const std::vector<Finished>& finished);
   void RecordHollow(const std::vector<ReplicaCheck>& due);
   void ForgetVerdicts(const CensusReport& report);
   [[nodiscard]] std::set<ShardId> Contradicted(const model::Cluster& cluster,
                                                const CensusReport& report);
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
   void Repair(std::vector<model::ShardTask> tasks);
-  void Dispatch(std::vector<ReplicaCheck> due);
+  void Dispatch(DueChecks due, const CensusReport& report);
   bool Commit(const model::Command& command);
 
   void Work(Lane& lane);
+  /// Needs mutex_. Nothing if no check may begin now.
+  [[nodiscard]] std::optional<ReplicaCheck> TakeNext(Lane& lane);
   [[nodiscard]] Finished Compare(ReplicaCheck check, copies::ShardCopies& copies,
                                  const std::stop_token& stop);
 
   const ShardsConfig config_;
   const VerifierEnvironment env_;
-  copies::Progress progress_;
+  std::atomic<std::uint64_t> bytes_read_{0};
   std::stop_source stop_;
 
   /// Confined to Round(), of which one runs at a time.
   std::optional<Term> scheduled_term_;
   CheckSchedule schedule_;
+  ShardLedger ledger_;
+  std::shared_ptr<const ShardTally> noted_tally_;  ///< Of the report that the notes agree with.
+  Instant refreshed_at_ = Instant::min();
   std::map<ShardId, Instant> repaired_at_;
   std::set<model::JobId> examined_;  ///< By Contradicted().
   const Duration tick_;
 
-  WaitableMutex queues_turn_;  ///< Guards the next three.
-  Instant queues_asked_at_ = Instant::min();
-  Queues queued_;
-  HandoffWatch handoff_watch_;
-
-  std::mutex mutex_;  ///< Guards the rest.
+  mutable std::mutex mutex_;  ///< Guards the rest.
   std::optional<Term> term_;
   std::stop_source term_stop_;
   Instant next_round_ = Instant::min();
+  Instant next_notes_ = Instant::min();
   bool is_in_round_ = false;
   std::array<Lane, 2> lanes_;
   std::set<ShardId> in_work_;  ///< Being compared, or in `finished_`.
   std::vector<Finished> finished_;
-  HandoffFaults handoff_faults_;
+  Instant next_periodic_ = Instant::min();  ///< No such comparison begins earlier.
+  ComparisonSpeed speed_;
+  std::optional<VerificationBacklog> backlog_;
   std::stop_source heal_stop_;
   Instant heal_deadline_ = Instant::max();
 

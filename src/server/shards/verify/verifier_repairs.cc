@@ -20,6 +20,10 @@ constexpr std::size_t kHealVerdictsMax = 2000;
 /// 10 minutes by default between two automatic repairs of one shard.
 constexpr int kTicksBetweenRepairs = 60;
 
+double Fullness(const ReplicaCheck& check) {
+  return static_cast<double>(check.smallest() + 1) / static_cast<double>(check.largest() + 1);
+}
+
 }  // namespace
 
 std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) const {
@@ -73,7 +77,9 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
   }
   std::map<ShardId, std::optional<model::ShardVerdict>> compared;
   model::RecordVerdicts clean;
-  for (ReplicaCheck& check : ChangedShards(cluster, report, env_.clock.WallNow())) {
+  std::vector<ReplicaCheck> changed = ChangedShards(cluster, report);
+  std::ranges::stable_sort(changed, {}, Fullness);
+  for (ReplicaCheck& check : changed) {
     std::optional<model::ShardVerdict>& verdict = compared[check.shard.id];
     if (stop.stop_requested()) continue;
     check.urgency = CheckUrgency::kSuspect;

@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/clock_reasons.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "base/go/go_duration.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr Duration kClockTolerance = std::chrono::minutes(1);
+/// So that differences of offsets fit a Duration.
+constexpr Duration kOffsetMax = std::chrono::hours(100 * 365 * 24);
+constexpr std::size_t kClockReasonsMax = 5;
+
+struct SeenClock {
+  std::string name;
+  Duration offset{};            ///< From this server's.
+  std::vector<NodeId> nodes{};  ///< Empty for a server.
+};
+
+std::vector<SeenClock> SeenClocks(const ClusterFacts& facts) {
+  std::vector<SeenClock> clocks;
+  for (const DataNodeReport& node : facts.health.census->nodes) {
+    if (node.state == DataNodeState::kDown || !node.activity) continue;
+    if (const auto offset = node.activity->clock_offset) {
+      clocks.push_back({"data node " + node.node.tcp_address, *offset, {node.node.id}});
+    }
+  }
+  clocks.push_back({"server " + facts.health.self_http});
+  for (const MemberFact& member : facts.health.members) {
+    const auto heard = facts.announced.find(member.raft_address);
+    if (heard == facts.announced.end()) continue;
+    if (const auto offset = heard->second.clock_offset) {
+      clocks.push_back({"server " + member.http_address, *offset});
+    }
+  }
+  for (SeenClock& clock : clocks) clock.offset = std::clamp(clock.offset, -kOffsetMax, kOffsetMax);
+  return clocks;
+}
+
+}  // namespace
+
+std::vector<HealthReason> ClockReasons(const ClusterFacts& facts) {
+  const std::vector<SeenClock> clocks = SeenClocks(facts);
+  // The clock with the most others near it counts as correct. A tie goes to a data node, because
+  // those set the times of points.
+  const Duration usual =
+      std::ranges::max(clocks, {}, [&](const SeenClock& clock) {
+        return std::ranges::count_if(clocks, [&](const SeenClock& other) {
+          return std::chrono::abs(other.offset - clock.offset) <= kClockTolerance / 2;
+        });
+      }).offset;
+  std::vector<HealthReason> reasons;
+  for (const SeenClock& clock : clocks) {
+    const Duration error = std::chrono::abs(clock.offset - usual);
+    if (error <= kClockTolerance || reasons.size() == kClockReasonsMax) continue;
+    HealthReason reason{Verdict::kDegraded, "clock-offset",
+                        "the clock of " + clock.name + " is " +
+                            FormatGoDuration(std::chrono::round<std::chrono::seconds>(error)) +
+                            (clock.offset > usual ? " ahead of" : " behind") + " the others",
+                        "synchronize the clocks, for example with NTP; a data node whose clock is "
+                        "ahead deletes shard groups early, on all nodes"};
+    reason.nodes = clock.nodes;
+    reasons.push_back(std::move(reason));
+  }
+  return reasons;
+}
+
+}  // namespace almanac::server

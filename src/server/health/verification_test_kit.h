@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the tests of verification share.
+//
+// Layer: server/health, test.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/health/cluster_status.h"
+#include "server/shards/job_test_kit.h"
+
+namespace almanac::server::job_test {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+
+/// As the route gathers them, on a healthy leader.
+inline ClusterFacts FactsOf(World& world) {
+  ClusterFacts facts;
+  facts.health.census = world.RefreshActivity(world.now());
+  facts.instant = world.now();
+  facts.watches_activity = true;
+  facts.cluster = facts.health.census->cluster;
+  facts.health.has_started = true;
+  facts.health.state = NodeState::kMember;
+  facts.health.readability = Member::Readability::kFresh;
+  facts.health.leader_http = "meta";
+  facts.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
+  return facts;
+}
+
+inline ClusterStatus StatusOf(World& world) { return AssessCluster(FactsOf(world)); }
+
+inline bool IsAllVerified(World& world) {
+  const ClusterStatus status = StatusOf(world);
+  return status.verdict == Severity::kOk && status.verified_percent == 100;
+}
+
+inline ShardId AddReplicated(World& world, const std::vector<NodeId>& owners, unsigned points) {
+  const ShardId shard = world.AddShard(owners, points);
+  world.Commit(model::UpdateRetentionPolicy{"db" + std::to_string(shard.value()),
+                                            "rp",
+                                            {},
+                                            {},
+                                            static_cast<std::uint32_t>(owners.size()),
+                                            {}});
+  return shard;
+}
+
+inline ShardTally TallyOf(World& world) { return *world.TakeCensus()->shards; }
+
+inline void WriteFor(World& world, ShardId shard, Duration time,
+                     Duration between = milliseconds(500)) {
+  for (const Instant end = world.now() + time; world.now() < end; world.RunFor(between)) {
+    world.Write(shard);
+  }
+}
+
+}  // namespace almanac::server::job_test

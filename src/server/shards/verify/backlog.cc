@@ -1,0 +1,47 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/verify/backlog.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace almanac::server {
+namespace {
+
+using FractionalSeconds = std::chrono::duration<double>;
+
+/// verify-rate counts like a measurement of this length.
+constexpr double kAssumedSeconds = 4;
+/// Measurements fade once they add up to more.
+constexpr double kRememberedSeconds = 3600;
+/// A century, which a Duration can hold.
+constexpr double kSecondsLeftMax = 3e9;
+
+}  // namespace
+
+ComparisonSpeed::ComparisonSpeed(std::uint64_t rate)
+    : bytes_(static_cast<double>(rate) * kAssumedSeconds),
+      seconds_(rate == 0 ? 0 : kAssumedSeconds) {}
+
+void ComparisonSpeed::Add(std::uint64_t bytes, Duration took) {
+  if (seconds_ > kRememberedSeconds) {
+    bytes_ /= 2;
+    seconds_ /= 2;
+  }
+  // A long comparison says nothing about the cost of an empty one.
+  shortest_ = std::min({took, shortest_.value_or(took), Duration(std::chrono::milliseconds(100))});
+  bytes_ += static_cast<double>(bytes);
+  seconds_ += FractionalSeconds(took - *shortest_).count();
+}
+
+std::optional<Duration> ComparisonSpeed::TimeFor(std::size_t shards, std::uint64_t bytes) const {
+  if (shards == 0) return Duration::zero();
+  if (bytes_ == 0) return std::nullopt;
+  const double seconds = FractionalSeconds(shortest_.value_or(Duration::zero())).count() *
+                             static_cast<double>(shards) +
+                         static_cast<double>(bytes) * seconds_ / bytes_;
+  return std::chrono::duration_cast<Duration>(
+      FractionalSeconds(std::min(seconds, kSecondsLeftMax)));
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,49 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What verification has yet to do, and how long that will take.
+//
+// Layer: server/shards. No I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/clock.h"
+
+namespace almanac::server {
+
+struct VerificationBacklog {
+  std::size_t shards = 0;   ///< Waiting for a comparison, or in one.
+  std::uint64_t bytes = 0;  ///< Of all their copies, as listed.
+  /// Nothing before the first comparison if verify-rate is unlimited.
+  std::optional<Duration> time_left{};
+  Duration longest_wait{};
+  /// Replicated shards that take no writes, whose owners are up, and on which no job works.
+  std::size_t at_rest = 0;
+  std::size_t verified_at_rest = 0;
+  std::size_t busy = 0;  ///< Replicated shards that take writes.
+
+  /// Rounded down.
+  [[nodiscard]] std::size_t verified_percent() const {
+    return at_rest == 0 ? 100 : verified_at_rest * 100 / at_rest;
+  }
+};
+
+/// Learns how long comparisons take, for a shard and for a listed byte. Thread-compatible.
+class ComparisonSpeed {
+ public:
+  /// `rate` is verify-rate, which stands in until large shards have been measured.
+  explicit ComparisonSpeed(std::uint64_t rate);
+
+  void Add(std::uint64_t bytes, Duration took);
+  [[nodiscard]] std::optional<Duration> TimeFor(std::size_t shards, std::uint64_t bytes) const;
+
+ private:
+  std::optional<Duration> shortest_;
+  double bytes_ = 0;
+  double seconds_ = 0;  ///< Beyond `shortest_` for each shard.
+};
+
+}  // namespace almanac::server

@@ -1,0 +1,121 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/verify/loss_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace almanac::server {
+namespace {
+
+/// Several times what a shard's log holds before a flush.
+constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
+/// While handoff explains a gap, each round asks whether it still does, for 3 minutes by default.
+/// After that, statistics of up to a minute ago will do.
+constexpr int kTicksOfAttention = 18;
+constexpr int kTicksOfStatistics = 6;
+
+std::uint64_t OtherFileBytes(const ReplicaCheck& check, const CheckedOwner& owner) {
+  std::uint64_t bytes = 0;
+  for (const CheckedOwner& other : check.owners) {
+    if (other.id != owner.id) bytes = std::max(bytes, other.file_bytes.value_or(0));
+  }
+  return bytes;
+}
+
+/// The node has flushed or compacted its copy before the others, or has logged the same points in
+/// fewer bytes, as it does with the batches of handoff.
+bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
+  if (!owner.file_bytes || !owner.cache_bytes || IsHollow(check, owner)) return false;
+  const std::uint64_t others = OtherFileBytes(check, owner);
+  if (*owner.file_bytes > others / 4) return true;
+  return others == 0 && std::ranges::all_of(check.owners, [&](const CheckedOwner& other) {
+           return other.cache_bytes && *owner.cache_bytes > *other.cache_bytes / 8 * 7;
+         });
+}
+
+}  // namespace
+
+bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner) {
+  return owner.bytes < check.largest() / 4 && check.largest() - owner.bytes > kHollowGapBytes;
+}
+
+// A running node keeps its files. Compactions shrink them too, but those of all replicas.
+void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) {
+  if (!owner.file_bytes) return;
+  const std::uint64_t others = OtherFileBytes(check, owner);
+  const bool has_restarted =
+      std::exchange(copy->restarted_at, owner.restarted_at) != owner.restarted_at;
+  if (has_restarted && *owner.file_bytes < copy->file_bytes.value_or(0) / 8 * 7 &&
+      *owner.file_bytes < others && others >= copy->other_file_bytes) {
+    copy->has_lost_files = true;
+  }
+  copy->file_bytes = owner.file_bytes;
+  copy->other_file_bytes = others;
+}
+
+// Replicas that get the same writes keep their difference in size, however fast their logs grow.
+void LossWatch::ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner,
+                            Copy* copy) const {
+  const std::uint64_t largest = check.largest();
+  const std::uint64_t gap = largest - owner.bytes;
+  // The owners are not listed at the same instant.
+  const std::uint64_t in_flight = (largest - std::min(largest, largest_.value_or(largest))) / 4;
+  if (copy->even_size == 0 || largest < copy->even_size) copy->even_size = largest;
+  copy->accepted_gap = std::min(copy->accepted_gap, gap);
+  if (gap <= copy->accepted_gap + std::max(copy->even_size / 2, in_flight)) {
+    copy->even_size = largest;
+    copy->behind_since = copy->unexplained_at = std::nullopt;
+  } else if (!copy->behind_since) {
+    copy->behind_since = check.listed_at;
+    copy->bytes_then = owner.bytes;
+    copy->largest_then = largest;
+  }
+}
+
+LossSign LossWatch::Observe(const ReplicaCheck& check, Instant statistics_at, Duration tick) {
+  const bool is_new_listing = std::exchange(listed_at_, check.listed_at) != check.listed_at;
+  LossSign sign = LossSign::kNone;
+  for (const CheckedOwner& owner : check.owners) {
+    Copy& copy = copies_[owner.id];
+    ObserveFiles(check, owner, &copy);
+    if (is_new_listing) ObserveSize(check, owner, &copy);
+    if (copy.has_lost_files) sign = LossSign::kEvident;
+    if (!copy.behind_since) continue;
+    const bool gets_no_writes =
+        owner.bytes == copy.bytes_then && check.largest() > copy.largest_then;
+    if (statistics_at < *copy.behind_since) {
+      sign = std::max(sign, LossSign::kNeedsStatistics);
+    } else if (owner.has_queue) {
+      copy.unexplained_at.reset();
+      if (check.listed_at < *copy.behind_since + tick * kTicksOfAttention ||
+          check.listed_at > statistics_at + tick * kTicksOfStatistics) {
+        sign = std::max(sign, LossSign::kNeedsStatistics);
+      }
+    } else if (!copy.unexplained_at) {
+      // The listing may be from before the last delivery, so the next one decides.
+      copy.unexplained_at = std::max(statistics_at, check.listed_at);
+    } else if (check.listed_at > *copy.unexplained_at) {
+      if (gets_no_writes || !IsStoredDifferently(check, owner)) {
+        sign = LossSign::kEvident;
+      } else {
+        copy.accepted_gap = check.largest() - owner.bytes;
+        copy.behind_since = copy.unexplained_at = std::nullopt;
+      }
+    }
+  }
+  largest_ = check.largest();
+  return sign;
+}
+
+void LossWatch::Accept(const ReplicaCheck& check) {
+  for (const CheckedOwner& owner : check.owners) {
+    Copy& copy = copies_[owner.id];
+    copy.accepted_gap = check.largest() - owner.bytes;
+    copy.even_size = check.largest();
+    copy.behind_since = copy.unexplained_at = std::nullopt;
+    copy.has_lost_files = false;
+  }
+}
+
+}  // namespace almanac::server

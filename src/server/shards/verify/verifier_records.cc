@@ -1,0 +1,159 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of the verifier that commits verdicts and notes.
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "model/lookups.h"
+#include "model/observations.h"
+#include "model/shard_jobs.h"
+#include "server/shards/verify/verifier.h"
+
+namespace almanac::server {
+namespace {
+
+bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& now) {
+  return old != nullptr && old->problem.empty() == now.problem.empty() &&
+         (old->conflicts == 0) == (now.conflicts == 0) &&
+         std::ranges::equal(old->incomplete, now.incomplete, {}, &model::IncompleteCopy::node,
+                            &model::IncompleteCopy::node);
+}
+
+/// What remains of a finding when handoff explains the rest. Nothing if that is all of it.
+std::optional<model::ShardVerdict> WithoutQueued(
+    const ReplicaCheck& check, model::ShardVerdict verdict,
+    const std::set<std::pair<ShardId, NodeId>>& queued) {
+  for (const CheckedOwner& owner : check.owners) {
+    if (!owner.has_queue && !queued.contains({verdict.shard, owner.id})) continue;
+    std::erase_if(verdict.incomplete, [&](const auto& copy) { return copy.node == owner.id; });
+    verdict.conflicts = 0;
+    verdict.listings = 0;  // It is compared again.
+  }
+  return verdict.is_clean() ? std::nullopt : std::optional(std::move(verdict));
+}
+
+void LogFinding(const model::ShardVerdict& verdict) {
+  const std::uint64_t shard = verdict.shard.value();
+  for (const model::IncompleteCopy& copy : verdict.incomplete) {
+    log::Warn("A replica is incomplete",
+              {{"shard", shard}, {"node", copy.node.value()}, {"missing_at_least", copy.missing}});
+  }
+  if (verdict.conflicts > 0) {
+    log::Warn("Replicas hold different values", {{"shard", shard}, {"points", verdict.conflicts}});
+  }
+  if (!verdict.problem.empty()) {
+    log::Warn("Replicas cannot be compared", {{"shard", shard}, {"error", verdict.problem}});
+  }
+}
+
+}  // namespace
+
+void Verifier::Record(const std::vector<Finished>& finished) {
+  std::set<std::pair<ShardId, NodeId>> queued;
+  const auto finding = std::ranges::find_if(
+      finished.rbegin(), finished.rend(),
+      [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
+  // A node that is down or hides its queues counts as having none: otherwise it would stop all
+  // verification, and a value that only it holds is missing from the replica all the same.
+  if (finding != finished.rend()) queued = RefreshStatistics(finding->ended)->QueuedCopies();
+  const auto cluster = env_.store.cluster();
+  const auto busy = model::BusyShards(model::JobsOf(*cluster));
+  model::RecordVerdicts command;
+  for (const Finished& one : finished) {
+    const ShardId shard = one.check.shard.id;
+    std::optional<model::ShardVerdict> result = one.verdict;
+    if (result && !result->is_clean()) {
+      result = busy.contains(shard) ? std::nullopt : WithoutQueued(one.check, *result, queued);
+    }
+    const model::ShardVerdict* verdict = result ? &*result : nullptr;
+    if (!schedule_.Conclude(one.check, verdict, one.ended) || verdict == nullptr) continue;
+    if (!IsSameFinding(model::ObservationsOf(*cluster).verdicts.Find(shard), *verdict)) {
+      LogFinding(*verdict);
+    }
+    command.verdicts.push_back(*verdict);
+    if (command.verdicts.size() == kVerdictsPerEntry) Commit(std::exchange(command, {}));
+  }
+  if (!command.verdicts.empty()) Commit(command);
+}
+
+// Reading such a shard takes minutes. Its comparison then confirms or replaces this verdict.
+void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
+  const auto cluster = env_.store.cluster();
+  model::RecordVerdicts command;
+  for (const ReplicaCheck& check : due) {
+    if (check.urgency != CheckUrgency::kSuspect) break;
+    model::ShardVerdict verdict{.shard = check.shard.id,
+                                .compared_at = env_.clock.WallNow().unix_nanos};
+    for (const CheckedOwner& owner : check.owners) {
+      if (!owner.has_queue && IsHollow(check, owner)) verdict.incomplete.push_back({owner.id, 0});
+    }
+    const model::ShardVerdict* old = model::ObservationsOf(*cluster).verdicts.Find(verdict.shard);
+    if (verdict.is_clean() || (old != nullptr && !old->incomplete.empty())) continue;
+    LogFinding(verdict);
+    command.verdicts.push_back(std::move(verdict));
+    if (command.verdicts.size() == kVerdictsPerEntry) break;
+  }
+  if (!command.verdicts.empty()) Commit(command);
+}
+
+// Damage can leave a listing unchanged. Then only a comparison on request finds it.
+std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
+                                         const CensusReport& report) {
+  std::set<ShardId> shards;
+  const std::set<model::JobId> examined = std::exchange(examined_, {});
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->kind != model::JobKind::kCompare || !model::HasEnded(job->state)) continue;
+    examined_.insert(job->id);
+    if (examined.contains(job->id)) continue;
+    job->tasks.ForEach([&](const auto& task) {
+      using enum model::TaskResult;
+      if (task->result != kDiffers && task->result != kRefused) return;
+      const model::ShardVerdict* verdict =
+          model::ObservationsOf(cluster).verdicts.Find(task->shard);
+      const model::ShardView shard = model::FindShard(cluster, task->shard);
+      if (shard && verdict != nullptr && verdict->is_clean() &&
+          verdict->compared_at < job->advanced_at &&
+          report.ListingsOf({task->shard, shard.owners->list(), {}}) == verdict->listings) {
+        shards.insert(task->shard);
+      }
+    });
+  }
+  return shards;
+}
+
+void Verifier::ForgetVerdicts(const CensusReport& report) {
+  const auto cluster = env_.store.cluster();
+  const std::set<ShardId> contradicted = Contradicted(*cluster, report);
+  for (const ShardId shard : contradicted) schedule_.Suspect(shard);
+  model::RecordVerdicts command;
+  const auto commit = [&] {
+    // The next round must find the same contradictions.
+    if (!Commit(std::exchange(command, {}))) examined_.clear();
+  };
+  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
+    const auto drop = report.dropped_handoff.find(id);
+    const bool is_outdated = drop != report.dropped_handoff.end() && of.is_clean() &&
+                             of.compared_at <= drop->second.unix_nanos;
+    const model::ShardView shard = model::FindShard(*cluster, id);
+    const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
+    if (!is_needed || is_outdated || contradicted.contains(id)) command.forgotten.push_back(id);
+    if (command.forgotten.size() == kVerdictsPerEntry) commit();
+  });
+  if (!command.forgotten.empty()) commit();
+}
+
+void Verifier::UpdateNotes() {
+  const auto report = env_.report();
+  const auto cluster = env_.store.cluster();
+  if (cluster->feature_level() < model::NoteShards::kLevel) return;
+  const Instant now = env_.clock.Now();
+  const LedgerChanges changes = ledger_.Review(*cluster, *report, now);
+  const bool is_current = changes.command.notes.empty() && changes.command.forgotten.empty();
+  noted_tally_ = is_current && !ledger_.is_waiting() ? report->shards : nullptr;
+  if (!is_current) Commit(changes.command);
+  if (changes.needs_statistics) static_cast<void>(RefreshStatistics(now));
+}
+
+}  // namespace almanac::server
