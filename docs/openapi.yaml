@@ -1141,6 +1141,45 @@ paths:
                 required: [node, dry-run, was-full]
                 properties: {node: {type: integer}, dry-run: {type: boolean}, was-full: {type: boolean}}
                 additionalProperties: false
+  /give-up-shards:
+    post:
+      operationId: giveUpShards
+      summary: Accepts the loss of shards whose copies are all gone. Deletes nothing. Needs feature level 6.
+      x-right: manage-shard
+      requestBody:
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              properties:
+                shards: {type: string, description: Up to 50000 ids between commas.}
+                all: {type: boolean, description: 'Instead of `shards`: the first 50000 lost shards.'}
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200":
+          description: The shards are given up, unless this was a dry run.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [dry-run, shards]
+                properties:
+                  dry-run: {type: boolean}
+                  shards:
+                    type: array
+                    items:
+                      type: object
+                      required: [shard, database, policy, start, end]
+                      properties:
+                        shard: {type: integer}
+                        database: {type: string}
+                        policy: {type: string}
+                        start: {type: string}
+                        end: {type: string}
+                      additionalProperties: false
+                additionalProperties: false
   /live:
     get:
       operationId: live
@@ -1590,7 +1629,7 @@ components:
               last-contact: {type: [string, "null"], description: RFC 3339; null if there was none since this server started.}
               labels: {type: object}
               zone: {type: string, description: The value of the zone label; empty if there is none.}
-              shards: {type: integer, description: Owned shards that are neither deleted nor expired nor in _internal.}
+              shards: {type: integer, description: Owned shards that are neither deleted nor in _internal.}
               bytes: {type: integer, description: Of all shards in the node's last listing.}
               problem: {type: string}
             additionalProperties: false
@@ -1914,6 +1953,20 @@ components:
           required: [total, healthy, under_replicated, unavailable, ownerless, replicated, verified, incomplete, conflicting, verified_percent]
           additionalProperties: {type: integer}
         verification: {enum: ["on", "off"]}
+        verification_backlog:
+          type: object
+          description: As of the leader's last round. Absent before the first, and if verification is off.
+          required: [shards, bytes, longest_wait_seconds, shards_at_rest, verified_at_rest, verified_at_rest_percent, busy_shards]
+          properties:
+            shards: {type: integer, description: Waiting for a comparison or in one.}
+            bytes: {type: integer, description: The listed size of all their copies.}
+            seconds: {type: integer, description: An estimate for comparing them. Absent if unknown.}
+            longest_wait_seconds: {type: integer}
+            shards_at_rest: {type: integer, description: Replicated shards without writes or jobs whose owners are up.}
+            verified_at_rest: {type: integer}
+            verified_at_rest_percent: {type: integer}
+            busy_shards: {type: integer, description: Replicated shards that take writes.}
+          additionalProperties: false
         statistics: {enum: ["on", "off"], description: Whether the leader reads the data nodes' /debug/vars periodically.}
         unchecked: {type: array, items: {type: string}, description: What the verdict does not cover.}
         jobs:

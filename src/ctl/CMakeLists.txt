@@ -13,7 +13,7 @@ almanac_library(ctl
           restore/omission_text.cc restore/review.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
-          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc
+          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc
           jobs/shard_change.cc output/live_line.cc progress_report.cc status/command.cc status/screen.cc
           backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify

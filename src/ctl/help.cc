@@ -24,7 +24,7 @@ const std::vector<CommandGroup>& CommandGroups() {
       {"Check the cluster",
        {"status", "show", "show-shards", "events", "watch", "health", "raft", "leases"}},
       {"Repair and balance shards",
-       {"heal", "entropy", "rebalance", "strays", "jobs", "clear-full"}},
+       {"heal", "entropy", "rebalance", "strays", "jobs", "clear-full", "give-up-shards"}},
       {"Back up and restore", {"backup", "restore"}},
       {"Change data nodes", {"add-data", "drain", "remove-data", "update-data", "node-labels"}},
       {"Change meta nodes", {"add-meta", "remove-meta", "transfer-leader", "join", "leave"}},

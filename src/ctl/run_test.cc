@@ -172,6 +172,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       {"copy-shard", {"a:1", "b:1", "1"}},
       {"drain", {"a:1"}},
       {"entropy", {"show"}},
+      {"give-up-shards", {"1"}},
       {"join", {kNobody}},
       {"kill-copy-shard", {"a:1", "b:1", "1"}},
       {"move-shard", {"a:1", "b:1", "1"}},

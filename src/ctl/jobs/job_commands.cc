@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "ctl/jobs/give_up_shards.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/jobs/strays.h"
@@ -233,9 +234,8 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
     const bool is_active = http::JsonText(job, "finished").empty();
     if (is_active || shown.size() < ListLimit(flags, kEveryTask)) shown.push_back(job);
   }
-  out << "Jobs\n==========\n";
-  PrintJobTable(shown, out);
-  if (shown.size() < jobs.size()) {
+  out << "Jobs\n  PrintJobTable(shown, out);
+      if (shown.size() < jobs.size()) {
     out << "... and " << jobs.size() - shown.size() << " older; -v lists them\n";
   }
   out << "\n";
@@ -368,6 +368,13 @@ std::vector<Command> JobCommands() {
        JobFlags(
            {{"all", "", "with repair: every shard with several replicas", &CommandFlags::all}}),
        WithJobClient<RunEntropy>},
+      {"give-up-shards",
+       "<shardID>...",
+       "accept the loss of shards whose copies are all gone",
+       {{"all", "", "every shard that is lost", &CommandFlags::all},
+        {"dry-run", "", "change nothing", &CommandFlags::dry_run},
+        {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+       WithJobClient<RunGiveUpShards>},
       {"heal", "[tcpAddr]", "restore missing replicas, or those of one down node", JobFlags(),
        WithJobClient<RunHeal>},
       {"jobs", "[show|pause|resume|cancel <jobID>]", "list shard jobs, or show or control one",

@@ -118,6 +118,8 @@ const std::vector<Route>& Routes() {
        Parameters::kWithDryRun},
       {"POST", "/clear-full", Right::kRebalance, WhenClosing::k503, kInfo, routes::ClearFull,
        Parameters::kWithDryRun},
+      {"POST", "/give-up-shards", Right::kManageShard, WhenClosing::k503, kInfo,
+       routes::GiveUpShards, Parameters::kWithDryRun},
       {"GET", "/strays", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowStrays},
       {"POST", "/strays/merge", Right::kManageShard, WhenClosing::k503, kInfo, routes::MergeStrays,
        Parameters::kWithDryRun},

@@ -72,6 +72,7 @@ void TruncateShards(const CallPtr& call);
 void MoveShard(const CallPtr& call);
 void Rebalance(const CallPtr& call);
 void ClearFull(const CallPtr& call);
+void GiveUpShards(const CallPtr& call);
 void Drain(const CallPtr& call);
 void Heal(const CallPtr& call);
 void ShowStrays(const CallPtr& call);
