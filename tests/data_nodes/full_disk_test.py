@@ -52,8 +52,12 @@ class FullDisks(job_kit.JobCase):
         self.assertEqual(numbers_on(source), list(range(1000)))
         disk_kit.free(destination)
         self.assertIn("clear-full", self.cluster.ctl("move-shard", source.tcp, destination.tcp, "1").stderr)
+        source.write(DATABASE, lines(range(8), day=1))
+        self.assertEqual(self.cluster.shards(DATABASE), {1: [source], 2: [source]})  # The new group avoids it.
         self.cluster.must("node-labels", "set", "-nodeid", destination.tcp, "-labels", '{"capacity":"40MiB"}')
         self.assert_ends(self.start_move(source, destination))
+        source.write(DATABASE, lines(range(8), day=2))
+        self.assertEqual(len(self.cluster.owned_by(destination)), 2)
 
     def test_a_full_node_is_drained_from_the_other_replica(self):
         full, other = self.begin(2, SWEEPING, small_disks=1)

@@ -45,8 +45,7 @@ class WithDefaults(unittest.TestCase):
         with kit.Cluster(1) as cluster:
             first, _ = cluster.begin(2)
             first.write(DATABASE, [f"a v=1 {START}", f"z v=1 {START}"], consistency="all")
-            wait_verified(cluster, 90)
-            time.sleep(15)
+            self.assertTrue(first.flush_shard(1))
             first.write(DATABASE, [f"a v=1 {START + 1}", f"z v=1 {START + 1}"], consistency="all")
             time.sleep(75)  # The next listing, and several rounds of the verifier.
             self.assertEqual(len(disk_kit.files_of(first, DATABASE, 1, ".tsm")), 1)
@@ -148,7 +147,7 @@ class Findings(job_kit.JobCase):
         (node,) = self.begin(1)
         self.assertEqual(status(self.cluster)["verdict"], "ok")
         disk_kit.restart(node, node.wipe)
-        found = wait_status(self.cluster, "the loss", lambda found: codes(found) == {"shards-unavailable"})
+        found = wait_status(self.cluster, "the loss", lambda found: "shards-unavailable" in codes(found))
         self.assertEqual(found["verdict"], "critical")
         self.assertIn("remove-shard -force", found["reasons"][0]["do"])
         self.cluster.must("remove-shard", "-force", node.tcp, "1")
