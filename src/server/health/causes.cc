@@ -29,8 +29,13 @@ constexpr auto kNodeFaults = std::to_array<NodeFault>({
     {"token-refused", {}, {}, true},
     {"data-node-down", "are down",
      "start them; only if they are lost permanently, restore their replicas with heal", true},
-    {"data-node-hung", "hang", "restart them, one at a time", true},
-    {"data-node-full", "have run out of disk space"},
+    {"data-node-hung", "respond to pings, but their storage hangs",
+     "restart them one at a time, and kill one that does not stop; a DELETE can deadlock data "
+     "nodes, so repeat one that did not return",
+     true},
+    {"data-node-full", "have run out of disk space, and get no more copies",
+     "free space or enlarge their disks; restart them, because writes to a shard that met a full "
+     "disk fail until then; then clear the marks"},
     {"data-node-unlisted"},
     {"writes-failing"},
 });
@@ -103,6 +108,29 @@ Cause* FindExplanation(const HealthReason& reason, std::vector<Cause>& causes) {
   return best;
 }
 
+/// Whether the owners of every unavailable shard run without its files, and no other node has them.
+bool AreUnavailableShardsLost(const CensusReport& census) {
+  return RescueCommands(census).empty() &&
+         std::ranges::all_of(census.shards->faults, [](const ShardFault& fault) {
+           return fault.standing.health != ShardHealth::kUnavailable || fault.standing.down.empty();
+         });
+}
+
+/// The cause that states the same fault as `reason` in other words, or null.
+Cause* FindSameFault(const HealthReason& reason, const CensusReport& census,
+                     std::vector<Cause>& causes) {
+  const auto found = std::ranges::find_if(causes, [&](const Cause& cause) {
+    const HealthReason& fault = cause.fault;
+    if (fault.code == "shards-lost" && reason.code == "shards-unavailable") {
+      return AreUnavailableShardsLost(census);
+    }
+    // Each sender reports the receiver.
+    return fault.code == "handoff-stalled" && reason.code == fault.code &&
+           reason.nodes == fault.nodes;
+  });
+  return found == causes.end() ? nullptr : &*found;
+}
+
 void Absorb(const HealthReason& sibling, HealthReason* fault) {
   for (const NodeId node : sibling.nodes) AddIfNew(node, &fault->nodes);
   for (const std::string& command : sibling.commands) AddIfNew(command, &fault->commands);
@@ -157,6 +185,7 @@ std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
     const auto sibling = std::ranges::find_if(
         causes, [&](const Cause& cause) { return cause.fault.code == reason.code; });
     Cause* cause = FindExplanation(reason, causes);
+    if (cause == nullptr) cause = FindSameFault(reason, census, causes);
     if (cause != nullptr) {
       cause->effects.push_back(std::move(reason));
     } else if (kind != nullptr && !kind->of_several.empty() && sibling != causes.end()) {

@@ -16,6 +16,7 @@
 namespace almanac::server {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
@@ -124,6 +125,18 @@ TEST_F(Causes, AFaultExplainsOnlyTheReasonsOfItsNode) {
   Add("data-node-full", {NodeId(1)});
   EXPECT_THAT(Outline(), ElementsAre("data-node-full(writes-failing,handoff-stalled)",
                                      "handoff-stalled()", "stray-copies()"));
+}
+
+TEST_F(Causes, LostFilesAndAnUnreachableReceiverAreEachOneCause) {
+  AddShard(ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
+  Add("shards-lost").hides_points = true;
+  Add("shards-unavailable").hides_points = true;
+  Add("handoff-stalled", {NodeId(2)});
+  Add("handoff-stalled", {NodeId(2)});
+  EXPECT_THAT(Outline(),
+              ElementsAre("shards-lost(shards-unavailable)", "handoff-stalled(handoff-stalled)"));
+  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  EXPECT_THAT(Outline(), Contains("shards-unavailable()"));
 }
 
 TEST_F(Causes, ALostQuorumComesFirstAndARefusedTokenExplainsItsShards) {
