@@ -27,6 +27,10 @@ constexpr seconds kBarrierPatience{5};
 constexpr hours kRemovePatience{1};
 /// During slower work, the node must respond to another request this often.
 constexpr seconds kLivenessInterval{5};
+/// A connection that fails sooner was refused; a later failure is a timeout.
+constexpr std::chrono::milliseconds kRefusalTimeMax{500};
+/// The write lock counts as stalled once the node has responded to others in this many waits.
+constexpr int kStallLooks = 4;
 constexpr std::size_t kAnswerChunkBytes = 64 * 1024;
 
 /// The first bytes of a request for the paths of a database's shards.
@@ -73,8 +77,8 @@ Status ReadUpTo(std::size_t size, Connection& connection, const Clock& clock, De
 Result<bool> DescribesDatabase(const Client& client, const std::string& address,
                                std::string_view database, Duration patience) {
   const boost::json::object request{{"BackupDatabase", database}};
-  const auto connection =
-      client.Send(address, std::string(kDatabaseRequest) + boost::json::serialize(request) + "\n");
+  const auto connection = client.Send(
+      address, std::string(kDatabaseRequest) + boost::json::serialize(request) + "\n", patience);
   if (!connection) return tl::unexpected(connection.error());
   std::array<char, 256> response{};
   return (*connection)->ReadSome(response, patience).map([&](std::size_t got) {
@@ -88,48 +92,69 @@ std::string ShardPath::Directory() const {
   return database + "/" + policy + "/" + std::to_string(id.value()) + "/";
 }
 
+// The kernel completes a plain connection to a paused node, but a TLS handshake times out.
+Result<std::unique_ptr<Connection>> Client::Dial(const std::string& address,
+                                                 Duration patience) const {
+  for (const Deadline deadline = clock_->Now() + patience;;) {
+    const Instant began = clock_->Now();
+    auto connection = dialer_->Dial(address, stop_);
+    const Instant now = clock_->Now();
+    if (connection || connection.error().code != ErrorCode::kUnavailable || !dialer_->uses_tls() ||
+        now - began < kRefusalTimeMax || now >= deadline) {
+      return connection;
+    }
+  }
+}
+
 Result<std::unique_ptr<Connection>> Client::Send(const std::string& address,
-                                                 std::string_view request) const {
-  auto connection = dialer_->Dial(address, stop_);
+                                                 std::string_view request,
+                                                 Duration patience) const {
+  auto connection = Dial(address, patience);
   if (!connection) return connection;
-  if (const Status sent = (*connection)->Write(request, kSilenceMax); !sent) {
+  if (const Status sent = (*connection)->Write(request, patience); !sent) {
     return tl::unexpected(sent.error());
   }
   return connection;
 }
 
 Result<std::size_t> Client::AwaitResponse(const std::string& address, Connection& connection,
-                                          std::span<char> into, Duration patience) const {
+                                          std::span<char> into, Duration patience,
+                                          Duration silence_max) const {
   const Deadline deadline = clock_->Now() + patience;
-  for (;;) {
+  for (Instant heard = clock_->Now();;) {
     auto got = connection.ReadSome(into, kLivenessInterval);
-    if (got || got.error().code != ErrorCode::kTimeout || clock_->Now() >= deadline) return got;
-    const auto alive =
-        DescribesDatabase(*this, address, kNoDatabase, kSilenceMax - kLivenessInterval);
-    if (alive) continue;
-    return alive.error().code == ErrorCode::kClosed ? tl::unexpected(alive.error()) : got;
+    if (got || got.error().code != ErrorCode::kTimeout) return got;
+    const Duration left = std::min(deadline, heard + silence_max) - clock_->Now();
+    if (left <= Duration::zero()) return got;
+    const auto alive = DescribesDatabase(*this, address, kNoDatabase, left);
+    if (alive) heard = clock_->Now();
   }
 }
 
+Client::Await Client::WhileAlive(const std::string& address, Duration patience) const {
+  return [this, &address, patience](Connection& connection, std::span<char> into) {
+    return AwaitResponse(address, connection, into, patience);
+  };
+}
+
 Result<std::string> Client::Ask(const std::string& address, std::string_view record,
-                                Duration patience, Failures failures) const {
+                                Duration patience, Failures failures, const Await& await) const {
   const auto failed = [&](Error error) {
     if (failures == Failures::kExplained) error = dialer_->Explain(error, address, stop_);
     return tl::unexpected(std::move(error));
   };
-  const auto dialed = dialer_->Dial(address, stop_);
+  const auto dialed = Dial(address, failures == Failures::kPlain && await ? patience : Duration());
   if (!dialed) return dialer_->uses_tls() ? failed(dialed.error()) : tl::unexpected(dialed.error());
   Connection& connection = **dialed;
   const Status sent = connection.Write(dn::kHeaderByte + std::string(record), kSilenceMax);
   if (!sent) return failed(Lost(sent.error()));
 
   std::string head;
-  if (patience >= kRemovePatience) {
+  if (await) {
     head.resize(dn::kRecordHeadBytes);
-    const auto got = AwaitResponse(address, connection, head, patience);
+    const auto got = await(connection, head);
     if (!got) return failed(Lost(got.error()));
     head.resize(*got);
-    patience = kSilenceMax;
   }
   const Deadline deadline = clock_->Now() + patience;
   Status read = ReadUpTo(dn::kRecordHeadBytes, connection, *clock_, deadline, address, &head);
@@ -144,8 +169,8 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
 }
 
 Status Client::Command(const std::string& address, std::string_view record, Duration patience,
-                       Failures failures) const {
-  const auto message = Ask(address, record, patience, failures);
+                       Failures failures, const Await& await) const {
+  const auto message = Ask(address, record, patience, failures, await);
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodePlainAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
@@ -173,13 +198,13 @@ Status Client::LeaveCluster(const std::string& address) {
 }
 
 Status Client::RemoveShard(const std::string& address, ShardId shard) {
-  return Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}), kRemovePatience,
-                 Failures::kExplained);
+  return Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}), kSilenceMax,
+                 Failures::kExplained, WhileAlive(address, kRemovePatience));
 }
 
 Status Client::EnsureRemoved(const std::string& address, ShardId shard) const {
-  Status removed = Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}),
-                           kRemovePatience, Failures::kPlain);
+  Status removed = Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}), kSilenceMax,
+                           Failures::kPlain, WhileAlive(address, kRemovePatience));
   const bool was_absent = !removed && removed.error().code == ErrorCode::kRejected &&
                           removed.error().message == kShardNotFoundText;
   return was_absent ? Status{} : removed;
@@ -204,7 +229,8 @@ Status Client::RemoveHintedHandoff(const std::string& address, NodeId node) {
 }
 
 Status Client::Write(const std::string& address, const dn::WriteShardRequest& request) const {
-  const auto message = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain);
+  const auto message = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain,
+                           WhileAlive(address, kSlowWorkMax));
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodeWriteShardAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
@@ -247,10 +273,20 @@ Result<bool> Client::KnowsField(const std::string& address, ShardId shard,
       .and_then(DecodeIsField);
 }
 
-Status Client::ProbeWriteLock(const std::string& address, Duration patience) const {
+Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall_max) const {
+  int looks = 0;
+  const auto await = [&](Connection& connection, std::span<char> into) -> Result<std::size_t> {
+    for (;;) {
+      auto got = connection.ReadSome(into, stall_max / kStallLooks);
+      if (got || got.error().code != ErrorCode::kTimeout || ++looks == kStallLooks) return got;
+      const auto alive = DescribesDatabase(*this, address, kNoDatabase, kPauseMax);
+      if (!alive) return tl::unexpected(alive.error());
+    }
+  };
   const dn::MeasurementNamesRequest request{std::string(kNoDatabase)};
-  const auto message = Ask(address, dn::EncodeRequest(request), patience, Failures::kPlain);
-  return message ? Status{} : Status(tl::unexpected(message.error()));
+  const auto message = Ask(address, dn::EncodeRequest(request), kPauseMax, Failures::kPlain, await);
+  if (message || looks == kStallLooks) return !message;
+  return tl::unexpected(message.error());
 }
 
 }  // namespace almanac::datanode

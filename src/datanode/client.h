@@ -8,8 +8,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -26,6 +28,10 @@ namespace almanac::datanode {
 
 /// How long a node may be silent before a call treats it as frozen.
 inline constexpr std::chrono::seconds kSilenceMax{25};
+/// The same in the middle of a transfer, which would have to start again.
+inline constexpr std::chrono::seconds kPauseMax{60};
+/// How long a flush or a write may take while the node responds to other requests.
+inline constexpr std::chrono::minutes kSlowWorkMax{2};
 
 /// Where a node keeps a shard.
 struct ShardPath {
@@ -81,26 +87,39 @@ class Client final : public DataNodeRpc {
   /// Whether queries on that shard see the field. Both names are unescaped.
   [[nodiscard]] Result<bool> KnowsField(const std::string& address, ShardId shard,
                                         std::string_view measurement, std::string_view field) const;
-  /// A request that needs the same lock as every write. kTimeout if the node's writes are stalled.
-  [[nodiscard]] Status ProbeWriteLock(const std::string& address, Duration patience) const;
+  /// Whether a request that needs the same lock as every write stays without a response for
+  /// `stall_max`, while the node responds to others. A pause of the whole node does not count; it
+  /// is an error after kPauseMax.
+  [[nodiscard]] Result<bool> AreWritesStalled(const std::string& address, Duration stall_max) const;
 
   /// Connects and sends `request`, which begins with the byte that selects the node's service.
   [[nodiscard]] Result<std::unique_ptr<Connection>> Send(const std::string& address,
-                                                         std::string_view request) const;
+                                                         std::string_view request,
+                                                         Duration patience = kSilenceMax) const;
   /// Waits for a response to slow work: for up to `patience`, but only while the node responds to
-  /// other requests. Returns as Connection::ReadSome does.
+  /// other requests within `silence_max`. Returns as Connection::ReadSome does.
   [[nodiscard]] Result<std::size_t> AwaitResponse(const std::string& address,
                                                   Connection& connection, std::span<char> into,
-                                                  Duration patience) const;
+                                                  Duration patience,
+                                                  Duration silence_max = kSilenceMax) const;
 
  private:
   enum class Failures : std::uint8_t { kPlain, kExplained };
+  /// Waits for the first bytes of a response.
+  using Await = std::function<Result<std::size_t>(Connection&, std::span<char>)>;
 
-  /// Sends one record, and returns the message of the response.
+  [[nodiscard]] Result<std::unique_ptr<Connection>> Dial(const std::string& address,
+                                                         Duration patience) const;
+  /// Sends one record, and returns the message of the response. With `await`, `patience` applies to
+  /// the connection and to the rest of the response.
   [[nodiscard]] Result<std::string> Ask(const std::string& address, std::string_view record,
-                                        Duration patience, Failures failures) const;
+                                        Duration patience, Failures failures,
+                                        const Await& await = nullptr) const;
   [[nodiscard]] Status Command(const std::string& address, std::string_view record,
-                               Duration patience, Failures failures) const;
+                               Duration patience, Failures failures,
+                               const Await& await = nullptr) const;
+  /// AwaitResponse() for up to `patience`. It refers to `address`.
+  [[nodiscard]] Await WhileAlive(const std::string& address, Duration patience) const;
   [[nodiscard]] Status Write(const std::string& address,
                              const wire::data_node::WriteShardRequest& request) const;
 

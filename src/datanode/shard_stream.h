@@ -5,7 +5,8 @@
 //
 // Layer: datanode. Blocking: for worker threads. Errors, besides those of Client:
 //   kNotFound      the node does not list the shard
-//   kPrecondition  it lists the shard, but cannot flush or stream it, as on a full disk
+//   kPrecondition  it lists the shard, but fails to flush or stream it
+//   kTimeout       also: it is too slow to prove a flush within kSlowWorkMax
 //   kInvalid       it holds another database's or policy's shard under this id
 //   kUnavailable   also: the stream was cut, or the shard was removed during it
 //   kCorrupt       the bytes are no tar of a shard
@@ -35,7 +36,7 @@ struct StreamOptions {
   /// Whether the files must hold all that the node had accepted before Open(). Every stream makes
   /// the node try a flush, but it silently skips its cache while another flush runs.
   bool proves_flush = true;
-  /// How long to repeat a flush that fails or is slow. A healthy node can refuse for 10 s.
+  /// How long to repeat a flush that fails. A healthy node can refuse for 10 s.
   Duration flush_patience = std::chrono::seconds(15);
   /// Whether the node lists the shard; asked only if it sends nothing. Null: ListShards.
   std::function<Result<bool>()> is_listed = nullptr;

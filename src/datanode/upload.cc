@@ -19,6 +19,9 @@ namespace {
 constexpr std::string_view kUploadRequest = "\x03\x07";
 /// After the last byte, the node indexes every series of the shard.
 constexpr std::chrono::hours kIndexingPatience{1};
+/// For each piece, while the node responds to other requests. It syncs a file of up to 2 GB
+/// before it reads the next one.
+constexpr std::chrono::minutes kPiecePatience{10};
 constexpr std::size_t kTarBlockBytes = 512;
 /// Each stream that is requested between the upload and its confirmation uses up one marker.
 constexpr int kMarkerCount = 8;
@@ -67,29 +70,37 @@ std::string Markers(const ShardPath& shard) {
   return entries;
 }
 
-/// Probes the node's write lock until it is destroyed, and triggers `cut` if a probe stalls.
-class LockWatch {
+/// Until it is destroyed, triggers `cut` if the node's writes stall or the node stays silent. Read
+/// `cause` after the destruction.
+class UploadWatch {
  public:
-  LockWatch(const Client& client, const std::string& address, const UploadGuard& guard,
-            std::stop_source cut)
-      : thread_("upload-guard", [this, client, address, guard, cut]() mutable {
-          const Client prober = client.With(ended_.get_token());
-          while (!AwaitEnd(client.clock().Now() + guard.probe_interval)) {
-            const Status probed = prober.ProbeWriteLock(address, guard.stall_max);
-            if (probed || probed.error().code != ErrorCode::kTimeout) continue;
-            cut.request_stop();
-            return;
-          }
+  UploadWatch(const Client& client, const std::string& address, const UploadGuard& guard,
+              std::stop_source cut, std::string_view* cause)
+      : thread_("upload-guard", [this, client, address, guard, cut, cause]() mutable {
+          *cause = FindCause(client.With(ended_.get_token()), address, guard);
+          if (!cause->empty()) cut.request_stop();
         }) {}
-  ~LockWatch() {
+  ~UploadWatch() {
     const std::lock_guard lock(mutex_);
     ended_.request_stop();
     changed_.NotifyAll();
   }
-  LockWatch(const LockWatch&) = delete;
-  LockWatch& operator=(const LockWatch&) = delete;
+  UploadWatch(const UploadWatch&) = delete;
+  UploadWatch& operator=(const UploadWatch&) = delete;
 
  private:
+  /// Empty if the watch has ended.
+  std::string_view FindCause(const Client& client, const std::string& address,
+                             const UploadGuard& guard) {
+    const Clock& clock = client.clock();
+    for (Instant heard = clock.Now(); !AwaitEnd(clock.Now() + guard.probe_interval);) {
+      const auto is_stalled = client.AreWritesStalled(address, guard.stall_max);
+      if (is_stalled.value_or(false)) return "stopped accepting writes";
+      if (is_stalled) heard = clock.Now();
+      if (clock.Now() - heard >= kPauseMax) return "stopped responding";
+    }
+    return "";
+  }
   bool AwaitEnd(Deadline until) {
     std::unique_lock lock(mutex_);
     return changed_.WaitUntil(lock, until, [this] { return ended_.stop_requested(); });
@@ -141,7 +152,7 @@ class TarUpload final : public UploadWriter {
     return Fail(ErrorCode::kInternal, "an uploaded file does not have its announced size");
   }
   Status Send(std::string_view bytes) {
-    Status sent = connection_.Write(bytes, kSilenceMax);
+    Status sent = connection_.Write(bytes, kPiecePatience);
     was_closed_by_node_ = !sent && sent.error().code == ErrorCode::kUnavailable;
     return sent;
   }
@@ -158,7 +169,7 @@ class TarUpload final : public UploadWriter {
 tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& shard) {
   return Fail(ErrorCode::kPrecondition,
               "data node " + address + " did not accept the files of shard " +
-                  std::to_string(shard.id.value()) + "; check its free disk space and its log");
+                  std::to_string(shard.id.value()) + "; its log has the cause");
 }
 
 /// Returns once the node has closed the connection, which it does after a failure too.
@@ -175,24 +186,27 @@ Status Transfer(const Client& client, const std::string& address, const ShardPat
   if (!connection) return tl::unexpected(connection.error());
   TarUpload upload(**connection, shard, end.get_token());
   Status sent;
+  std::string_view cause;
   try {
     // Indexing cannot be cut, so the watch ends with the last byte.
-    const LockWatch watch(client, address, guard, cut);
+    const UploadWatch watch(client, address, guard, cut, &cause);
     sent = send(upload).and_then([&] { return upload.EndFile(tsm::TarEndMark()); });
   } catch (const std::system_error& error) {
     return Fail(ErrorCode::kUnavailable, std::string("cannot start a thread: ") + error.what());
   }
   if (cut.stop_requested() && !client.stop().stop_requested()) {
     return Fail(ErrorCode::kTimeout, "the upload of shard " + std::to_string(shard.id.value()) +
-                                         " was cut, because data node " + address +
-                                         " stopped accepting writes");
+                                         " was cut, because data node " + address + " " +
+                                         std::string(cause));
   }
-  if (upload.was_closed_by_node() && client.ProbeWriteLock(address, kSilenceMax)) {
+  if (upload.was_closed_by_node() &&
+      client.AreWritesStalled(address, guard.stall_max).has_value()) {
     return NotTakenIn(address, shard);
   }
   if (!sent) return sent;
   std::array<char, 1> unused{};
-  const auto closed = client.AwaitResponse(address, **connection, unused, kIndexingPatience);
+  const auto closed =
+      client.AwaitResponse(address, **connection, unused, kIndexingPatience, kPauseMax);
   if (closed || closed.error().code == ErrorCode::kUnavailable) return {};
   return tl::unexpected(closed.error());
 }

@@ -34,7 +34,7 @@ class UploadWriter {
 };
 
 /// If a node creates or deletes any shard during an upload, all its writes wait for the upload. A
-/// probe detects that, and the upload is cut.
+/// probe detects that, and the upload is cut. It continues on a node that is only slow or paused.
 struct UploadGuard {
   Duration probe_interval = std::chrono::milliseconds(500);
   Duration stall_max = std::chrono::seconds(2);
@@ -47,7 +47,7 @@ struct UploadGuard {
 /// An error of `send` is passed on. After any error but kExists, remove the copy.
 ///   kExists        the node already has a copy, which was not touched
 ///   kPrecondition  the node did not create the shard or take the files in, as on a full disk
-///   kTimeout       also: the upload was cut to let the node's writes continue
+///   kTimeout       also: the upload was cut, because the node's writes stalled or it froze
 [[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,

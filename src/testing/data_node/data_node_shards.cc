@@ -83,9 +83,13 @@ void DataNode::Copy(const std::string& message, const Answered& done) {
 void DataNode::Backup(const std::string& message, const Answered& done) {
   const auto request = dn::DecodeBackupShardRequest(message);
   if (!request) return done({});
-  store_.WithShard(request->shard, [since = request->since, done](StoredShard* shard) {
+  store_.WithShard(request->shard, [this, since = request->since, done](StoredShard* shard) {
+    if (shard == nullptr) return done({});
+    const Duration delay = shard->FlushTime();
     // An error shows only as an empty response.
-    done({shard == nullptr ? "" : shard->Backup(since.value_or(-1)).value_or(""), {}});
+    const std::string tar = shard->Backup(since.value_or(-1)).value_or("");
+    if (delay == Duration::zero()) return done({tar, {}});
+    effects_.RunAfter(delay, [done, tar] { done({tar, {}}); });
   });
 }
 

@@ -49,6 +49,7 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
     : place_(std::move(place)),
       directory_(JoinPath(settings.data_directory, place_.Path())),
       full_mark_(JoinPath(settings.data_directory, "full")),
+      slow_mark_(JoinPath(settings.data_directory, "slow")),
       files_(files),
       clock_(clock),
       index_(files, directory_, settings.has_persistent_index),
@@ -132,6 +133,11 @@ Status StoredShard::Flush() {
   if (Status stored = Put({newest + 1, 1, false}, *file); !stored) return stored;
   cache_.clear();
   return RewriteLog();
+}
+
+Duration StoredShard::FlushTime() const {
+  constexpr std::chrono::seconds kSlowFlushTime{2};
+  return !cache_.empty() && IsFile(files_, slow_mark_) ? kSlowFlushTime : Duration::zero();
 }
 
 Result<std::string> StoredShard::Backup(std::int64_t since) {

@@ -54,6 +54,8 @@ class StoredShard {
   /// kRejected if points were dropped for a type conflict. On a full disk the write fails, but its
   /// points stay in the cache, and the log stays broken until a restart.
   [[nodiscard]] Status Write(const std::vector<Point>& points);
+  /// How long the next Backup() takes: seconds if it has work and the node has a file `slow`.
+  [[nodiscard]] Duration FlushTime() const;
   /// Flushes the cache, and returns a tar of the files modified after `since`.
   [[nodiscard]] Result<std::string> Backup(std::int64_t since);
   /// Takes the shard's TSM files from a tar, and ignores tombstones and other paths. They replace
@@ -100,6 +102,7 @@ class StoredShard {
   const ShardPlace place_;
   const std::string directory_;
   const std::string full_mark_;
+  const std::string slow_mark_;
   FileSystem& files_;
   const Clock& clock_;
   ShardIndex index_;

@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/backup_response.h"
+
+#include <utility>
+
+namespace almanac::datanode {
+namespace {
+
+/// A node that skips its cache first sleeps for 1.057 s, so a quicker response includes the cache.
+constexpr std::chrono::seconds kQuickResponse{1};
+/// Reads of at least this size bypass the buffer.
+constexpr std::size_t kResponseBufferBytes = 16 * 1024;
+
+}  // namespace
+
+std::string ShardOn(ShardId shard, const std::string& address) {
+  return "shard " + std::to_string(shard.value()) + " on data node " + address;
+}
+
+Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& client,
+                                                                const std::string& address,
+                                                                ShardId shard, std::int64_t since) {
+  namespace dn = wire::data_node;
+  const Instant began = client.clock().Now();
+  auto connection = client.Send(
+      address, dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since}));
+  if (!connection) return tl::unexpected(connection.error());
+  auto response = std::make_unique<BackupResponse>();
+  response->connection_ = std::move(*connection);
+  response->subject_ = ShardOn(shard, address);
+  response->buffer_.resize(kResponseBufferBytes);
+  const auto got =
+      client.AwaitResponse(address, *response->connection_, response->buffer_, kSlowWorkMax);
+  if (!got) return tl::unexpected(got.error());
+  if (*got == 0) return nullptr;
+  response->unread_ = {response->buffer_.data(), *got};
+  response->is_quick_ = client.clock().Now() - began < kQuickResponse;
+  return response;
+}
+
+Result<std::size_t> BackupResponse::Read(std::span<char> out) {
+  if (unread_.empty()) {
+    const bool is_direct = out.size() >= buffer_.size();
+    auto got = connection_->ReadSome(is_direct ? out : std::span(buffer_), kPauseMax);
+    if (got == 0U) return Fail(ErrorCode::kUnavailable, "the stream of " + subject_ + " was cut");
+    if (!got || is_direct) return got;
+    unread_ = {buffer_.data(), *got};
+  }
+  const std::size_t count = unread_.copy(out.data(), out.size());
+  unread_.remove_prefix(count);
+  return count;
+}
+
+Result<std::vector<tsm::FileName>> BackupResponse::ReadNames() {
+  std::vector<tsm::FileName> names;
+  tsm::TarReader tar(*this);
+  for (;;) {
+    const auto next = tar.Next();
+    if (!next) return tl::unexpected(next.error());
+    const std::optional<tsm::TarEntry>& entry = *next;
+    if (!entry) return names;
+    const auto name = tsm::ParseFileName(entry->path);
+    if (name && !name->is_tombstone) names.push_back(*name);
+  }
+}
+
+Result<bool> StreamsShard(const Client& client, const std::string& address, ShardId shard) {
+  const auto response = BackupResponse::Request(client, address, shard, kSinceNever);
+  if (!response) return tl::unexpected(response.error());
+  if (!*response) return false;
+  return (*response)->Discard().map([] { return true; });
+}
+
+}  // namespace almanac::datanode

@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// One response to BackupShard, and the requests that prove that it includes the node's cache.
+//
+// Layer: datanode, for shard_stream.cc. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "datanode/client.h"
+#include "datanode/shard_stream.h"
+#include "tsm/stream.h"
+
+namespace almanac::datanode {
+
+/// As `since`, it selects no file.
+inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::max();
+
+/// "shard 7 on data node a:8088".
+[[nodiscard]] std::string ShardOn(ShardId shard, const std::string& address);
+
+/// The bytes of one response. Its end is an error, because a tar ends with a mark of its own.
+class BackupResponse final : public tsm::Source {
+ public:
+  /// Null if the node closes the connection without a byte.
+  [[nodiscard]] static Result<std::unique_ptr<BackupResponse>> Request(const Client& client,
+                                                                       const std::string& address,
+                                                                       ShardId shard,
+                                                                       std::int64_t since);
+
+  [[nodiscard]] Result<std::size_t> Read(std::span<char> out) override;
+  /// Reads to the end, so that the node logs no broken connection. Returns the TSM files.
+  [[nodiscard]] Result<std::vector<tsm::FileName>> ReadNames();
+  [[nodiscard]] Status Discard() {
+    return ReadNames().map([](const auto&) {});
+  }
+
+  /// Whether it came too soon for the node to have skipped its flush.
+  [[nodiscard]] bool is_quick() const { return is_quick_; }
+
+ private:
+  std::unique_ptr<Connection> connection_;
+  std::string subject_;
+  std::vector<char> buffer_;
+  std::string_view unread_;
+  bool is_quick_ = false;
+};
+
+/// A response that is not null, and that satisfies `options`. Errors are those of shard_stream.h.
+[[nodiscard]] Result<std::unique_ptr<BackupResponse>> RequestFlushed(const Client& client,
+                                                                     const std::string& address,
+                                                                     ShardId shard,
+                                                                     const StreamOptions& options);
+
+}  // namespace almanac::datanode

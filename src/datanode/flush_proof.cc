@@ -1,0 +1,126 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Every BackupShard tries a flush, but skips it silently while another one runs. The cache is in
+// the files once two flushes have ended after the proof began: the first may have begun earlier, or
+// repeated one that had failed. A quick response shows a flush. On a slow node, so does a flushed
+// file that the previous response did not have.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "datanode/backup_response.h"
+#include "datanode/throttle.h"
+
+namespace almanac::datanode {
+namespace {
+
+constexpr int kFlushesNeeded = 2;
+constexpr std::chrono::milliseconds kFlushRetryPause{250};
+/// The proof also works on a node whose clock is this far behind.
+constexpr Duration kFlushClockMargin = std::chrono::seconds(5);
+
+using ResponseResult = Result<std::unique_ptr<BackupResponse>>;
+
+class FlushProof {
+ public:
+  FlushProof(const Client& client, const std::string& address, ShardId shard,
+             const StreamOptions& options)
+      : client_(client), address_(address), shard_(shard), options_(options) {}
+
+  /// Repeats the request while the node fails it.
+  [[nodiscard]] ResponseResult Request(std::int64_t since) const {
+    for (std::optional<Deadline> deadline;;) {
+      auto response = BackupResponse::Request(client_, address_, shard_, since);
+      if (!response || *response) return response;
+      if (!deadline) deadline = client_.clock().Now() + options_.flush_patience;
+      const bool is_last = client_.clock().Now() >= *deadline;
+      Status step = RequireListed();
+      if (step && is_last) {
+        step = Fail(ErrorCode::kPrecondition,
+                    "cannot flush " + ShardOn(shard_, address_) + "; its log has the cause");
+      }
+      if (step) step = PauseUnlessStopped(client_.clock(), kFlushRetryPause, client_.stop());
+      if (!step) return tl::unexpected(step.error());
+    }
+  }
+
+  /// On a quick node, the response that the caller wants is itself the second flush.
+  [[nodiscard]] ResponseResult Run() {
+    auto first = Request(kSinceNever);
+    if (!first) return first;
+    if (const Status read = (*first)->Discard(); !read) return tl::unexpected(read.error());
+    const bool has_flushed = (*first)->is_quick();
+    if (has_flushed) {
+      auto second = Request(options_.since);
+      if (!second || (*second)->is_quick()) return second;
+    }
+    return AwaitFlushes(kFlushesNeeded - (has_flushed ? 1 : 0)).and_then([this] {
+      return Request(options_.since);
+    });
+  }
+
+ private:
+  [[nodiscard]] Status AwaitFlushes(int count) const {
+    const Deadline deadline = client_.clock().Now() + kSlowWorkMax;
+    const std::int64_t since = client_.clock().WallNow().unix_nanos - kFlushClockMargin.count();
+    std::optional<std::uint64_t> newest;  // The generation, of the earlier responses.
+    for (int requests = 0; count > 0; ++requests) {
+      // However long each flush takes, the node gets the requests that a proof needs.
+      if (requests > kFlushesNeeded && client_.clock().Now() >= deadline) {
+        return Fail(ErrorCode::kTimeout, "data node " + address_ +
+                                             " is too slow to confirm a flush of shard " +
+                                             std::to_string(shard_.value()) + "; check its load");
+      }
+      const auto response = Request(since);
+      if (!response) return tl::unexpected(response.error());
+      const auto names = (*response)->ReadNames();
+      if (!names) return tl::unexpected(names.error());
+      // A compaction gives its files a higher sequence.
+      const auto is_new_flush = [&](const tsm::FileName& name) {
+        return newest && name.generation > *newest && name.sequence == 1;
+      };
+      if ((*response)->is_quick() || std::ranges::any_of(*names, is_new_flush)) --count;
+      newest =
+          std::max(newest.value_or(0), names->empty() ? 0 : std::ranges::max(*names).generation);
+    }
+    return {};
+  }
+
+  [[nodiscard]] Status RequireListed() const {
+    const Result<bool> is_listed =
+        options_.is_listed
+            ? options_.is_listed()
+            : client_.ListShards(address_, kSilenceMax).map([this](const auto& listing) {
+                return listing.contains(shard_);
+              });
+    if (!is_listed) return tl::unexpected(is_listed.error());
+    if (*is_listed) return {};
+    return Fail(ErrorCode::kNotFound,
+                "data node " + address_ + " does not list shard " + std::to_string(shard_.value()));
+  }
+
+  const Client& client_;
+  const std::string& address_;
+  const ShardId shard_;
+  const StreamOptions& options_;
+};
+
+}  // namespace
+
+ResponseResult RequestFlushed(const Client& client, const std::string& address, ShardId shard,
+                              const StreamOptions& options) {
+  FlushProof proof(client, address, shard, options);
+  return options.proves_flush ? proof.Run() : proof.Request(options.since);
+}
+
+Status ProveFlush(const Client& client, const std::string& address, ShardId shard,
+                  const StreamOptions& options) {
+  StreamOptions empty = options;
+  empty.since = kSinceNever;
+  const auto response = FlushProof(client, address, shard, empty).Run();
+  if (!response) return tl::unexpected(response.error());
+  return (*response)->Discard();
+}
+
+}  // namespace almanac::datanode
