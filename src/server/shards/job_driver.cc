@@ -122,9 +122,10 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     auto run = runs_.find({job.id, position});
     if (run == runs_.end() && task.step == model::TaskStep::kQueued) {
       if (has_down_nodes && AwaitsDownNode(task)) return false;
+      const bool has_slot = slots < config_.concurrent_shards &&
+                            (!fills || filling[task.destination] < kFillingTasksMax);
       if (job.state != model::JobState::kRunning || !is_first_of_shard ||
-          slots >= config_.concurrent_shards ||
-          (fills && filling[task.destination] >= kFillingTasksMax)) {
+          !(has_slot || IsDisowning(task))) {
         return ++considered == kTaskLookahead;
       }
     }
@@ -134,7 +135,7 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     }
     if (fills && !run->second->is_waiting) ++filling[task.destination];
     if (IsDue(at, *run->second)) {
-      const bool is_admission = task.step == model::TaskStep::kAdmit;
+      const bool is_admission = task.step == model::TaskStep::kAdmit || IsDisowning(task);
       due.push_back({run->first, run->second, is_admission,
                      is_admission || job.grace > 0 || task.result != model::TaskResult::kNone});
     }

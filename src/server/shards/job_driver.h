@@ -118,6 +118,10 @@ class JobDriver {
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
   /// A new owner is completed even in a paused job, because until then queries lack points.
   [[nodiscard]] static bool IsPaused(const TaskInCluster& at);
+  /// Queries read an empty copy until this step has run, so it waits for no slot.
+  [[nodiscard]] static bool IsDisowning(const model::ShardTask& task) {
+    return IsRefillOfLostCopy(task) && task.step == model::TaskStep::kQueued;
+  }
 
   const ShardsConfig config_;
   const JobEnvironment env_;

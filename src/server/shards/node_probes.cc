@@ -251,7 +251,7 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
   if (!held->second.error.empty()) {
     return Probed(ProbeVerdict::kFailed, subject + held->second.error);
   }
-  return {};
+  return {.copy_bytes = held->second.size_bytes};
 }
 
 void NodeProbes::CountUpload(NodeId node, std::uint64_t bytes) {

@@ -9,6 +9,7 @@
 #include "model/lookups.h"
 #include "model/observation_commands.h"
 #include "server/placement/capacity.h"
+#include "server/shards/best_donor.h"
 #include "server/shards/removal_window.h"
 
 namespace almanac::server {
@@ -57,6 +58,10 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
     case OperationKind::kTurn:
     case OperationKind::kWindow:
       return "waiting for another copy or deletion on " + node;
+    case OperationKind::kRank:
+      return "choosing the replica to copy";
+    case OperationKind::kCreate:
+      return "creating the shard on " + node;
     case OperationKind::kUpload:
       return "copying files from " + node + " to " + address(operation.target);
     case OperationKind::kMerge:
@@ -88,10 +93,13 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
       seen = probes_.List(*node, at.task().shard, freshness.since, stop);
     } else if (kind == OperationKind::kWindow) {
       seen = Window(request);
+    } else if (kind == OperationKind::kRank) {
+      if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
-      seen = kind == OperationKind::kUpload  ? Upload(request)
-             : kind == OperationKind::kMerge ? Merge(request)
-                                             : Remove(request);
+      seen = kind == OperationKind::kUpload   ? Upload(request)
+             : kind == OperationKind::kMerge  ? Merge(request)
+             : kind == OperationKind::kCreate ? Create(request)
+                                              : Remove(request);
       freshness.since = env_.clock.Now();
     }
   }
@@ -142,8 +150,10 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
                                 const std::string& reason) {
   using enum copies::Outcome;
   const auto unflushed = [&](const model::Node& node) {
-    return node.tcp_address + " cannot flush the shard; free space there and restart it (" +
-           reason + ")";
+    if (!placement::IsMarkedFull(request.at.cluster, node.id)) return reason;
+    return node.tcp_address +
+           " cannot flush the shard, and has run out of disk space; free space there and restart "
+           "it";
   };
   switch (outcome) {
     case kDone:
@@ -183,7 +193,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
     return Observed(OperationVerdict::kExhausted,
                     target.tcp_address + " has not accepted the last " +
                         std::to_string(kUnacceptedUploadsMax) +
-                        " copies; check its free space and log, and repeat the command");
+                        " copies; remove the cause that its log names, and repeat the command");
   }
   if (auto down = DownNode(request, false)) return *down;
   if (auto fenced = Fence(at); fenced.verdict != OperationVerdict::kOk) return fenced;
@@ -229,6 +239,16 @@ ShardObservation ShardIo::Merge(const Request& request) {
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);
   return seen;
+}
+
+ShardObservation ShardIo::Create(const Request& request) {
+  if (auto down = DownNode(request, false)) return *down;
+  const Status created =
+      env_.copies.Create(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
+  if (created) return {};
+  const Error& error = created.error();
+  if (error.code == ErrorCode::kInvalid) return Observed(OperationVerdict::kRefused, error.message);
+  return DownNode(request, true).value_or(Observed(OperationVerdict::kFailed, error.message));
 }
 
 ShardObservation ShardIo::Remove(const Request& request) {

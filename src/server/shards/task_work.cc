@@ -75,14 +75,11 @@ void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& st
 void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
   const Instant now = env_.clock.Now();
   const model::TaskStep ended = std::exchange(run.step, at.task().step);
-  StepMemory next{.created = std::move(run.memory.created)};
-  if (run.step == model::TaskStep::kDelete) {
-    next.seen = std::move(run.memory.seen);
-  } else if (run.step != model::TaskStep::kCatchUp) {
+  run.memory = std::move(run.memory).After(ended, run.step);
+  if (run.step != model::TaskStep::kDelete && run.step != model::TaskStep::kCatchUp) {
     run.freshness.index = at.cluster.index();
   }
   if (run.step == model::TaskStep::kDiscard) run.freshness.since = now;
-  run.memory = std::move(next);
   run.retries = 0;
   run.worked = {};
   const std::lock_guard lock(mutex_);
@@ -112,6 +109,8 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
   }
+  // Frees the worker for the node's other lost copies.
+  if (IsDisowning(at.task())) return Duration::zero();
   return std::nullopt;
 }
 
@@ -149,10 +148,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
   }
   lock.unlock();
   StepMemory& memory = run.memory;
-  const ShardObservation& seen =
-      memory.seen.emplace_back(run.io->Perform(at, operation, run.freshness, run.progress, stop));
-  memory.written += seen.merge.written;
-  if (seen.merge.has_created) memory.created.insert(operation.target);
+  memory.Add(run.io->Perform(at, operation, run.freshness, run.progress, stop));
   run.worked += env_.clock.Now() - began;
   lock.lock();
   measurements_.bytes_read += run.progress.bytes_read.exchange(0);

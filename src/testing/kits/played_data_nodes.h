@@ -82,6 +82,11 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
     if (options.mode != copies::Mode::kCompare) destination.insert(lacking.begin(), lacking.end());
     return {.outcome = copies::Outcome::kDone, .missing = lacking.size()};
   }
+  Status Create(const std::string& node, const copies::ShardIdentity& shard,
+                std::stop_token) override {
+    disks[node].try_emplace(shard.id);
+    return {};
+  }
   copies::UploadReport Upload(const copies::Pair& pair, const copies::UploadOptions&,
                               copies::Progress&, std::stop_token) override {
     disks[pair.destination][pair.shard.id] =

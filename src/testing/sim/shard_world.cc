@@ -367,23 +367,25 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
   Flush(*source, shard);
   const SimCopy ours = source->copies.at(shard);
-  if (ours.is_unflushed) return {kSourceUnflushed, "no flush"};
+  if (ours.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
   SimDataNode* target = Reach(pair.destination, stop);
   if (target == nullptr) return {kRetry, "connection refused"};
   Flush(*target, shard);
   const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
-  if (theirs.is_unflushed) return {kDestinationUnflushed, "no flush"};
+  if (theirs.is_unflushed) return {kDestinationUnflushed, pair.destination + " cannot flush"};
   const PointSet lacking = Without(ours.points, theirs.points);
   server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
   report.is_explained = options.explains_missing && Without(lacking, theirs.deleted).empty();
   report.source_version = std::to_string(ours.version);
   if (options.mode == server::copies::Mode::kCompare || lacking.empty()) return report;
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
+  if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
   Pause(100);
   if (!source->is_up || !target->is_up) return {kRetry, "connection reset"};
   report.has_created = !target->copies.contains(shard);
   if (!Store(*target, shard, lacking)) return {kNoSpace, "no space left on device"};
   report.written = lacking.size();
+  merged_values += report.written;
   return report;
 }
 
@@ -397,7 +399,7 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   if (source == nullptr || target == nullptr) return {kRetry, "connection refused"};
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
   SimCopy files = source->copies.at(shard);
-  if (files.is_unflushed) return {kSourceUnflushed, "no flush"};
+  if (files.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
   ++uploads;
   // An upload replaces files of the same name.
   target->copies[shard] = {.version = ++last_number_};
@@ -423,6 +425,15 @@ Result<bool> ShardWorld::IsUnchanged(const std::string& node,
   if (target == nullptr) return NodeIsDown();
   const auto copy = target->copies.find(shard.id);
   return copy != target->copies.end() && std::to_string(copy->second.version) == version;
+}
+
+Status ShardWorld::Create(const std::string& node, const server::copies::ShardIdentity& shard,
+                          std::stop_token stop) {
+  SimDataNode* target = Reach(node, stop);
+  if (target == nullptr) return NodeIsDown();
+  if (target->unopened.contains(shard.id)) return Fail(ErrorCode::kInvalid, "failed to open");
+  target->copies.try_emplace(shard.id);
+  return {};
 }
 
 Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -47,6 +47,7 @@ struct SimDataNode {
   std::optional<Instant> returned_at;              ///< From a crash.
   std::shared_ptr<const model::Cluster> metadata;  ///< What it has installed.
   std::map<ShardId, SimCopy> copies;
+  std::set<ShardId> unopened;  ///< Their copies failed to open.
   std::map<std::pair<NodeId, ShardId>, PointSet> queues;
   std::map<std::pair<NodeId, ShardId>, std::uint64_t> drops;  ///< Of queues, which are listed.
 };
@@ -106,8 +107,11 @@ class ShardWorld final : public server::copies::ShardCopies {
   std::uint64_t forced_flushes = 0;       ///< Files that merges and comparisons have added.
   std::uint64_t statistics_requests = 0;  ///< By verifiers.
   Duration comparison_time{};
+  std::uint64_t merged_values = 0;
   Duration upload_time_max = std::chrono::milliseconds(400);
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
+  /// Replaces a merge's `missing_max` if that is set.
+  std::uint64_t large_gap = 1'000'000;
   std::function<void()> on_uploaded;
 
   Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
@@ -126,6 +130,8 @@ class ShardWorld final : public server::copies::ShardCopies {
                                       std::stop_token stop) override;
   Result<bool> IsUnchanged(const std::string& node, const server::copies::ShardIdentity& shard,
                            const std::string& version, std::stop_token stop) override;
+  Status Create(const std::string& node, const server::copies::ShardIdentity& shard,
+                std::stop_token stop) override;
   Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override;
 
  private:

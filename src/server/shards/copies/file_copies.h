@@ -40,6 +40,11 @@ class FileCopies final : public ShardCopies {
                                     Progress& progress, std::stop_token stop) override;
   [[nodiscard]] Result<bool> IsUnchanged(const std::string& node, const ShardIdentity& shard,
                                          const std::string& version, std::stop_token stop) override;
+  [[nodiscard]] Status Create(const std::string& node, const ShardIdentity& shard,
+                              std::stop_token stop) override {
+    return client_.With(std::move(stop))
+        .CreateShard(node, {shard.database, shard.policy, shard.id});
+  }
   [[nodiscard]] Status Remove(const std::string& node, ShardId shard,
                               std::stop_token stop) override;
 

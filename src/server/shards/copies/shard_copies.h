@@ -164,6 +164,10 @@ class ShardCopies {
                                                  const std::string& version,
                                                  std::stop_token stop) = 0;
 
+  /// Creates an empty copy unless the node has one. kInvalid: its copy failed to open.
+  [[nodiscard]] virtual Status Create(const std::string& node, const ShardIdentity& shard,
+                                      std::stop_token stop) = 0;
+
   /// Deletes the copy. Succeeds if the node has none.
   [[nodiscard]] virtual Status Remove(const std::string& node, ShardId shard,
                                       std::stop_token stop) = 0;

@@ -54,6 +54,7 @@ void StepReplay::Copy() {
   const ShardObservation* listed = List(target);
   if (listed == nullptr) return;
   if (listed->verdict == Verdict::kOk) {
+    if (memory_.has_upload && Owns(memory_.donor)) return CompleteUpload(memory_.donor);
     // The next attempt lists the node again, for its size.
     if (!DropEarlierAttempt()) return;
     if (memory_.rounds >= kRoundsMax) {
@@ -63,18 +64,30 @@ void StepReplay::Copy() {
     action_ = TaskRetry{};
     return;
   }
-  if (!Fits(listed->node_bytes)) return;
-  const ShardObservation* unflushed = nullptr;
+  if (Fits(listed->node_bytes)) UploadFromBestDonor();
+}
+
+void StepReplay::UploadFromBestDonor() {
+  const NodeId target = task_.destination;
+  NodeId best = memory_.fuller;
+  if (best == NodeId() && SourceFirst().size() > 1) {
+    const ShardObservation* ranked = Ask({Kind::kRank, task_.source});
+    if (ranked == nullptr) return;
+    best = ranked->best;
+  }
+  const ShardObservation* unread = nullptr;
   const bool omits = Waited(WaitCause::kTombstones) >= LongGrace(move_grace_);
-  for (const NodeId donor : SourceFirst()) {
+  for (const NodeId donor : DonorsWithFirst(best)) {
     const ShardObservation* upload =
         Ask({.kind = Kind::kUpload, .node = donor, .target = target, .omits_tombstoned = omits},
-            {Verdict::kUnlisted, Verdict::kUnflushed});
+            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown});
     if (upload == nullptr) return;
+    const bool is_optional = donor == best && donor != task_.source;
+    if (upload->verdict == Verdict::kNodeDown && !is_optional) return OnFailure(*upload);
     if (upload->verdict == Verdict::kOk) return CompleteUpload(donor);
-    if (upload->verdict == Verdict::kUnflushed) unflushed = upload;
+    if (upload->verdict != Verdict::kUnlisted) unread = upload;
   }
-  if (unflushed != nullptr && !IsExpendable()) return OnFailure(*unflushed);
+  if (unread != nullptr && !IsExpendable()) return OnFailure(*unread);
   Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
 }
 
@@ -137,7 +150,7 @@ void StepReplay::CompleteUpload(NodeId donor) {
 // whatever fails here.
 void StepReplay::Admit() {
   if (Ask({Kind::kBarrier}, {Verdict::kFailed}) == nullptr) return;
-  for (const NodeId donor : SourceFirst()) {
+  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
     const ShardObservation* tail =
         Ask({Kind::kMerge, donor, task_.destination, Mode::kTail},
             {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown, Verdict::kFailed});
@@ -174,10 +187,14 @@ void StepReplay::CatchUp() {
     const Mode mode = donor != source  ? Mode::kAddMissing
                       : awaits_handoff ? Mode::kTail
                                        : Mode::kSourceWins;
+    const Purpose purpose = MayRefillFrom(donor) ? Purpose::kOrRefill : Purpose::kPlain;
     const ShardObservation* pass =
-        Ask({Kind::kMerge, donor, target, mode},
-            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown});
+        Ask({Kind::kMerge, donor, target, mode, purpose},
+            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown, Verdict::kNeedsUpload});
     if (pass == nullptr) return;
+    if (pass->verdict == Verdict::kNeedsUpload) {
+      return purpose == Purpose::kOrRefill ? RefillDestination(donor) : OnFailure(*pass);
+    }
     if (donor == source) of_source = pass->verdict;
     if (pass->verdict != Verdict::kOk && pass->verdict != Verdict::kUnlisted) unread = pass;
     is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
@@ -205,7 +222,8 @@ void StepReplay::Leave(Verdict source, bool is_any_listed, const std::string& do
   if (!Exists(task_.source) && !is_any_listed) {
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
   }
-  if (task_.kind == TaskKind::kRepair) return Advance(TaskStep::kMerge);
+  const bool restores = IsRefillOfLostCopy(task_);
+  if (task_.kind == TaskKind::kRepair && !restores) return Advance(TaskStep::kMerge);
   if (task_.kind == TaskKind::kMove) {
     const Owners leave = Disown(task_.source, {task_.destination}, source == Verdict::kUnlisted);
     if (source == Verdict::kOk || source == Verdict::kUnlisted) {
@@ -213,7 +231,8 @@ void StepReplay::Leave(Verdict source, bool is_any_listed, const std::string& do
     }
     return Finish(TaskResult::kFilesKept, doubt, leave);
   }
-  const Owners replace = Disown(task_.replaced, {task_.destination}, !is_any_listed);
+  const Owners replace =
+      restores ? Owners() : Disown(task_.replaced, {task_.destination}, !is_any_listed);
   if (!is_any_listed) {
     Finish(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
   } else if (!doubt.empty()) {

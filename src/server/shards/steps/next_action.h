@@ -43,6 +43,8 @@ struct ShardOperation {
     /// A wait forgets this observation and all later ones.
     kTurn,
     kWindow,  ///< A deletion on `node` hides no series now (removal_window.h).
+    kRank,    ///< Whether another owner's copy is a better one to upload than that on `node`.
+    kCreate,  ///< Creates an empty copy on `node`; refused if the node has one that failed to open.
     kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
     kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
     kRemove,  ///< Deletes the files on `node`, which is no owner.
@@ -91,6 +93,8 @@ struct ShardObservation {
   Duration pause{};              ///< kNotYet.
   Duration down_for{};           ///< How long the node that caused a failure has been down.
   std::uint64_t node_bytes = 0;  ///< kList: the size of all copies on the node.
+  std::uint64_t copy_bytes = 0;  ///< kList.
+  NodeId best{};                 ///< kRank.
   copies::MergeReport merge{};
 };
 
@@ -104,8 +108,26 @@ struct StepMemory {
   unsigned rounds = 0;        ///< Retries that had no cause to wait.
   /// Failed attempts and the pauses after them.
   std::map<WaitCause, Duration> waited{};
-  std::set<NodeId> created{};  ///< A merge created the shard on these nodes.
+  /// The destination's copy is a finished upload that no comparison has faulted.
+  bool has_upload = false;
+
+  // These outlast the step.
+  std::set<NodeId> created{};  ///< The task created the shard on these nodes.
+  NodeId donor{};              ///< Sent the last upload.
+  NodeId fuller{};             ///< Has so many more values that the destination needs its files.
+  bool has_refilled = false;   ///< Catch-up has gone back to replace the destination's copy.
+
+  /// Appends an observation.
+  void Add(ShardObservation observation);
+  /// What remains when the task goes from one step to another.
+  [[nodiscard]] StepMemory After(model::TaskStep from, model::TaskStep to) &&;
 };
+
+/// Whether the task restores the copy that its destination has lost. Its first step disowns that
+/// node, which is urgent, because queries read the empty copy until then.
+[[nodiscard]] inline bool IsRefillOfLostCopy(const model::ShardTask& task) {
+  return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
+}
 
 /// Forget all but the first `kept` observations, wait, and ask NextAction again.
 struct TaskRetry {
@@ -115,8 +137,7 @@ struct TaskRetry {
   Duration pause{};      ///< Without a cause; the driver chooses the others.
 };
 
-/// The caller appends an operation's observation to the memory. After a successful command it
-/// clears the memory, except on the way to kDelete, which continues kRetire.
+/// The caller adds an operation's observation to the memory.
 using TaskAction =
     std::variant<ShardOperation, model::AdvanceTask, model::RefillReplica, TaskRetry>;
 

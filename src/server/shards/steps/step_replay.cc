@@ -35,6 +35,39 @@ TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duratio
   return StepReplay(at, memory, move_grace, capacity_percent).Run();
 }
 
+void StepMemory::Add(ShardObservation observation) {
+  using Kind = ShardOperation::Kind;
+  using Purpose = ShardOperation::Purpose;
+  using enum ShardObservation::Verdict;
+  const ShardObservation& last = seen.emplace_back(std::move(observation));
+  const ShardOperation& operation = last.operation;
+  written += last.merge.written;
+  if (last.merge.has_created) created.insert(operation.target);
+  if (operation.kind == Kind::kCreate && last.verdict == kOk) created.insert(operation.node);
+  if (operation.purpose == Purpose::kOrRefill && last.verdict == kNeedsUpload)
+    fuller = operation.node;
+  if (operation.kind == Kind::kUpload) {
+    has_upload = last.verdict == kOk;
+    if (has_upload) donor = operation.node;
+  } else if (operation.kind == Kind::kMerge && last.verdict != kFailed &&
+             last.verdict != kNodeDown) {
+    const bool has_surplus = operation.purpose == Purpose::kCheckUpload && last.merge.missing > 0;
+    has_upload = has_upload && last.verdict == kOk && !has_surplus;
+  }
+}
+
+StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
+  using model::TaskStep;
+  StepMemory next{
+      .created = std::move(created),
+      .donor = donor,
+      .fuller = fuller,
+      .has_refilled = has_refilled || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
+  // That step continues kRetire.
+  if (to == TaskStep::kDelete) next.seen = std::move(seen);
+  return next;
+}
+
 const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id) {
   const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
   const auto found = std::ranges::find(nodes, id, &model::Node::id);
@@ -68,6 +101,7 @@ void StepReplay::RunStep() {
     case TaskStep::kQueued:
       if (kind == TaskKind::kMove || kind == TaskKind::kAdd) return Advance(TaskStep::kClear);
       if (kind == TaskKind::kErase) return Advance(TaskStep::kDelete);
+      if (IsRefillOfLostCopy(task_)) return DisownLostCopy();
       return Advance(kind == TaskKind::kRetire ? TaskStep::kRetire : TaskStep::kMerge);
     case TaskStep::kClear:
       return Clear();
@@ -273,6 +307,12 @@ StepReplay::Nodes StepReplay::SourceFirst() const {
   Nodes donors = OwnersExcept(task_.destination, job_.absent);
   std::erase(donors, task_.source);
   if (Owns(task_.source)) donors.insert(donors.begin(), task_.source);
+  return donors;
+}
+
+StepReplay::Nodes StepReplay::DonorsWithFirst(NodeId first) const {
+  Nodes donors = SourceFirst();
+  std::ranges::stable_partition(donors, [first](NodeId donor) { return donor == first; });
   return donors;
 }
 

@@ -44,6 +44,7 @@ class StepReplay {
   void Copy();
   [[nodiscard]] bool DropEarlierAttempt();
   [[nodiscard]] bool Fits(std::uint64_t node_bytes);
+  void UploadFromBestDonor();
   void CompleteUpload(NodeId donor);
   void Admit();
   void CatchUp();
@@ -69,6 +70,12 @@ class StepReplay {
   // repair_steps.cc
   void MergeOwners();
   void Refill(NodeId from, NodeId to);
+
+  // refill_steps.cc
+  void DisownLostCopy();
+  /// Whether catch-up starts a refill if the destination lacks much of what `donor` has.
+  [[nodiscard]] bool MayRefillFrom(NodeId donor) const;
+  void RefillDestination(NodeId donor);
 
   // step_replay.cc
   void RunStep();
@@ -129,6 +136,7 @@ class StepReplay {
   [[nodiscard]] Nodes OwnersExcept(NodeId node, const Nodes& absent) const;
   /// The owners that can fill the destination.
   [[nodiscard]] Nodes SourceFirst() const;
+  [[nodiscard]] Nodes DonorsWithFirst(NodeId first) const;
   /// The commands that merge or delete the copy on `node`.
   [[nodiscard]] std::string StrayAdvice(NodeId node) const;
 

@@ -1,0 +1,50 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/best_donor.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "model/lookups.h"
+#include "model/observations.h"
+
+namespace almanac::server {
+namespace {
+
+/// Healthy copies differ in size, and a move from another owner's files costs one more comparison.
+/// So a copy must be larger by this part, and by more bytes than a merge makes up for in a moment.
+constexpr std::uint64_t kLargerByOneIn = 5;
+constexpr std::uint64_t kLargerByBytes = 1 << 20;
+
+std::uint64_t KnownGap(const model::ShardVerdict* verdict, NodeId node) {
+  if (verdict == nullptr) return 0;
+  const auto found = std::ranges::find(verdict->incomplete, node, &model::IncompleteCopy::node);
+  if (found == verdict->incomplete.end()) return 0;
+  return found->missing == 0 ? std::numeric_limits<std::uint64_t>::max() : found->missing;
+}
+
+}  // namespace
+
+NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, ShardId shard,
+                 NodeId source) {
+  const model::ShardView view = model::FindShard(cluster, shard);
+  if (!view) return source;
+  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
+  const model::Shard& listed = *std::ranges::find(view.group->shards, shard, &model::Shard::id);
+  if (verdict != nullptr && verdict->is_clean() && census.ListingsOf(listed) == verdict->listings) {
+    return source;
+  }
+  NodeId best = source;
+  for (const model::ShardOwner& owner : *view.owners) {
+    const NodeId node = owner.node_id;
+    const std::optional<std::uint64_t> bytes = census.BytesOf(node, shard);
+    if (!bytes || census.Find(node)->state == DataNodeState::kDown) continue;
+    const std::uint64_t to_beat = census.BytesOf(best, shard).value_or(*bytes);
+    const bool is_larger = *bytes > to_beat + std::max(to_beat / kLargerByOneIn, kLargerByBytes);
+    const std::uint64_t gap = KnownGap(verdict, node);
+    if (gap < KnownGap(verdict, best) || (gap == KnownGap(verdict, best) && is_larger)) best = node;
+  }
+  return best;
+}
+
+}  // namespace almanac::server
