@@ -627,6 +627,35 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /data-ready:
+    get:
+      operationId: dataReady
+      summary: Should this data node get clients? A follower asks the leader; only 409 means no.
+      x-right: none
+      security: [{}, *credentials, *basic, *query]
+      parameters:
+        - name: node
+          in: query
+          required: true
+          description: The data node's TCP address, HTTP address or id.
+          schema: {type: string, minLength: 1, maxLength: 300}
+          example: "4"
+        - name: relayed
+          in: query
+          description: Set by a follower that asks the leader; such a request is not passed on.
+          schema: {type: boolean, default: false}
+      responses:
+        "200":
+          description: It should, or no leader has decided.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/DataReady"}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "409":
+          description: It should not.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/DataReady"}}}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /add-data:
     post:
       operationId: addData
@@ -1877,6 +1906,13 @@ components:
       type: object
       required: [ready]
       properties: {ready: {const: true}}
+      additionalProperties: false
+    DataReady:
+      type: object
+      required: [ready, reason]
+      properties:
+        ready: {type: boolean}
+        reason: {enum: [ok, last, undecided, draining, starting, incomplete, hung, down, unknown]}
       additionalProperties: false
     NotReady:
       type: object

@@ -105,6 +105,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                 {job_store_, verified_files_, files_, env.clock,
                  [this] { return census_.report(); }, [this] { census_.Hurry(); },
                  [this](Instant not_before) { return census_.RefreshActivity(not_before); }}),
+      losses_(env.shards.auto_refill, {job_store_, census_, rpc_}),
       shards_({env.store, rpc_, census_, files_, env.clock, stop_.get_token(),
                std::min<Duration>(server::kCommandGrace, env.shards.move_grace),
                env.shards.capacity_percent}),
@@ -132,6 +133,7 @@ void DataNodeParts::Stop() {
   census_.Stop();
   verifier_.Stop();
   adopter_.Stop();
+  losses_.Stop();
   jobs_.Stop();
   pool_.Stop();
   copies_.Stop();

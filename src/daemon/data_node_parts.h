@@ -22,6 +22,7 @@
 #include "server/nodes/data_nodes.h"
 #include "server/shards/copies/file_copies.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/losses/return_watch.h"
 #include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/shards/verify/verifier.h"
@@ -58,6 +59,7 @@ class DataNodeParts {
   [[nodiscard]] server::Census& census() { return census_; }
   [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
   [[nodiscard]] server::Verifier& verifier() { return verifier_; }
+  [[nodiscard]] server::ReturnWatch& losses() { return losses_; }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
   [[nodiscard]] server::ShardMoves& shards() { return shards_; }
   [[nodiscard]] server::HeldCopiesQuestion& held() { return held_; }
@@ -89,6 +91,7 @@ class DataNodeParts {
   server::Census census_;
   server::copies::FileCopies verified_files_;
   server::Verifier verifier_;
+  server::ReturnWatch losses_;
   server::ShardMoves shards_;
   server::DataNodes nodes_;
   server::HeldCopiesQuestion held_;

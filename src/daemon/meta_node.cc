@@ -172,7 +172,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .access = {auth, passwords, config.meta.new_user_rights == "admin",
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
-                   data_nodes.census(), data_nodes.verifier()},
+                   data_nodes.census(), data_nodes.verifier(), data_nodes.losses()},
           .jobs = {shard_operations, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
@@ -278,6 +278,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();
   parts_->data_nodes.verifier().Tick();
+  parts_->data_nodes.losses().Tick();
   parts_->healer.Tick();
   parts_->observer.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());

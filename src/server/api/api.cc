@@ -100,6 +100,7 @@ const std::vector<Route>& Routes() {
       {"GET", "/workload", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowWorkload},
       {"GET", "/shard-health", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShowShardHealth},
+      {"GET", "/data-ready", Right::kNone, WhenClosing::kServe, kDebug, routes::DataReady},
       {"POST", "/add-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::AddData},
       {"POST", "/remove-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::RemoveData},
       {"POST", "/update-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::UpdateData},

@@ -69,6 +69,8 @@ struct AccessServices {
   bool retention_autocreate = true;
 };
 
+class ReturnWatch;
+
 /// What data nodes are asked for, and what they ask for.
 struct DataServices {
   DataNodes& nodes;
@@ -77,6 +79,7 @@ struct DataServices {
   Leases& leases;
   Census& census;
   Verifier& verifier;
+  ReturnWatch& losses;
 };
 
 class ShardOperations;

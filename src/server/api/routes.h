@@ -43,6 +43,9 @@ void RestoreBackup(const CallPtr& call);
 // routes_events.cc
 void GetEvents(const CallPtr& call);
 
+// routes_readiness.cc
+void DataReady(const CallPtr& call);
+
 // routes_census.cc
 void ShowDataNodes(const CallPtr& call);
 void ShowShardHealth(const CallPtr& call);

@@ -7,5 +7,6 @@ almanac_test(shard_jobs_test SOURCES job_driver_test.cc job_simulation_test.cc l
 almanac_test(job_advance_test SOURCES job_advance_test.cc DEPS almanac_server_shards)
 
 add_subdirectory(copies)
+add_subdirectory(losses)
 add_subdirectory(orders)
 add_subdirectory(verify)

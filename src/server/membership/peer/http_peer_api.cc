@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "http/error_kind.h"
+#include "http/json.h"
 #include "http/url.h"
 #include "server/auth/request_origin.h"
 #include "server/membership/peer/membership_json.h"
@@ -186,6 +187,16 @@ Result<RaftId> HttpPeerApi::WhoIsAt(const std::string& address, Deadline deadlin
   const auto answer = Send(address, Ask{"GET", "/debug/state", "", "", 0}, deadline);
   if (!answer) return tl::unexpected(answer.error());
   return ParseStateRaftId(answer->body);
+}
+
+Result<std::string> HttpPeerApi::DataNodeReadiness(const std::string& address,
+                                                   const std::string& node, Deadline deadline) {
+  const std::string target = "/data-ready?relayed=true&node=" + http::Escape(node);
+  const auto answer = SendOnce(address, Ask{"GET", target, "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  const auto body = http::ReadFirstJson(answer->body, {});
+  if (!body || !body->is_object()) return Fail(ErrorCode::kCorrupt, address + " sent no readiness");
+  return http::JsonText(body->as_object(), "reason");
 }
 
 Result<MetaIndex> HttpPeerApi::BarrierIndex(const std::string& address, Deadline deadline) {

@@ -38,6 +38,9 @@ class HttpPeerApi final : public PeerApi {
                               Deadline deadline) override;
   [[nodiscard]] Status ExpectDataNode(const std::string& address, const std::string& tcp_address,
                                       const model::Origin& origin, Deadline deadline) override;
+  [[nodiscard]] Result<std::string> DataNodeReadiness(const std::string& address,
+                                                      const std::string& node,
+                                                      Deadline deadline) override;
   [[nodiscard]] Status ConfirmRemoval(const std::string& address,
                                       const ConfirmRemovalRequest& request,
                                       Deadline deadline) override;

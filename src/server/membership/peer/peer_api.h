@@ -132,6 +132,12 @@ class PeerApi {
                                               Deadline /*deadline*/) {
     return Fail(ErrorCode::kUnavailable, "this peer adds no data nodes");
   }
+  /// GET /data-ready at `address`, which asks no other server: the reason in its response.
+  [[nodiscard]] virtual Result<std::string> DataNodeReadiness(const std::string& /*address*/,
+                                                              const std::string& /*node*/,
+                                                              Deadline /*deadline*/) {
+    return Fail(ErrorCode::kUnavailable, "this peer watches no data nodes");
+  }
   /// POST /confirm-removal at `address`, following redirects between members. Ok: out, and a
   /// quorum knows durably. kExists: still a member. kNotFound: superseded, not removed. Anything
   /// else: not known.

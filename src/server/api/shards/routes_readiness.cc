@@ -1,0 +1,52 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// GET /data-ready: whether a data node should get clients. Only a leader's decision takes one out.
+#include <string>
+
+#include <boost/json.hpp>
+
+#include "server/api/routes.h"
+#include "server/shards/losses/return_watch.h"
+
+namespace almanac::server::routes {
+namespace {
+
+/// Shorter than the timeout of a probe.
+constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
+/// Longer than any host name with a port.
+constexpr std::size_t kReadinessNameBytesMax = 300;
+/// No other cause gives this status, so a probe can treat every other one as yes.
+constexpr int kGetsNoClientsStatus = 409;
+
+void ReplyReadiness(const CallPtr& call, Readiness readiness) {
+  const boost::json::object body{{"ready", GetsClients(readiness)},
+                                 {"reason", std::string(Name(readiness))}};
+  call->Reply(GetsClients(readiness) ? 200 : kGetsNoClientsStatus, "application/json",
+              boost::json::serialize(body) + "\n");
+}
+
+}  // namespace
+
+void DataReady(const CallPtr& call) {
+  const std::string node = call->Parameter("node");
+  if (node.empty() || node.size() > kReadinessNameBytesMax) {
+    return call->Fail(400,
+                      "node must be the TCP address, the HTTP address or the id of a data node");
+  }
+  const ApiContext& context = call->context();
+  const Readiness own = context.data.losses.ReadinessOf(node);
+  const std::string leader = context.member.LeaderAddress().http;
+  if (own != Readiness::kUndecided || leader.empty() || call->Parameter("relayed") == "true") {
+    return ReplyReadiness(call, own);
+  }
+  // A load balancer follows no redirect.
+  const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
+  const bool is_submitted = context.workers.questions.Submit([call, node, leader, deadline] {
+    const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);
+    ReplyReadiness(call, ReadinessNamed(reason.value_or("")));
+  });
+  if (!is_submitted) ReplyReadiness(call, own);
+}
+
+}  // namespace almanac::server::routes

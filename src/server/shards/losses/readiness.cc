@@ -1,0 +1,47 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/losses/readiness.h"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+namespace almanac::server {
+namespace {
+
+constexpr std::array<std::string_view, 9> kReadinessNames{
+    "ok", "last", "undecided", "draining", "starting", "incomplete", "hung", "down", "unknown"};
+
+Readiness ReadinessAlone(const NodeFitness& node) {
+  if (node.is_down) return Readiness::kDown;
+  if (node.is_hung) return Readiness::kHung;
+  if (node.lacking > 0) return Readiness::kIncomplete;
+  if (node.is_starting) return Readiness::kStarting;
+  return node.is_draining ? Readiness::kDraining : Readiness::kOk;
+}
+
+}  // namespace
+
+std::string_view Name(Readiness readiness) {
+  return kReadinessNames.at(static_cast<std::size_t>(readiness));
+}
+
+Readiness ReadinessNamed(std::string_view name) {
+  const auto* found = std::ranges::find(kReadinessNames, name);
+  if (found == kReadinessNames.end()) return Readiness::kUndecided;
+  return static_cast<Readiness>(found - kReadinessNames.begin());
+}
+
+Readiness DecideReadiness(const std::vector<NodeFitness>& nodes, NodeId asked) {
+  const auto best = std::ranges::min_element(nodes, {}, [](const NodeFitness& node) {
+    return std::tuple(ReadinessAlone(node), node.lacking, node.node);
+  });
+  // The fault may be the leader's own network, and a new cluster has no nodes yet.
+  if (best == nodes.end() || best->is_down) return Readiness::kLast;
+  const auto found = std::ranges::find(nodes, asked, &NodeFitness::node);
+  if (found == nodes.end()) return Readiness::kUnknown;
+  const Readiness alone = ReadinessAlone(*found);
+  return found == best && !GetsClients(alone) ? Readiness::kLast : alone;
+}
+
+}  // namespace almanac::server
