@@ -1,0 +1,165 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A data node that returns without its copies is refilled, and /data-ready keeps clients away from unfit nodes."""
+import json
+import os
+import shutil
+import time
+
+import disk_kit
+import job_kit
+import operator_kit as kit
+import scenario
+from job_kit import DATABASE, lines, numbers_on
+from scenario import pc
+
+REFILLING = {"auto-refill": "true", "move-grace": "2s"}
+
+
+class Case(job_kit.JobCase):
+    def readiness(self, name, server=None):
+        status, _, body = pc.request((server or self.cluster.leader()).http, "GET", f"/data-ready?node={name}")
+        answer = json.loads(body)
+        self.assertEqual(status, 200 if answer["ready"] else 409, answer)
+        return answer["reason"]
+
+    def wait_readiness(self, node, reason, server=None, seconds=60):
+        def has_it():
+            if (found := self.readiness(node.tcp, server)) != reason:
+                raise ValueError(found)
+            return True
+        pc.wait_for(f"{node.name} is {reason}", has_it, seconds, 0.1)
+
+    def let_the_leader_see(self):
+        """The leader lists the copies. It watches the nodes from the first request on, twice a second."""
+        self.readiness("any")
+        self.cluster.leader().get_json("/data-nodes?refresh=true")
+        time.sleep(2)
+
+    def remove_copy(self, node, shard):
+        for part in ("data", "wal"):
+            shutil.rmtree(os.path.join(node.root, part, DATABASE, "rp", str(shard)), ignore_errors=True)
+
+
+class Refills(Case):
+    def test_an_emptied_node_is_disowned_and_refilled(self):
+        for index in job_kit.INDEXES:
+            with self.subTest(index):
+                kept, emptied = self.begin(2, REFILLING, index)
+                kept.write(DATABASE, lines(range(1000), day=1), consistency="all")
+                self.let_the_leader_see()
+                disk_kit.restart(emptied, emptied.wipe)
+                began = time.monotonic()
+                emptied.write_shard(DATABASE, 1, lines([1000]))
+                while self.owners(1) | self.owners(2) != {kept}:
+                    self.assertLess(time.monotonic() - began, 60)
+                    self.assertTrue(self.readiness(emptied.tcp) != "ok" or self.owners(1) | self.owners(2) == {kept})
+                    time.sleep(0.1)
+                print(f"disowned {time.monotonic() - began:.1f} s after the start")
+                self.wait_readiness(emptied, "ok")
+                self.assertGreaterEqual(emptied.count(DATABASE), 2000)
+                self.assert_ends(1)
+                self.assert_only_on([kept, emptied], range(1001))
+                self.assert_only_on([kept, emptied], shard=2)
+                self.assertEqual(self.readiness(emptied.tcp), "ok")
+
+    def test_the_only_shard_is_refilled_although_a_write_has_created_it_again(self):
+        kept, emptied = self.begin(2, REFILLING)
+        self.let_the_leader_see()
+        disk_kit.restart(emptied, emptied.wipe)
+        emptied.write(DATABASE, lines([1000]), consistency="all")
+        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        self.assert_ends(1)
+        self.assert_only_on([kept, emptied], range(1001))
+
+    def test_a_clean_restart_starts_no_job(self):
+        kept, restarted = self.begin(2, REFILLING)
+        self.let_the_leader_see()
+        restarted.stop()
+        kept.write(DATABASE, lines(range(1000, 1100)))
+        self.assertIn(self.readiness(restarted.tcp), ("starting", "down"))
+        restarted.start()
+        self.wait_readiness(restarted, "ok")
+        self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
+
+    def test_a_copy_that_failed_to_open_keeps_its_owner_and_its_files(self):
+        kept, damaged = self.begin(2, REFILLING, "tsi1")
+        self.let_the_leader_see()
+        disk_kit.restart(damaged, lambda: damaged.damage_shard(DATABASE, 1))
+        files = damaged.shard_files(DATABASE, 1)
+        pc.wait_for("a job starts", lambda: self.cluster.leader().get_json("/jobs")["jobs"], 60, 0.2)
+        self.assertIn("failed to open", self.assert_ends(1, "refused"))
+        self.assertEqual((self.owners(), damaged.shard_files(DATABASE, 1)), ({kept, damaged}, files))
+        self.wait_readiness(damaged, "incomplete")
+
+    def test_a_volume_that_is_mounted_late_is_a_stray(self):
+        kept, late = self.begin(2, {**REFILLING, "move-grace": "15s", "sweep-interval": "1s"})
+        late.flush_shard(1)
+        self.let_the_leader_see()
+        volume = late.root + "-volume"
+
+        def unmount():
+            shutil.copytree(late.data_dir, volume)
+            late.wipe()
+
+        def mount():
+            late.wipe()
+            shutil.copytree(volume, late.data_dir)
+        disk_kit.restart(late, unmount)
+        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        kept.query("DELETE FROM m WHERE s = '0'", DATABASE)
+        disk_kit.restart(late, mount)
+        self.assertIn("strays merge", self.assert_ends(1, "refused", 120))
+        self.assert_stray_stays(late)
+        self.assertIn("unknown", self.cluster.must("strays"))
+        self.assertEqual(numbers_on(kept), [number for number in range(1000) if number % 8])
+
+
+class Readiness(Case):
+    def test_every_server_answers_from_the_first_install_to_the_loss_of_the_quorum(self):
+        self.cluster = self.enterContext(kit.Cluster(3)).form()
+        leader = self.cluster.leader()
+        follower = next(server for server in self.cluster.nodes if server is not leader)
+        self.assertEqual(self.readiness("data-0:8088", follower), "last")
+        self.assertEqual(pc.request(follower.http, "GET", "/data-ready")[0], 400)
+        first, second = self.cluster.join_data(2, kit.QUICK)
+        for name in (first.tcp, first.http, self.cluster.node_id(first)):
+            self.assertEqual(self.readiness(name, follower), "ok")
+        second.pause()
+        self.wait_readiness(second, "down", follower)
+        second.resume()
+        self.wait_readiness(second, "ok", follower)
+        self.cluster.must("drain", second.tcp, "-y")
+        self.assertEqual(self.readiness(second.tcp, follower), "draining")
+        self.cluster.must("remove-data", second.tcp)
+        self.assertEqual(self.readiness(second.tcp, follower), "unknown")
+        for server in self.cluster.nodes:
+            if server is not follower:
+                server.kill()
+        self.assertEqual(self.readiness(second.tcp, follower), "undecided")
+
+    def test_the_loss_of_an_only_copy_takes_no_node_out(self):
+        (emptied,) = self.begin(keys=REFILLING)
+        self.add()
+        self.let_the_leader_see()
+        disk_kit.restart(emptied, emptied.wipe)
+        self.wait_readiness(emptied, "ok")
+        self.assertEqual(self.owners(), {emptied})
+
+    def test_one_of_two_nodes_that_lack_different_shards_stays_in(self):
+        first, second = self.begin(2)
+        first.write(DATABASE, lines(range(1000), day=1), consistency="all")
+        self.let_the_leader_see()
+        disk_kit.restart(second, lambda: self.remove_copy(second, 2))
+        self.wait_readiness(second, "incomplete")
+        disk_kit.restart(first, lambda: self.remove_copy(first, 1))
+        pc.wait_for("one node is in", lambda: {self.readiness(node.tcp) for node in (first, second)}
+                    == {"last", "incomplete"}, 60, 0.1)
+        self.assertEqual(self.owners(2), {first, second}, "auto-refill is off")
+        self.assert_ends(self.start("heal"))
+        for node in (first, second):
+            self.wait_readiness(node, "ok", seconds=150)
+
+
+if __name__ == "__main__":
+    scenario.main()

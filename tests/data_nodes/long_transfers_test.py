@@ -1,0 +1,112 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Transfers continue on data nodes that pause or are slow, and take their files from the best replica."""
+import dataclasses
+import os
+import threading
+import time
+
+import disk_kit
+import job_kit
+import scenario
+from job_kit import DATABASE, SLOW, bulk, is_receiving, lines
+from scenario import START, pc
+
+
+class LongTransfers(job_kit.JobCase):
+    def metric(self, name):
+        text = pc.request(self.cluster.leader().http, "GET", "/metrics")[2].decode()
+        (value,) = [line.split()[-1] for line in text.splitlines() if line.startswith(name + " ")]
+        return float(value)
+
+    def test_an_upload_continues_after_a_pause_of_either_node(self):
+        for role, index in (("destination", "inmem"), ("source", "tsi1")):
+            with self.subTest(role):
+                (source,) = self.begin(keys=SLOW, index=index)
+                source.write(DATABASE, bulk())
+                source.flush_shard(1)
+                size = sum(map(os.path.getsize, disk_kit.files_of(source, DATABASE, 1, ".tsm")))
+                destination = self.add()
+                job = self.start_move(source, destination)
+                pc.wait_for("the upload runs", lambda node=destination: is_receiving(node), 30)
+                paused = source if role == "source" else destination
+                paused.pause()
+                time.sleep(4)
+                paused.resume()
+                self.assert_ends(job, seconds=120)
+                self.assertEqual(self.metric("almanac_job_uploaded_bytes_total"), size)
+                self.assert_only_on([destination])
+
+    def test_a_node_whose_every_flush_is_slow_sends_its_shard(self):
+        self.begin(keys={"move-grace": "1s"})
+        # A real node then needs over a second to flush a second's writes.
+        self.settings = dataclasses.replace(
+            self.settings, extra={"data": {"compact-throughput": "40k", "compact-throughput-burst": "40k"}})
+        slow = self.add()
+        self.assert_ends(self.start_move(self.cluster.data[0], slow))
+        with open(os.path.join(slow.data_dir, "slow"), "w", encoding="ascii"):
+            pass  # The fake's setting.
+        stopped, texts = threading.Event(), bulk()
+
+        def write():
+            for first in range(0, len(texts), 4):
+                slow.write(DATABASE, texts[first:first + 4])
+                if stopped.wait(0.2):
+                    return
+        writer = threading.Thread(target=write)
+        slow.write(DATABASE, bulk()[-60:])
+        writer.start()
+        try:
+            job = self.start_move(slow, self.cluster.data[0])
+            self.wait_job(job, "has copied the shard",
+                          lambda state: state["tasks"][0]["step"] not in ("queued", "clear", "copy"), 200)
+        finally:
+            stopped.set()
+            writer.join()
+        self.assert_ends(job, seconds=200)
+        self.assert_only_on([self.cluster.data[0]])
+
+    def set_newest_file_aside(self, node):
+        """As the node does with a file that it cannot read."""
+        newest = disk_kit.files_of(node, DATABASE, 1, ".tsm")[-1]
+        disk_kit.restart(node, lambda: os.rename(newest, newest + ".bad"))
+
+    def test_a_move_copies_the_larger_replica_when_its_source_has_a_bad_file(self):
+        source, other = self.begin(2, {"verify-interval": "0s"})
+        source.flush_shard(1)
+        source.write(DATABASE, bulk() + lines(range(1000, 2000)), consistency="all")
+        for node in (source, other):
+            node.flush_shard(1)
+        self.set_newest_file_aside(source)
+        destination = self.add()
+        self.assert_ends(self.start_move(source, destination))
+        self.assertEqual(self.metric("almanac_job_written_values_total"), 0)
+        self.assert_only_on([other, destination], range(2000))
+
+    def test_a_large_gap_that_sizes_do_not_show_starts_a_refill(self):
+        if not scenario.REAL:
+            self.skipTest("a million values are too many for the fake")
+        source, other = self.begin(2, {"verify-interval": "0s"})
+        source.flush_shard(1)
+        fields = ",".join(f"f{number}=1i" for number in range(100))
+        for first in range(0, 15000, 1000):
+            points = [f"wide {fields} {START + n}" for n in range(first, first + 1000)]
+            source.write(DATABASE, points, consistency="all")
+        for node in (source, other):
+            node.flush_shard(1)
+        self.set_newest_file_aside(source)
+        destination = self.add()
+        job = self.start_move(source, destination)
+        self.wait_step(job, "catch-up")
+        destination.write_shard(DATABASE, 1, lines([1000]))
+        self.wait_step(job, "clear")
+        self.assert_ends(job, seconds=200)
+        self.assertLess(self.metric("almanac_job_written_values_total"), 1_100_000)
+        self.assertEqual(self.owners(), {other, destination})
+        for node in (other, destination):
+            self.assertEqual(node.count(DATABASE), 1001)
+            self.assertEqual(node.query("SELECT count(f99) FROM wide", DATABASE)[0]["count"], 15000)
+
+
+if __name__ == "__main__":
+    scenario.main()
