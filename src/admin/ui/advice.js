@@ -50,7 +50,7 @@ export const causeItem = (cause) => {
     h('p', {}, state(cause.verdict), ' ', h('strong', {}, name(sentence(cause.text))), mapLink(cause)),
     effects.length > 0 && h('ul.effects', { 'aria-label': 'Effects' },
       effects.map((effect, i) => h('li', {}, name(sentence(effect.text)), i === 0 && mapLink(effect)))),
-    h('p.advice', {}, name(sentence(cause.advice ?? cause.do ?? '')),
+    h('p.advice', {}, name(sentence(cause.advice || cause.do || '')),
       ['no-leader', 'left-behind'].includes(cause.code) && '. Read "Recover from a lost quorum" in the manual before you recover.'),
     commands.filter((line) => !dangerous.some(({ command }) => command === line)).map(commandLine),
     dangerous.length > 0 && lastResort(dangerous));

@@ -54,7 +54,7 @@ const metaTable = (nodes, servers, self) => {
 const dataTable = (nodes) => {
   const mostShards = Math.max(...nodes.map((node) => node.shards));
   /** @type {(node: DataNode) => number} Without _internal, which no job moves. A gauge counts all that is on the disk. */
-  const sizeOf = (node) => node.user_bytes ?? node.bytes;
+  const sizeOf = (node) => (node.user_bytes === undefined ? node.bytes : node.user_bytes);
   const mostBytes = Math.max(...nodes.map(sizeOf));
   // Beside a gauge, a bar on another scale would mislead.
   const hasGauges = nodes.some((node) => node.capacity);
