@@ -22,6 +22,7 @@ NODE = 'id="4",address="d:8088"'
 LEADER = 'role="leader"'
 INCOMPLETE = 'result="incomplete"'
 VERDICT = "almanac_cluster_verdict"
+FAILED_WRITES, HANDOFF = "almanac_data_node_failed_writes_per_second", "almanac_data_node_handoff_bytes"
 DAY = 86400
 LAST_BACKUP = "almanac_last_complete_backup_timestamp_seconds"
 
@@ -57,6 +58,7 @@ def healthy():
                 ("up", "", 1), ("almanac_build_info", "", 1), ("almanac_raft_has_leader", "", 1),
                 ("almanac_raft_role", LEADER, int(server == A)), ("almanac_raft_term", "", 2),
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
+                ("almanac_data_node_hung", NODE, 0),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
                 ("almanac_shards_compared", 'result="verified"', 9), ("almanac_shards_compared", INCOMPLETE, 0),
@@ -66,7 +68,7 @@ def healthy():
     for server in (B, C):
         values["almanac_raft_peer_active", A, peer(server)] = 1
         values["almanac_raft_peer_lag_entries", A, peer(server)] = 0
-    values[VERDICT, A, ""] = 0
+    values[VERDICT, A, ""] = values[FAILED_WRITES, A, NODE] = values[HANDOFF, A, NODE] = 0
     return values
 
 
@@ -109,6 +111,11 @@ def unavailable(count):
                  "influxd-ctl show-shards -m")
 
 
+def of_node(name, text):
+    return Alert(name, {"id": "4", "address": "d:8088"}, "Data node d:8088 " + text, "influxd-ctl status")
+
+
+WRITES_FAIL = of_node("AlmanacWritesFailing", "fails 0.03 writes per second")
 NO_LEADER = Alert("AlmanacNoLeader", {}, "No reachable meta server of almanac knows a leader", "influxd-ctl health")
 UNREACHABLE = Alert("AlmanacMemberUnreachable", {"address": C}, f"The leader cannot reach meta server {C}",
                     "influxd-ctl raft")
@@ -158,6 +165,14 @@ FIRING = {
     "data node down": Case(NODE_FAILS, 1, [NODE_DOWN]),
     "data node down through a change of leader": Case(NODE_FAILS | B_TAKES_OVER, 1, [NODE_DOWN]),
     "data node down for the leader alone": Case(fault("almanac_data_node_up", 0, [A], NODE), 1, [NODE_DOWN]),
+    "hung data node": Case(fault("almanac_data_node_hung", 1, labels=NODE), 0,
+                           [of_node("AlmanacDataNodeHung", "hangs")]),
+    "failing writes": Case(fault(FAILED_WRITES, 0.03, [A], NODE), 2, [WRITES_FAIL]),
+    "failing writes through a change of leader": Case(B_TAKES_OVER | {
+        (FAILED_WRITES, A, NODE): f"0+0x{BEFORE - 1} 0.03 0.03 stale",
+        (FAILED_WRITES, B, NODE): f"_x{BEFORE + 4} 0.03+0x{AFTER}"}, 2, [WRITES_FAIL]),
+    "handoff backlog": Case(fault(HANDOFF, 3 << 20, [A], NODE), 14,
+                            [of_node("AlmanacHandoffBacklog", "has 3MiB of undelivered handoff")]),
     "faults without a leader": Case(LEADERLESS | NODE_FAILS | shards("unavailable", 2), None,
                                     [NO_LEADER, NODE_DOWN, unavailable(2)]),
     "under-replicated shards": Case(shards("under-replicated", 2000000), 9, [Alert(
@@ -182,6 +197,12 @@ SILENT = {
     "rolling restart": elections(3)
     | {("up", server, ""): f"1+0x{BEFORE + 3 * n} 0 0 1+0x{AFTER}" for n, server in enumerate(SERVERS)},
     "data node restart": blip("almanac_data_node_up", 3, NODE),
+    "one sample with failed writes": {(FAILED_WRITES, A, NODE): f"0+0x{BEFORE} 5 0+0x{AFTER}"},
+    "failed writes that end with a change of leader": {(FAILED_WRITES, A, NODE): f"0+0x{BEFORE} 5 stale",
+                                                       (FAILED_WRITES, B, NODE): f"_x{BEFORE + 3} 0+0x{AFTER}"},
+    "handoff that is delivered after ten minutes": {(HANDOFF, A, NODE): f"0+0x{BEFORE} 9000000+0x20 0+0x{AFTER}"},
+    "only a follower finds a node hung": fault("almanac_data_node_hung", 1, [C], NODE),
+    "statistics are off": {(FAILED_WRITES, A, NODE): "_", (HANDOFF, A, NODE): "_"},
     "new cluster without a backup": fault(LAST_BACKUP, 0),
     "old servers with a recent backup": fault("almanac_start_time_seconds", -9 * DAY),
     "idle disk": syncs(B, 0, 0),

@@ -16,6 +16,10 @@ groups:
         expr: >-
           max by (job, id, address) (almanac_data_node_up and on (job, instance) almanac_raft_role{role="leader"} == 1)
           or on (job) max by (job, id, address) (almanac_data_node_up)
+      - record: job:almanac_data_node_hung
+        expr: >-
+          min by (job, id, address) (almanac_data_node_hung and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) min by (job, id, address) (almanac_data_node_hung)
       - record: job:almanac_shards
         expr: >-
           min by (job, health) (almanac_shards and on (job, instance) almanac_raft_role{role="leader"} == 1)
@@ -132,6 +136,36 @@ groups:
           summary: "Data node {{ $labels.address }} is down"
           description: Start the node. If it is lost, restore its replicas with influxd-ctl heal.
           command: influxd-ctl show -v
+
+      - alert: AlmanacDataNodeHung
+        expr: job:almanac_data_node_hung == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} hangs"
+          description: It responds, but does not list its shards, so its queries and writes probably hang too. Restart it.
+          command: influxd-ctl status
+
+      # Only the leader reports the workload. The window bridges a change of leader, which needs two samples for a rate.
+      - alert: AlmanacWritesFailing
+        expr: max by (job, id, address) (last_over_time(almanac_data_node_failed_writes_per_second[90s])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} fails {{ $value | printf \"%.2f\" }} writes per second"
+          description: The node cannot store valid points. Check its disk and its log.
+          command: influxd-ctl status
+
+      - alert: AlmanacHandoffBacklog
+        expr: max by (job, id, address) (last_over_time(almanac_data_node_handoff_bytes[90s])) > 1024 * 1024
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} has {{ $value | humanize1024 }}B of undelivered handoff"
+          description: >-
+            Queries on the receiving nodes miss these points, and the sender drops them at its max-age. Start the
+            receivers, or check the network between the nodes.
+          command: influxd-ctl status
 
       - alert: AlmanacShardsUnderReplicated
         expr: job:almanac_shards{health="under-replicated"} > 0
