@@ -390,20 +390,19 @@ struct ReorderMetaNodes {
   std::vector<NodeId> order;
 };
 
-using Command =
-    std::variant<CreateNode, DeleteNode, CreateDatabase, DropDatabase, CreateRetentionPolicy,
-                 DropRetentionPolicy, SetDefaultRetentionPolicy, UpdateRetentionPolicy,
-                 CreateShardGroup, DeleteShardGroup, CreateContinuousQuery, DropContinuousQuery,
-                 CreateUser, DropUser, UpdateUser, SetPrivilege, SetData, SetAdminPrivilege,
-                 UpdateNode, CreateSubscription, DropSubscription, RemovePeer, CreateMetaNode,
-                 CreateDataNode, UpdateDataNode, DeleteMetaNode, DeleteDataNode, SetMetaNode,
-                 DropShard, TruncateShardGroups, PruneShardGroups, CopyShardOwner, RemoveShardOwner,
-                 RegisterMember, UpdateMember, ForgetMember, BeginRemoval, ConfirmMemberOut,
-                 FinishRemoval, AbandonRemoval, AcquireLease, RaiseFeatureLevel, ReorderMetaNodes,
-                 StartJob, SetJobState, ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels,
-                 RestoreNodeLabels, SetNodeDraining, SetZoneLabel, SetBarrier, ChangeAccess,
-                 RestoreAccess, ForgetCopies, RefillReplica, BeginRestore, HoldRestore,
-                 FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode, NoteLeader, NoteShards, GiveUpShards>;
+using Command = std::variant<
+    CreateNode, DeleteNode, CreateDatabase, DropDatabase, CreateRetentionPolicy,
+    DropRetentionPolicy, SetDefaultRetentionPolicy, UpdateRetentionPolicy, CreateShardGroup,
+    DeleteShardGroup, CreateContinuousQuery, DropContinuousQuery, CreateUser, DropUser, UpdateUser,
+    SetPrivilege, SetData, SetAdminPrivilege, UpdateNode, CreateSubscription, DropSubscription,
+    RemovePeer, CreateMetaNode, CreateDataNode, UpdateDataNode, DeleteMetaNode, DeleteDataNode,
+    SetMetaNode, DropShard, TruncateShardGroups, PruneShardGroups, CopyShardOwner, RemoveShardOwner,
+    RegisterMember, UpdateMember, ForgetMember, BeginRemoval, ConfirmMemberOut, FinishRemoval,
+    AbandonRemoval, AcquireLease, RaiseFeatureLevel, ReorderMetaNodes, StartJob, SetJobState,
+    ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels, RestoreNodeLabels, SetNodeDraining,
+    SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
+    BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
+    NoteLeader, NoteShards, GiveUpShards>;
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;

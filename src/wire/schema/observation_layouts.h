@@ -62,8 +62,10 @@ template <>
 struct Layout<model::ShardNote> {
   using T = model::ShardNote;
   static constexpr auto kRows =
-      std::tuple{Required(1, "shard", &T::shard), Required(2, "presence", &T::presence),
-                 Required(3, "bytes", &T::bytes), Required(4, "modified_at", &T::modified_at),
+      std::tuple{Required(1, "shard", &T::shard),
+                 Required(2, "presence", &T::presence),
+                 Required(3, "bytes", &T::bytes),
+                 Required(4, "modified_at", &T::modified_at),
                  Required(5, "has_dropped_handoff", &T::has_dropped_handoff),
                  Required(6, "new_bytes", &T::new_bytes)};
 };
