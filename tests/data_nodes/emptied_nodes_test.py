@@ -72,6 +72,17 @@ class Refills(Case):
         self.assert_ends(1)
         self.assert_only_on([kept, emptied], range(1001))
 
+    def test_a_node_without_its_list_of_servers_gets_no_clients_until_it_is_added(self):
+        kept, emptied = self.begin(2, REFILLING)
+        self.let_the_leader_see()
+        disk_kit.restart(emptied, lambda: (emptied.wipe(), os.remove(emptied.client_file)))
+        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        self.wait_readiness(emptied, "unknown")
+        self.cluster.must("add-data", emptied.tcp)
+        self.wait_readiness(emptied, "ok")
+        self.assert_ends(1)
+        self.assert_only_on([kept, emptied])
+
     def test_a_clean_restart_starts_no_job(self):
         kept, restarted = self.begin(2, REFILLING)
         self.let_the_leader_see()

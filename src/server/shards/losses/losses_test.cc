@@ -184,6 +184,7 @@ TEST(Readiness, NamesWhyANodeIsOut) {
                                        {{.node = kB, .lacking = 1}, kIncomplete},
                                        {{.node = kB, .is_hung = true}, kHung},
                                        {{.node = kB, .is_down = true}, kDown},
+                                       {{.node = kB, .is_detached = true}, kUnknown},
                                        {{kC}, kUnknown}}) {
     EXPECT_EQ(DecideReadiness({{kA}, node}, kB), expected) << Name(expected);
     EXPECT_EQ(GetsClients(expected), expected == kOk);

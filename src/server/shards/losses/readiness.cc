@@ -14,6 +14,7 @@ constexpr std::array<std::string_view, 9> kReadinessNames{
 
 Readiness ReadinessAlone(const NodeFitness& node) {
   if (node.is_down) return Readiness::kDown;
+  if (node.is_detached) return Readiness::kUnknown;
   if (node.is_hung) return Readiness::kHung;
   if (node.lacking > 0) return Readiness::kIncomplete;
   if (node.is_starting) return Readiness::kStarting;

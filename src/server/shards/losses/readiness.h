@@ -25,7 +25,7 @@ enum class Readiness : std::uint8_t {
   kIncomplete,  ///< It lacks points that another running owner has.
   kHung,
   kDown,
-  kUnknown,  ///< No data node of the cluster.
+  kUnknown,  ///< No data node of the cluster, or one that has to be added again.
 };
 [[nodiscard]] constexpr bool GetsClients(Readiness readiness) {
   return readiness < Readiness::kDraining;
@@ -42,6 +42,7 @@ struct NodeFitness {
   std::size_t lacking = 0;  ///< Shards.
   bool is_hung = false;
   bool is_down = false;
+  bool is_detached = false;  ///< It has lost its list of meta servers.
 };
 
 /// `nodes` are all data nodes of the cluster; `asked` may be none of them.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "model/barrier_database.h"
 #include "model/placement.h"
 #include "server/census/census.h"
 #include "server/shards/losses/refill_plan.h"
@@ -67,7 +68,8 @@ void ReturnWatch::Look() {
   const auto cluster = env_.store.cluster();
   const LossFacts facts{*cluster, *census, restarts, clock.Now(), clock.WallNow()};
   lost_.Observe(facts);
-  auto findings = std::make_shared<const Findings>(Findings{census, lost_.CountLacking(facts)});
+  auto findings = std::make_shared<const Findings>(
+      Findings{census, lost_.CountLacking(facts), FindDetached(facts)});
   {
     const std::lock_guard lock(mutex_);
     findings_ = std::move(findings);
@@ -75,6 +77,26 @@ void ReturnWatch::Look() {
   if (refills_ && env_.store.leading_term()) Refill(facts);
   // Followers connect too, so that a new leader knows of a restart.
   links_.Watch(watched);
+}
+
+std::set<NodeId> ReturnWatch::FindDetached(const LossFacts& facts) {
+  std::string name;
+  const bool has_database = facts.cluster.public_state().databases.ForEachUntil(
+      [&](model::Ordinal, const model::Database& database) {
+        name = database.name;
+        return !model::IsBarrier(database);
+      });
+  std::set<NodeId> detached;
+  for (const auto& [id, restart] : facts.restarts) {
+    const DataNodeReport& node = *facts.census.Find(id);
+    if (!has_database || attached_[id] == restart || !node.is_listed() ||
+        node.listing->asked_at < restart)
+      continue;
+    const auto knows = env_.client.KnowsDatabase(node.node.tcp_address, name);
+    if (knows.value_or(false)) attached_[id] = restart;
+    if (!knows.value_or(true)) detached.insert(id);
+  }
+  return detached;
 }
 
 void ReturnWatch::Refill(const LossFacts& facts) {
@@ -100,7 +122,7 @@ void ReturnWatch::Refill(const LossFacts& facts) {
 Readiness ReturnWatch::ReadinessOf(std::string_view name) {
   is_used_ = true;
   if (!env_.store.leading_term()) return Readiness::kUndecided;
-  const Findings none{env_.census.report(), {}};
+  const Findings none{env_.census.report()};
   std::unique_lock lock(mutex_);
   const auto shared = findings_;
   lock.unlock();
@@ -120,6 +142,7 @@ Readiness ReturnWatch::ReadinessOf(std::string_view name) {
     const auto lacking = findings.lacking.find(node.id);
     fitness.is_starting = IsStarting(*report);
     fitness.lacking = lacking == findings.lacking.end() ? 0 : lacking->second;
+    fitness.is_detached = findings.detached.contains(node.id);
     fitness.is_hung = report->is_hung;
     fitness.is_down = report->state == DataNodeState::kDown;
   }

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string_view>
 
 #include "base/os/thread.h"
@@ -51,12 +52,15 @@ class ReturnWatch {
   /// The result of one look.
   struct Findings {
     std::shared_ptr<const CensusReport> census;
-    std::map<NodeId, std::size_t> lacking;
+    std::map<NodeId, std::size_t> lacking{};
+    std::set<NodeId> detached{};
   };
 
-  /// These two run on pool_.
+  /// These three run on pool_.
   void Look();
   void Refill(const LossFacts& facts);
+  /// The nodes that have restarted, and do not have the metadata.
+  [[nodiscard]] std::set<NodeId> FindDetached(const LossFacts& facts);
   [[nodiscard]] Instant RestartOf(const DataNodeReport& node);
   [[nodiscard]] bool IsStarting(const DataNodeReport& node);
 
@@ -69,6 +73,7 @@ class ReturnWatch {
 
   // Confined to pool_.
   LostCopies lost_;
+  Restarts attached_;  ///< The last restart after which each node had the metadata.
   Instant next_job_ = Instant::min();
 
   std::mutex mutex_;
