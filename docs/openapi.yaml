@@ -1686,6 +1686,7 @@ components:
         under-replicated: {type: integer}
         unavailable: {type: integer}
         ownerless: {type: integer}
+        lost: {type: array, items: {type: integer}, description: The shards whose files are gone from every owner.}
         shards:
           type: array
           items:

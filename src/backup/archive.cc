@@ -121,12 +121,23 @@ class GzipSource final : public tsm::Source {
   bool is_inside_member_ = false;
 };
 
+bool IsWholeGzip(std::string_view bytes) {
+  tsm::MemorySource packed(bytes);
+  GzipSource plain(packed);
+  std::string piece(kTrailingBytesMax, '\0');
+  Result<std::size_t> size = 1;
+  while (size && *size > 0) size = plain.Read(piece);
+  return size.has_value();
+}
+
 /// Names the archive, and in place of damage the conversion that it has evidently been through.
 tl::unexpected<Error> ArchiveError(File& file, const std::string& path, Error error) {
   std::string start(kMemberBytes, '\0');
   start.resize(file.ReadAt(0, start).value_or(0));
   const std::string conversion = DescribeConversion(start);
-  if (error.code == ErrorCode::kCorrupt && !conversion.empty()) error.message = conversion;
+  if (error.code == ErrorCode::kCorrupt && !conversion.empty() && !IsWholeGzip(start)) {
+    error.message = conversion;
+  }
   return Annotate(error, path);
 }
 

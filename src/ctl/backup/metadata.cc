@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/backup/metadata.h"
 
+#include <boost/json.hpp>
+
 #include "backup/plan.h"
 #include "wire/backup_codec.h"
 
@@ -46,6 +48,28 @@ tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocatio
         CommandError{false, known.error().message, "see " + invocation.RunHere("show-shards")});
   }
   return metadata;
+}
+
+std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
+  std::set<ShardId> lost;
+  if (!metadata.is_almanac) return lost;
+  const Answer body = invocation.Get(metadata.server, "/shard-health");
+  if (!body) {
+    if (body.error().status == 404) return lost;
+    invocation.Warn("cannot ask for lost shards, so one may pass for never written: " +
+                    body.error().message);
+    return lost;
+  }
+  boost::json::parse_options options;
+  options.allow_invalid_utf8 = true;
+  boost::json::error_code error;
+  const boost::json::value health = boost::json::parse(*body, error, {}, options);
+  const boost::json::value* list = health.find_pointer("/lost", error);
+  if (list == nullptr || !list->is_array()) return lost;
+  for (const boost::json::value& id : list->get_array()) {
+    lost.emplace(id.to_number<std::uint64_t>(error));
+  }
+  return lost;
 }
 
 }  // namespace almanac::ctl

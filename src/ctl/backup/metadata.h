@@ -6,6 +6,8 @@
 // Layer: ctl.
 #pragma once
 
+#include <set>
+
 #include "backup/manifest.h"
 #include "ctl/current_metadata.h"
 
@@ -17,5 +19,10 @@ namespace almanac::ctl {
 /// Also an error unless it is known to be current, and has what `selection` names.
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchForPoints(
     Invocation& invocation, const backup::Selection& selection);
+
+/// The shards that the cluster has recorded as lost, which a data node cannot tell from new ones.
+/// Empty for a server that records none, and after a failure, which causes a warning.
+[[nodiscard]] std::set<ShardId> ReadLostShards(Invocation& invocation,
+                                               const CurrentMetadata& metadata);
 
 }  // namespace almanac::ctl

@@ -107,6 +107,7 @@ class PointBackup {
     }
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
+    DoubtLostShards(*saved);
     const auto deleted = Settle(repository, saved);
     if (!deleted) return tl::unexpected(deleted.error());
     for (backup::ShardWork& shard : shards_) {
@@ -203,6 +204,15 @@ class PointBackup {
                                  std::bind_front(ReportSavedShard, std::ref(invocation_)),
                                  std::bind_front(ReportTransfers, std::ref(progress))});
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
+  }
+
+  void DoubtLostShards(const CurrentMetadata& metadata) {
+    const std::set<ShardId> lost = ReadLostShards(invocation_, metadata);
+    for (backup::ShardWork& shard : shards_) {
+      if (!lost.contains(shard.path.id)) continue;
+      shard.doubts.emplace_back("the cluster has recorded its files as lost");
+      shard.unlisted.clear();  // An empty copy would stand in the way of those files.
+    }
   }
 
   /// With the metadata of the start, a restore would create a dropped database without its points.

@@ -17,6 +17,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
+#include "server/census/lost_shards.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -71,10 +72,13 @@ boost::json::object ShardHealthJson(const CensusReport& report) {
                                          {"conflicts", standing.conflicts},
                                          {"problem", standing.problem}});
   }
+  boost::json::array lost;
+  for (const ShardId shard : LostShards(*report.cluster)) lost.emplace_back(shard.value());
   return {{"total", tally.total},
           {"under-replicated", tally.under_replicated},
           {"unavailable", tally.unavailable},
           {"ownerless", tally.ownerless},
+          {"lost", lost},
           {"shards", shards}};
 }
 
