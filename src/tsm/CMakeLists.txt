@@ -1,7 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(tsm
-  SOURCES block.cc block_decoder.cc file_reader.cc file_writer.cc stream.cc tar.cc tombstones.cc
+  SOURCES block.cc block_decoder.cc file_reader.cc file_writer.cc index_reader.cc packed_index.cc
+          stream.cc tar.cc tombstones.cc
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate PkgConfig::snappy ZLIB::ZLIB)
 almanac_test(tsm_test SOURCES block_test.cc file_test.cc tar_test.cc tombstones_test.cc DEPS almanac_tsm almanac_testing)
