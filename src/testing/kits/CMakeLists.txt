@@ -13,6 +13,7 @@ almanac_library(kit_http_server SOURCES server_test_kit.cc
 almanac_library(kit_random_commands SOURCES random_commands.cc DEPS almanac_model)
 almanac_library(kit_transcripts SOURCES transcript_commands.cc transcript_state.cc transcript_text.cc
   DEPS almanac_model)
+almanac_library(kit_shard_generator SOURCES shard_generator.cc DEPS almanac_tsm)
 almanac_library(kit_samples SOURCES samples.cc DEPS almanac_base almanac_schema)
 almanac_library(kit_recorded_state SOURCES recorded_state.cc DEPS almanac_base almanac_schema Boost::json)
 almanac_library(kit_client SOURCES client_test_kit.cc
