@@ -37,6 +37,11 @@ struct ShardStream::State {
                 ShardOn(shard.id, address) + " was removed while it was being read");
   }
 
+  [[nodiscard]] Status NoteLoneTombstone(ShardFile file) {
+    has_lone_tombstone = true;
+    return options.on_lone_tombstone ? options.on_lone_tombstone(std::move(file)) : Status();
+  }
+
   /// Nothing for an entry that holds no values.
   [[nodiscard]] Result<std::optional<tsm::FileName>> NameOf(const tsm::TarEntry& entry) const {
     const std::string subject = ShardOn(shard.id, address);
@@ -78,8 +83,10 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
     if (!next) return tl::unexpected(next.error());
     const std::optional<tsm::TarEntry>& entry = *next;
     if (!entry) {
-      state_->has_lone_tombstone |= marked.has_value();
-      return state_->ConfirmEnd().map([] { return std::optional<ShardFile>(); });
+      const Status noted = marked ? state_->NoteLoneTombstone(std::move(*marked)) : Status();
+      return noted.and_then([&] { return state_->ConfirmEnd(); }).map([] {
+        return std::optional<ShardFile>();
+      });
     }
     const auto parsed = state_->NameOf(*entry);
     if (!parsed) return tl::unexpected(parsed.error());
@@ -89,7 +96,8 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
     if (marked && marked->name == file.name) {
       file.tombstones = std::move(marked->tombstones);
     } else if (marked) {
-      state_->has_lone_tombstone = true;
+      const Status noted = state_->NoteLoneTombstone(std::move(*marked));
+      if (!noted) return tl::unexpected(noted.error());
     }
     if (!name->is_tombstone) {
       state_->previous = name;

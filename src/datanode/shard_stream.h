@@ -30,6 +30,14 @@
 
 namespace almanac::datanode {
 
+/// A `.tsm` file of a stream.
+struct ShardFile {
+  tsm::FileName name;
+  std::uint64_t size = 0;
+  std::int64_t modified_ns = 0;  ///< Rounded to the nearest second.
+  std::string tombstones;        ///< The bytes of its tombstone file; empty if it has none.
+};
+
 struct StreamOptions {
   /// Only files modified after this time, in Unix nanoseconds by the node's clock, are sent.
   std::int64_t since = std::numeric_limits<std::int64_t>::min();
@@ -40,14 +48,8 @@ struct StreamOptions {
   Duration flush_patience = std::chrono::seconds(15);
   /// Whether the node lists the shard; asked only if it sends nothing. Null: ListShards.
   std::function<Result<bool>()> is_listed = nullptr;
-};
-
-/// A `.tsm` file of a stream.
-struct ShardFile {
-  tsm::FileName name;
-  std::uint64_t size = 0;
-  std::int64_t modified_ns = 0;  ///< Rounded to the nearest second.
-  std::string tombstones;        ///< The bytes of its tombstone file; empty if it has none.
+  /// Gets the name and tombstones of a file that `since` has left out. Its error ends the stream.
+  std::function<Status(ShardFile)> on_lone_tombstone = nullptr;
 };
 
 /// As a Source it yields the bytes of the current file. Thread-compatible.

@@ -234,7 +234,8 @@ ShardObservation ShardIo::Merge(const Request& request) {
       {.mode = request.operation.mode,
        .is_proof = purpose == Purpose::kProof,
        .missing_max = purpose == Purpose::kOrRefill ? kMergedValuesMax : 0,
-       .explains_missing = purpose == Purpose::kCheckUpload},
+       .explains_missing = purpose == Purpose::kCheckUpload,
+       .counts_surplus = request.operation.counts_surplus},
       request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);

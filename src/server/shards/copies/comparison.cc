@@ -3,13 +3,10 @@
 #include "server/shards/copies/comparison.h"
 
 #include <algorithm>
-#include <memory>
+#include <span>
 #include <utility>
-#include <vector>
 
-#include "server/shards/copies/cells.h"
-#include "server/shards/copies/copy_reader.h"
-#include "server/shards/copies/value_batch.h"
+#include "server/shards/copies/compared_copy.h"
 #include "server/shards/copies/value_writer.h"
 #include "tsm/tombstones.h"
 
@@ -18,17 +15,20 @@ namespace {
 
 using Value = ValueBatch::Value;
 
-/// How often a comparison starts over because the source has compacted a cancelled file.
-constexpr int kComparisonsMax = 3;
-/// Values take roughly this many times more room in a batch than in a file.
-constexpr std::uint64_t kBatchExpansion = 16;
-/// Only a single value that exceeds a batch needs more parts.
-constexpr std::uint64_t kSelectionPartsMax = std::uint64_t{1} << 24;
+/// A join ends early if a compaction removes a file before its stream is open.
+constexpr int kJoinsMax = 4;
 
-enum class Ending : std::uint8_t {
-  kCompared,
-  kTooMany,  ///< The selection does not fit the batch.
-  kOutdated  ///< That, because the source has compacted a cancelled file.
+std::uint64_t BytesFrom(const KnownFiles& files, std::size_t first) {
+  std::uint64_t bytes = 0;
+  for (const KnownFile& file : std::span(files).subspan(first)) bytes += file.size();
+  return bytes;
+}
+
+/// Which files a join reads.
+struct JoinPlan {
+  Both<std::size_t> base;
+  bool uses_finding = false;
+  bool is_needless = false;
 };
 
 class Comparison {
@@ -37,284 +37,297 @@ class Comparison {
       : operation_(operation),
         tuning_(operation.shared.tuning),
         options_(options),
-        source_(operation, pair.source),
-        destination_(operation, pair.destination),
-        writer_(operation, pair),
-        grid_(operation.shard) {}
+        copies_{{operation, pair.source, Side::kSource},
+                {operation, pair.destination, Side::kDestination}},
+        writer_(operation, pair) {}
 
   MergeReport Run() {
-    Attempt<Ending> ending = Ending::kOutdated;
-    for (int i = 0; i < kComparisonsMax && ending && *ending != Ending::kCompared; ++i) {
-      ending = ScanBoth().and_then([this] { return CompareRest(); });
-    }
+    report_.is_explained = options_.explains_missing;
+    const Attempt<> compared = Compare();
     report_.written = writer_.written();
-    if (ending && *ending == Ending::kCompared) {
-      report_.outcome = Outcome::kDone;
-      if (options_.mode != Mode::kCompare) {
-        operation_.shared.notes.SetTail(source_.key(), source_.MarkAfter(source_files_));
-      }
+    report_.outcome = compared ? Outcome::kDone : compared.error().outcome;
+    if (!compared) {
+      report_.is_explained = false;
+      report_.reason = compared.error().reason;
       return report_;
     }
-    report_.is_explained = false;
-    report_.outcome = ending ? Outcome::kRetry : ending.error().outcome;
-    report_.reason = ending ? "data node " + source_.node() + " keeps compacting the shard"
-                            : ending.error().reason;
+    if (options_.counts_surplus) report_.surplus = surplus_;
+    if (options_.mode != Mode::kCompare) {
+      operation_.shared.notes.SetTail(copies_.source.reader().key(), tail_);
+    }
     return report_;
   }
 
  private:
-  /// Whether the result has to show which of two values for one time counts.
-  [[nodiscard]] bool MindsOrder() const {
-    return options_.mode == Mode::kSourceWins ||
-           (options_.mode == Mode::kCompare && !options_.is_proof && !options_.explains_missing);
+  [[nodiscard]] const std::string& NodeOf(Side side) { return copies_[side].reader().node(); }
+
+  Attempt<> Scan(Side side, Evidence evidence, const FileFilter& is_needed = nullptr) {
+    const Status scanned = copies_[side].Scan(evidence, is_needed);
+    return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
   }
 
-  Attempt<> ScanBoth() {
-    auto ours = source_.Scan(options_.is_proof ? Evidence::kWhole : Evidence::kAny);
-    if (!ours) {
-      return writer_.written() == 0 && !report_.has_created
-                 ? FirstReadFailure(ours.error())
-                 : ReadFailure(ours.error(), Side::kSource);
+  Attempt<> Compare() {
+    const Status scanned =
+        copies_.source.Scan(options_.is_proof ? Evidence::kWhole : Evidence::kAny);
+    if (!scanned) return FirstReadFailure(scanned.error());
+    // What the source receives from here on is left to the next comparison.
+    report_.source_version = VersionOf(copies_.source.files());
+    tail_ = copies_.source.reader().MarkAfter(copies_.source.files());
+    Attempt<> step =
+        Scan(Side::kDestination, options_.is_proof ? Evidence::kFresh : Evidence::kAny);
+    for (int joins = 0; step && joins < kJoinsMax; ++joins) {
+      const Attempt<JoinPlan> plan = Prepare();
+      if (!plan) return tl::unexpected(plan.error());
+      if (plan->is_needless) return {};
+      step = Join(*plan, /*is_first=*/joins == 0);
+      if (step) return step;
+      for (const Side side : kBothSides) {
+        if (copies_[side].reader().streams().TakeDisturbed()) step = Scan(side, Evidence::kWhole);
+      }
     }
-    auto scanned = destination_.Scan(options_.is_proof ? Evidence::kFresh : Evidence::kAny);
-    is_destination_absent_ = !scanned && scanned.error().code == ErrorCode::kNotFound;
-    if (!scanned && !is_destination_absent_) {
-      return ReadFailure(scanned.error(), Side::kDestination);
-    }
-    source_files_ = std::move(*ours);
-    const KnownFiles theirs = scanned.value_or(KnownFiles());
-    report_.source_version = VersionOf(source_files_);
-    report_.missing = 0;
-    report_.differing = 0;
-    report_.is_explained = options_.explains_missing;
+    if (!step) return step;
+    return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+  }
 
-    auto [ours_end, theirs_end] =
-        std::ranges::mismatch(source_files_, theirs, {}, &KnownFile::content, &KnownFile::content);
+  [[nodiscard]] JoinPlan Plan() {
+    const KnownFiles& ours = copies_.source.files();
+    const KnownFiles& theirs = copies_.destination.files();
+    auto equal = static_cast<std::size_t>(
+        std::ranges::mismatch(ours, theirs, {}, &KnownFile::content, &KnownFile::content).in1 -
+        ours.begin());
+    const bool only_adds = options_.mode == Mode::kAddMissing || options_.is_proof;
+    if (options_.counts_surplus) {
+      return {{equal, equal}, false, equal == ours.size() && equal == theirs.size()};
+    }
     // The destination's other files may overwrite equal ones, so compare what is cheap to compare.
-    if (MindsOrder() && theirs_end != theirs.end()) {
-      for (std::uint64_t bytes = 0; ours_end != source_files_.begin(); --ours_end, --theirs_end) {
-        bytes += std::prev(ours_end)->size;
+    if (!only_adds && !options_.explains_missing && equal < theirs.size()) {
+      for (std::uint64_t bytes = 0; equal > 0; --equal) {
+        bytes += ours[equal - 1].size();
         if (bytes >= tuning_.large_bytes) break;
       }
     }
-    source_base_.assign(source_files_.begin(), ours_end);
-    destination_base_.assign(theirs.begin(), theirs_end);
+    const std::size_t contained =
+        only_adds ? operation_.task.CountContained(ours, NodeOf(Side::kDestination), theirs,
+                                                   options_.is_proof)
+                  : 0;
+    if (contained <= equal) return {{equal, equal}, false, equal == ours.size()};
+    // A few new values are most likely in the destination's newest files too.
+    std::size_t their_base = equal;
+    for (std::size_t i = equal; i < theirs.size(); ++i) {
+      const bool is_large = theirs[i].size() >= tuning_.large_bytes;
+      if (is_large && BytesFrom(ours, contained) < tuning_.large_bytes) their_base = i + 1;
+    }
+    return {{contained, their_base}, true, contained == ours.size()};
+  }
+
+  /// Plans a join, and streams the files that it needs and that only an earlier task has read.
+  Attempt<JoinPlan> Prepare() {
+    for (int round = 0; round < kJoinsMax; ++round) {
+      const JoinPlan plan = Plan();
+      bool is_ready = true;
+      for (const Side side : kBothSides) {
+        const KnownFiles& files = copies_[side].files();
+        if (plan.is_needless || plan.base[side] == files.size()) continue;
+        const auto is_needed = [first = files[plan.base[side]].name](const KnownFile& file) {
+          return file.lacks_deletions() || (file.kept == nullptr && file.name >= first);
+        };
+        if (std::ranges::none_of(files, is_needed)) continue;
+        is_ready = false;
+        const Attempt<> step =
+            Scan(side, options_.is_proof ? Evidence::kWhole : Evidence::kAny, is_needed);
+        if (!step) return tl::unexpected(step.error());
+      }
+      if (is_ready) return plan;
+    }
+    return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+  }
+
+  Attempt<> Join(const JoinPlan& plan, bool is_first) {
+    const Both<KnownFiles> joined{copies_.source.files(), copies_.destination.files()};
+    unchecked_.assign(joined.source.begin() + static_cast<std::ptrdiff_t>(plan.base.source),
+                      joined.source.end());
+    Both<FileCursors> cursors;
+    for (const Side side : kBothSides) {
+      auto opened = copies_[side].OpenJoin(plan.base[side]);
+      if (!opened) return ReadFailure(opened.error(), side);
+      cursors[side] = std::move(*opened);
+    }
+    Pages pages;
+    MemoryBudget::Charge charge;
+    if (Status mapped = MapBatch(pages, charge); !mapped) {
+      return ReadFailure(mapped.error(), Side::kSource);
+    }
+    ValueBatch batch(pages.bytes());
+    MergeJoin join(std::move(cursors), position_, options_.counts_surplus);
+    for (bool has_ended = false; !has_ended; batch.Clear()) {
+      const Result<bool> filled = join.Fill(batch);
+      if (!filled) return Interrupt(join, batch, filled.error());
+      has_ended = *filled;
+      if (!has_ended && batch.values().empty()) {
+        return tl::unexpected(Failure{
+            Outcome::kRetry,
+            "a value of " + operation_.path().Directory() + " does not fit the free memory"});
+      }
+      if (Attempt<> settled = Settle(batch); !settled) return settled;
+    }
+    if (is_first && !plan.uses_finding) NoteFindings(joined, join);
     return {};
   }
 
-  Attempt<Ending> CompareRest() {
-    if (source_base_.size() == source_files_.size()) return Ending::kCompared;
-    const std::uint64_t estimate =
-        (TotalBytes(source_files_) - TotalBytes(source_base_)) * kBatchExpansion;
-    if (estimate <= tuning_.batch_bytes_max) {
-      const auto buffer = TakeBuffer(std::max(2 * estimate, tuning_.batch_bytes_assured));
-      if (!buffer) return tl::unexpected(buffer.error());
-      ValueBatch batch((*buffer)->bytes());
-      Attempt<Ending> ending = CompareSelection({}, batch);
-      if (!ending || *ending != Ending::kTooMany) return ending;
+  Status MapBatch(Pages& pages, MemoryBudget::Charge& charge) const {
+    std::size_t more = tuning_.batch_bytes_max - tuning_.batch_bytes_assured;
+    while (more > 0 && !operation_.shared.memory.Add(charge, more, Need::kBatch)) more /= 2;
+    return pages.Map(tuning_.batch_bytes_assured + more);
+  }
+
+  /// Lets the next join begin with the first difference that has not been settled.
+  Attempt<> Interrupt(const MergeJoin& join, const ValueBatch& batch, const Error& error) {
+    position_ = join.position();
+    if (!batch.values().empty()) {
+      const Value& first = batch.values().front();
+      position_ = {std::string(batch.NameOf(first).key), batch.NameOf(first).type, first.time};
     }
-    return CompareByCells();
+    return ReadFailure(error, join.failed_side());
   }
 
-  Attempt<std::unique_ptr<MemoryBudget::Buffer>> TakeBuffer(std::uint64_t wanted) {
-    auto buffer = operation_.shared.memory.Take(
-        std::min<std::uint64_t>(wanted, tuning_.batch_bytes_max), tuning_.batch_bytes_assured);
-    if (!buffer) return ReadFailure(buffer.error(), Side::kSource);
-    return std::move(*buffer);
-  }
-
-  /// An absent destination counts as empty.
-  Attempt<> VisitCopy(Side side, const PassPlan& plan) {
-    const auto files = (side == Side::kSource ? source_ : destination_).Visit(plan);
-    if (side == Side::kDestination && is_destination_absent_) {
-      if (!files && files.error().code == ErrorCode::kNotFound) {
-        plan.on_start();
-        return {};
+  void NoteFindings(const Both<KnownFiles>& joined, const MergeJoin& join) {
+    for (const Side side : kBothSides) {
+      if (TotalBytes(joined[side]) < tuning_.listed_bytes()) continue;
+      const Side other = side == Side::kSource ? Side::kDestination : Side::kSource;
+      Containment finding{{}, join.differing(side).empty(), NodeOf(other), {}};
+      for (const KnownFile& file : joined[side]) {
+        if (join.differing(side).contains(copies_[side].NumberOf(file))) break;
+        finding.contents.insert(file.content);
       }
-      is_destination_absent_ = false;
+      for (const KnownFile& file : joined[other]) finding.within[file.name] = file.content;
+      operation_.task.Note(std::move(finding));
     }
-    if (!files) return ReadFailure(files.error(), side);
-    if (side == Side::kSource) {
-      is_base_intact_ = std::ranges::all_of(
-          source_base_, [&](const KnownFile& file) { return HasFile(*files, file); });
+  }
+
+  /// The source comes last, so that a value is written soon after it was seen there.
+  Attempt<> LookAgain(const ValueBatch& batch, std::span<Value> values) {
+    for (const Side side : {Side::kDestination, Side::kSource}) {
+      const Status looked = copies_[side].LookAgain(batch, values);
+      if (!looked) return ReadFailure(looked.error(), side);
     }
+    looked_at_ = operation_.client.clock().Now();
     return {};
   }
 
-  Attempt<Ending> CompareByCells() {
-    CellSums sums(grid_);
-    for (const Side side : {Side::kSource, Side::kDestination}) {
-      const Attempt<> summed =
-          VisitCopy(side, {[&] { sums.Clear(side); },
-                           [&](const VisitedBlock& visited) { return sums.Add(side, visited); },
-                           side == Side::kSource ? source_base_ : destination_base_});
-      if (!summed) return tl::unexpected(summed.error());
+  Attempt<> Settle(const ValueBatch& batch) {
+    if (batch.values().empty()) return {};
+    if (!std::exchange(has_paused_, true)) {
+      const Status paused = datanode::PauseUnlessStopped(
+          operation_.client.clock(), tuning_.settle_time, operation_.client.stop());
+      if (!paused) return ReadFailure(paused.error(), Side::kSource);
     }
-    for (;;) {
-      const auto buffer = TakeBuffer(tuning_.batch_bytes_max);
-      if (!buffer) return tl::unexpected(buffer.error());
-      ValueBatch batch((*buffer)->bytes());
-      std::vector<Selection> pending{sums.TakeSuspects((*buffer)->bytes().size(), MindsOrder())};
-      if (pending.back().cells.empty()) return Ending::kCompared;
-      while (!pending.empty()) {
-        Selection selection = std::move(pending.back());
-        pending.pop_back();
-        Attempt<Ending> ending = CompareSelection(selection, batch);
-        if (!ending || *ending == Ending::kOutdated) return ending;
-        if (*ending == Ending::kCompared) continue;
-        if (selection.parts >= kSelectionPartsMax) {
-          return tl::unexpected(Failure{
-              Outcome::kRetry, "a value on data node " + source_.node() +
-                                   " does not fit the memory that is free for comparisons"});
-        }
-        selection.parts *= 2;
-        pending.push_back(selection);
-        selection.part += selection.parts / 2;
-        pending.push_back(std::move(selection));
-      }
+    for (const Side side : kBothSides) copies_[side].BeginBatch();
+    if (Attempt<> looked = LookAgain(batch, batch.values()); !looked) return looked;
+    // What the source has written over the base is to be written either way.
+    for (const Side side : kBothSides) {
+      if (options_.mode == Mode::kSourceWins) break;
+      const Status looked = copies_[side].LookInBase(batch, batch.values());
+      if (!looked) return ReadFailure(looked.error(), side);
     }
-  }
-
-  Attempt<Ending> CompareSelection(const Selection& selection, ValueBatch& batch) {
-    bool is_full = false;
-    const auto collect = [&](const VisitedBlock& visited) -> Status {
-      const std::uint64_t key_hash = HashOfKey(visited.block);
-      if (!selection.MayOverlap(grid_, key_hash, visited.block.times)) return {};
-      const auto decoded = visited.Values();
-      if (!decoded) return tl::unexpected(decoded.error());
-      const tsm::Column& column = **decoded;
-      for (std::size_t i = 0; i < column.size() && !is_full; ++i) {
-        is_full = selection.Contains(grid_, key_hash, column.times[i]) &&
-                  !batch.Add(visited.block, column, i);
-      }
-      return is_full ? Status(Fail(ErrorCode::kExhausted, "the batch is full")) : Status();
-    };
-    Attempt<> step = VisitCopy(Side::kSource, {[&] { batch.Clear(); }, collect, source_base_});
-    if (is_full) return WhyFull();
-    if (step) {
-      batch.Sort();
-      step = KeepDifferences(batch);
-    }
-    if (step && !batch.values().empty()) step = KeepUnchanged(batch);
-    if (step && !batch.values().empty()) step = Settle(batch);
-    return step.map([] { return Ending::kCompared; });
-  }
-
-  Attempt<Ending> WhyFull() {
-    if (source_base_.empty()) return Ending::kTooMany;
-    const auto files = source_.Scan(Evidence::kAny);
-    if (!files) return ReadFailure(files.error(), Side::kSource);
-    std::uint64_t lost_bytes = 0;
-    for (const KnownFile& file : source_base_) {
-      if (!HasFile(*files, file)) lost_bytes += file.size;
-    }
-    return lost_bytes >= tuning_.large_bytes ? Ending::kOutdated : Ending::kTooMany;
-  }
-
-  Attempt<> LookUp(Side side, ValueBatch& batch, KnownFiles unvisited) {
-    return VisitCopy(side, {[&] { batch.ResetSightings(); },
-                            [&](const VisitedBlock& visited) { return batch.Match(visited); },
-                            std::move(unvisited)});
-  }
-
-  /// Leaves the values that the destination lacks or holds differently at two looks.
-  Attempt<> KeepDifferences(ValueBatch& batch) {
-    const bool is_base_large = TotalBytes(destination_base_) >= tuning_.large_bytes;
-    // What the source has written over a cancelled file is to be written either way.
-    const bool never_needs_base = options_.mode == Mode::kSourceWins && is_base_intact_;
-    for (const bool is_last : {false, true}) {
-      if (batch.values().empty()) return {};
-      if (is_last) {
-        const Status paused = datanode::PauseUnlessStopped(
-            operation_.client.clock(), tuning_.settle_time, operation_.client.stop());
-        if (!paused) return ReadFailure(paused.error(), Side::kSource);
-      }
-      const bool skips_base = is_base_large && (!is_last || never_needs_base);
-      Attempt<> looked =
-          LookUp(Side::kDestination, batch, skips_base ? destination_base_ : KnownFiles());
-      if (!looked) return looked;
-      batch.EraseIf([](const Value& value) { return value.sighting == Sighting::kSame; });
-    }
-    for (Value& value : batch.values()) value.is_missing = value.sighting == Sighting::kNothing;
-    return {};
-  }
-
-  /// Drops the values that a client has overwritten or deleted meanwhile, and counts the others.
-  Attempt<> KeepUnchanged(ValueBatch& batch) {
-    const auto count_missing = [&] {
-      return static_cast<std::uint64_t>(std::ranges::count_if(batch.values(), &Value::is_missing));
-    };
-    const std::uint64_t missing_before = count_missing();
-    if (Attempt<> looked = LookUp(Side::kSource, batch, source_base_); !looked) return looked;
-    batch.EraseIf([](const Value& value) { return value.sighting != Sighting::kSame; });
-    const std::uint64_t missing = count_missing();
-    report_.missing += options_.is_proof ? missing_before : missing;
-    report_.differing += batch.values().size() - missing;
-    return {};
-  }
-
-  Attempt<> Settle(ValueBatch& batch) {
+    for (const Value& value : batch.values()) Count(value);
     if (options_.missing_max != 0 && report_.missing > options_.missing_max) {
-      return tl::unexpected(
-          Failure{Outcome::kNeedsUpload, "data node " + destination_.node() + " lacks more than " +
-                                             std::to_string(options_.missing_max) + " values"});
-    }
-    if (options_.mode != Mode::kSourceWins) {
-      batch.EraseIf([](const Value& value) { return !value.is_missing; });
+      return tl::unexpected(Failure{
+          Outcome::kNeedsUpload, "data node " + NodeOf(Side::kDestination) + " lacks more than " +
+                                     std::to_string(options_.missing_max) + " values"});
     }
     if (report_.is_explained) report_.is_explained = AreMissingDeleted(batch);
-    return options_.mode == Mode::kCompare || batch.values().empty() ? Attempt<>() : Write(batch);
+    return options_.mode == Mode::kCompare ? Attempt<>() : Write(batch);
   }
 
-  bool AreMissingDeleted(ValueBatch& batch) const {
-    batch.ResetSightings();
-    for (const std::string& file : operation_.shared.notes.TombstonesOf(destination_.key())) {
+  [[nodiscard]] bool IsMissing(const Value& value) const {
+    return value.side == Side::kSource && value.file.destination == 0 &&
+           (!value.is_stale || options_.is_proof);
+  }
+
+  void Count(const Value& value) {
+    if (IsMissing(value)) {
+      ++report_.missing;
+    } else if (!value.is_stale && !value.is_settled()) {
+      ++(value.file.source == 0 ? surplus_ : report_.differing);
+    }
+  }
+
+  [[nodiscard]] bool AreMissingDeleted(const ValueBatch& batch) {
+    std::vector<const Value*> unexplained;
+    for (const Value& value : batch.values()) {
+      if (IsMissing(value)) unexplained.push_back(&value);
+    }
+    const CopyKey& copy = copies_.destination.reader().key();
+    for (const std::string& file : operation_.shared.notes.TombstonesOf(copy)) {
       const auto tombstones = tsm::Tombstones::Parse(file, kParsedTombstoneBytesMax);
       if (!tombstones) continue;
-      for (Value& value : batch.values()) {
-        if (tombstones->Covers(batch.NameOf(value).key, value.time)) {
-          value.sighting = Sighting::kSame;
-        }
-      }
+      std::erase_if(unexplained, [&](const Value* value) {
+        return tombstones->Covers(batch.NameOf(*value).key, value->time);
+      });
     }
-    return std::ranges::none_of(batch.values(), [](const Value& value) {
-      return value.is_missing && value.sighting == Sighting::kNothing;
-    });
+    return unexplained.empty();
+  }
+
+  [[nodiscard]] bool IsToBeWritten(const Value& value) const {
+    return value.side == Side::kSource && !value.is_stale && !value.is_settled() &&
+           (value.file.destination == 0 || options_.mode == Mode::kSourceWins);
+  }
+
+  /// The join has seen only the first keys, so the indexes must show that this is the right shard.
+  Attempt<> PrepareWrites() {
+    for (const KnownFile& file : std::exchange(unchecked_, {})) {
+      if (file.kept->form == KeptBytes::Form::kNothing) continue;
+      const auto cursor = FileCursor::Open(copies_.source.reader().streams(), file);
+      Status step = cursor.map([](const auto&) {});
+      while (step && (*cursor)->has_key()) step = (*cursor)->NextKey();
+      // The file is not opened again, so a compaction is no reason to join again.
+      static_cast<void>(copies_.source.reader().streams().TakeDisturbed());
+      if (!step) return ReadFailure(step.error(), Side::kSource);
+    }
+    // The source had the shard a moment ago, so it had not been dropped.
+    if (copies_.destination.is_absent()) {
+      report_.has_created = true;
+      const Status created =
+          operation_.client.CreateShard(NodeOf(Side::kDestination), operation_.path());
+      if (!created) return WriteFailure(created.error());
+      copies_.destination.set_created();
+    }
+    return {};
   }
 
   Attempt<> Write(const ValueBatch& batch) {
-    // The source had the shard a moment ago, so it had not been dropped.
-    if (is_destination_absent_) {
-      report_.has_created = true;
-      const Status created = operation_.client.CreateShard(destination_.node(), operation_.path());
-      if (!created) return WriteFailure(created.error());
-      is_destination_absent_ = false;
+    const std::span<Value> values = batch.values();
+    if (std::ranges::none_of(values, [&](const Value& value) { return IsToBeWritten(value); })) {
+      return {};
     }
-    const ValueBatch::ColumnName* current = nullptr;
-    for (const Value& value : batch.values()) {
-      const ValueBatch::ColumnName& name = batch.NameOf(value);
-      Attempt<> step;
+    Attempt<> step = PrepareWrites();
+    const ColumnName* current = nullptr;
+    for (std::size_t i = 0; step && i < values.size(); ++i) {
+      if (!IsToBeWritten(values[i])) continue;
+      if (writer_.is_flushed() &&
+          operation_.client.clock().Now() - looked_at_ > tuning_.look_interval) {
+        step = LookAgain(batch, values.subspan(i));
+        if (!step || !IsToBeWritten(values[i])) continue;
+      }
+      const ColumnName& name = batch.NameOf(values[i]);
       if (std::exchange(current, &name) != &name) step = writer_.Begin(name.key, name.type);
-      if (step) step = writer_.Add(value.time, value.bits, batch.TextOf(value));
-      if (!step) return step;
+      if (step) step = writer_.Add(values[i].time, values[i].bits, batch.TextOf(values[i]));
     }
-    return writer_.Flush();
+    return step ? writer_.Flush() : step;
   }
 
   const Operation& operation_;
   const Tuning& tuning_;
   const MergeOptions& options_;
-  CopyReader source_;
-  CopyReader destination_;
+  Both<ComparedCopy> copies_;
   ValueWriter writer_;
-  const CellGrid grid_;
   MergeReport report_;
-  KnownFiles source_files_;
-  /// The files that cancel, under each copy's names.
-  KnownFiles source_base_;
-  KnownFiles destination_base_;
-  bool is_base_intact_ = true;  ///< At the last pass over the source.
-  bool is_destination_absent_ = false;
+  std::uint64_t surplus_ = 0;
+  TailMark tail_;
+  JoinPosition position_;
+  KnownFiles unchecked_;  ///< The source's files in the join, until the first write.
+  Instant looked_at_{};
+  bool has_paused_ = false;
 };
 
 }  // namespace
@@ -322,12 +335,6 @@ class Comparison {
 MergeReport CompareAndMerge(const Operation& operation, const Pair& pair,
                             const MergeOptions& options) {
   return Comparison(operation, pair, options).Run();
-}
-
-std::string VersionOf(const KnownFiles& files) {
-  DigestBuilder version;
-  for (const KnownFile& file : files) version.Add(file.content);
-  return std::to_string(files.size()) + "-" + std::to_string(version.Finish().value);
 }
 
 }  // namespace almanac::server::copies

@@ -5,15 +5,17 @@
 //
 // Layer: server/shards. Blocking: for worker threads.
 //
-// 1. Hash the files of both copies. The equal files with which both begin cancel.
-// 2. If the source's other files may not fit one batch, sum both copies' other files by cell.
-// 3. For each batch of suspects, collect the source's values and look them up in the destination.
-//    Look again for those that may have been in flight, and check that the source still has them.
+// 1. A pass over each copy hashes its files, and keeps the small ones and the indexes of the
+// others.
+// 2. The equal files with which both copies begin are the base, which needs no comparison. So are
+//    source files that an earlier join of the task has found in the destination.
+// 3. A merge join reads the other files once, and fills a batch with differences.
+// 4. A second look at both copies drops the differences that writes in flight, overwrites and
+//    deletes explain. The rest is looked up in the base, and then counted and written.
 //
-// A value of a large cancelled file counts as equal even if the destination has overwritten it.
+// Unless the surplus is counted, a value of a large base counts as equal even if the destination
+// has overwritten it.
 #pragma once
-
-#include <string>
 
 #include "server/shards/copies/operation.h"
 
@@ -22,8 +24,5 @@ namespace almanac::server::copies {
 /// For every mode but kTail.
 [[nodiscard]] MergeReport CompareAndMerge(const Operation& operation, const Pair& pair,
                                           const MergeOptions& options);
-
-/// Identifies the contents of files, in their order.
-[[nodiscard]] std::string VersionOf(const KnownFiles& files);
 
 }  // namespace almanac::server::copies

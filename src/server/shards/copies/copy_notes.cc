@@ -7,22 +7,11 @@
 namespace almanac::server::copies {
 namespace {
 
-/// A note takes about 500 bytes. At the limit, the older half is dropped.
+/// A note takes about 1 KB. At the limit, the older half is dropped.
 constexpr std::size_t kNotesMax = 16'384;
 constexpr std::size_t kNotedTombstoneBytesMax = 16 << 20;
 
 }  // namespace
-
-std::uint64_t TotalBytes(const KnownFiles& files) {
-  std::uint64_t bytes = 0;
-  for (const KnownFile& file : files) bytes += file.size;
-  return bytes;
-}
-
-bool HasFile(const KnownFiles& files, const KnownFile& file) {
-  const auto found = std::ranges::lower_bound(files, file.name, {}, &KnownFile::name);
-  return found != files.end() && found->name == file.name && found->content == file.content;
-}
 
 CopyNotes::Note& CopyNotes::Use(const CopyKey& copy) {
   if (notes_.size() >= kNotesMax) {
@@ -48,6 +37,10 @@ LastPass CopyNotes::PassOf(const CopyKey& copy) {
 }
 
 void CopyNotes::SetPass(const CopyKey& copy, LastPass pass) {
+  for (KnownFile& file : pass.files) {
+    file.kept = nullptr;
+    file.deletions = nullptr;
+  }
   const std::lock_guard lock(mutex_);
   Use(copy).pass = std::move(pass);
 }

@@ -9,7 +9,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -17,46 +16,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/digest.h"
 #include "base/strong_id.h"
-#include "datanode/data_node_rpc.h"
-#include "tsm/tar.h"
+#include "server/shards/copies/short_pass.h"
 
 namespace almanac::server::copies {
-
-/// A TSM file together with its tombstone file.
-struct KnownFile {
-  tsm::FileName name;
-  std::uint64_t size = 0;
-  std::int64_t modified_ns = 0;
-  Digest content;
-  friend bool operator==(const KnownFile&, const KnownFile&) = default;
-};
-
-/// In ascending order, so a later file's value counts.
-using KnownFiles = std::vector<KnownFile>;
-
-[[nodiscard]] std::uint64_t TotalBytes(const KnownFiles& files);
-
-/// Whether `files` has one of that name and content.
-[[nodiscard]] bool HasFile(const KnownFiles& files, const KnownFile& file);
-
-/// A short pass asks for the files modified after `since`, and assumes that `files` still exist.
-struct Omission {
-  std::int64_t since = std::numeric_limits<std::int64_t>::min();
-  KnownFiles files{};
-};
-
-/// The result of a pass over a copy.
-struct LastPass {
-  KnownFiles files;
-  bool is_large = false;
-  bool is_whole = false;  ///< No file was left out and assumed to be as before.
-  /// From before the flush. While the node lists the copy like this, `files` hold all its values.
-  std::optional<datanode::HeldShard> listing;
-  /// From a time when the copy was at rest, so that its listing gave the time of its last file.
-  Omission at_rest;
-};
 
 /// Where the next tail begins.
 struct TailMark {
@@ -71,6 +34,7 @@ using CopyKey = std::pair<std::string, ShardId>;
 class CopyNotes {
  public:
   [[nodiscard]] LastPass PassOf(const CopyKey& copy);
+  /// Without the bytes that a task keeps.
   void SetPass(const CopyKey& copy, LastPass pass);
 
   [[nodiscard]] std::optional<TailMark> TailOf(const CopyKey& copy);

@@ -4,25 +4,23 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
+#include <utility>
 
 #include "base/go/go_time.h"
+#include "server/shards/copies/file_walk.h"
 
 namespace almanac::server::copies {
 namespace {
 
-constexpr int kPassAttemptsMax = 5;
-/// A listing only saves work, and a node does not respond to it while it receives an upload.
-constexpr std::chrono::seconds kOptionalListingPatience{2};
+/// A listing only saves a pass, and a node does not respond to it while it receives an upload. So
+/// it gets about the time of that pass.
+constexpr std::chrono::seconds kListingPatienceMin{2};
+constexpr std::chrono::seconds kListingPatienceMax{60};
+constexpr std::uint64_t kStreamedBytesPerSecond = 50 << 20;
 /// A flushed copy is listed with the size of its files and of the empty writes in its log.
 constexpr std::uint64_t kEmptyLogBytesMax = 4096;
-/// A stream rounds the times of files to whole seconds.
-constexpr std::int64_t kHalfSecondNs = 500'000'000;
-
-std::int64_t LatestTimeShownAs(std::int64_t rounded_ns) {
-  return std::min(rounded_ns, std::numeric_limits<std::int64_t>::max() - kHalfSecondNs) +
-         (kHalfSecondNs - 1);
-}
+/// A file system's clock lags by up to a tick of the kernel.
+constexpr std::chrono::milliseconds kFileClockLag{20};
 
 std::optional<std::int64_t> LastModifiedNs(const std::optional<HeldShard>& listing) {
   const std::optional<WallTime> time =
@@ -38,103 +36,100 @@ std::uint64_t SizeGap(const HeldShard& listing, const KnownFiles& files) {
 
 }  // namespace
 
-std::optional<HeldShard> CopyReader::Listing(const LastPass& last) const {
-  if (!last.is_large) return std::nullopt;
+CopyReader::CopyReader(const Operation& operation, std::string node)
+    : operation_(operation),
+      key_(std::move(node), operation.shard.id),
+      last_(operation.shared.notes.PassOf(key_)),
+      streams_(operation, key_.first, last_.files) {
+  for (KnownFile& file : last_.files) operation_.task.Attach(file);
+}
+
+std::optional<HeldShard> CopyReader::Listing() const {
+  if (!last_.is_worth_listing) return std::nullopt;
+  const std::chrono::seconds pass(TotalBytes(last_.files) / kStreamedBytesPerSecond);
   std::optional<HeldShard> listed =
       operation_.shared.listings
-          .Find(operation_.client, node(), operation_.shard.id, kOptionalListingPatience)
+          .Find(operation_.client, node(), operation_.shard.id,
+                std::clamp(pass, kListingPatienceMin, kListingPatienceMax))
           .value_or(std::nullopt);
   if (!listed || !listed->error.empty()) return std::nullopt;
   listed->state.clear();  // It changes with time alone.
   return listed;
 }
 
-Omission CopyReader::Omittable(const LastPass& last, const PassPlan& plan) const {
-  const auto is_needed = [&](const KnownFile& file) {
-    return plan.visitor && !HasFile(plan.unvisited, file);
-  };
-  KnownFiles by_age = last.files;
-  std::ranges::sort(by_age, {}, &KnownFile::modified_ns);
-  // The cut lies before a newer file, which shows that the node's clock had passed it. It is the
-  // earliest cut that omits nearly as much as any, because small files are soon compacted.
-  const std::uint64_t large = operation_.shared.tuning.large_bytes;
-  Omission omission =
-      std::ranges::any_of(last.at_rest.files, is_needed) ? Omission() : last.at_rest;
-  std::uint64_t omitted = TotalBytes(omission.files);
-  std::uint64_t bytes = 0;
-  for (std::size_t i = 0; i + 1 < by_age.size(); ++i) {
-    if (is_needed(by_age[i])) break;
-    bytes += by_age[i].size;
-    if (by_age[i].modified_ns == by_age[i + 1].modified_ns || bytes < omitted + large) continue;
-    omitted = bytes;
-    omission.since = LatestTimeShownAs(by_age[i].modified_ns);
-    omission.files.assign(by_age.begin(), by_age.begin() + static_cast<std::ptrdiff_t>(i + 1));
+Result<std::optional<KnownFiles>> CopyReader::Walk(Omission& omission, const Relay& relay,
+                                                   const FileVisitor& visitor) {
+  FileWalk walk(operation_, node(), last_.files);
+  if (Status opened = walk.Open(omission.since, /*proves_flush=*/true); !opened) {
+    return tl::unexpected(opened.error());
   }
-  return omission;
-}
-
-Result<std::optional<KnownFiles>> CopyReader::Walk(const PassPlan& plan, const Relay& relay,
-                                                   const Omission& omission) {
-  const auto opened = FileWalk::Open(operation_, node(), omission.since, /*proves_flush=*/true);
-  if (!opened) return tl::unexpected(opened.error());
-  FileWalk& walk = **opened;
-  if (plan.on_start) plan.on_start();
-  KnownFiles files = omission.files;
-  for (;;) {
+  KnownFiles files;
+  for (bool has_reserved = false;;) {
     const auto next = walk.Next();
     if (!next) return tl::unexpected(next.error());
     if (*next == nullptr) break;
     const Result<tsm::Sink> sink = relay ? relay(**next) : tsm::Sink();
     if (!sink) return tl::unexpected(sink.error());
-    const bool may_visit = plan.visitor && (!relay || *sink);
-    const auto file = walk.Read(may_visit, *sink);
-    if (!file) return tl::unexpected(file.error());
-    if (may_visit && !HasFile(plan.unvisited, *file)) {
-      const Status visited = walk.Visit(plan.visitor);
-      if (walk.was_disturbed()) return std::nullopt;
-      if (!visited) return tl::unexpected(visited.error());
+    const bool visits = visitor && (!relay || *sink);
+    const bool is_large = (*next)->size >= operation_.shared.tuning.large_bytes;
+    if (visits && is_large && !std::exchange(has_reserved, true)) {
+      if (Status reserved = streams_.Reserve(); !reserved) return tl::unexpected(reserved.error());
     }
-    std::erase_if(files, [&](const KnownFile& other) { return other.name == file->name; });
-    files.push_back(*file);
+    Result<KnownFile> file = walk.Read(/*keeps=*/true, *sink);
+    if (!file) return tl::unexpected(file.error());
+    if (Status visited = visits ? visitor(*file) : Status(); !visited) {
+      return tl::unexpected(visited.error());
+    }
+    // A copied directory can have a tombstone file that is older than its TSM file.
+    const KnownFile* before = FindFile(last_.files, file->name);
+    if (omission.since != kSinceAlways && before != nullptr && before->tombstone_size > 0 &&
+        file->tombstone_size == 0) {
+      return std::nullopt;
+    }
+    files.push_back(std::move(*file));
   }
-  if (walk.has_lone_tombstone()) return std::nullopt;
-  std::ranges::sort(files, {}, &KnownFile::name);
+  for (const auto& [name, deletions] : walk.lone_deletions()) {
+    const auto file = std::ranges::find(omission.files, name, &KnownFile::name);
+    if (file == omission.files.end()) return std::nullopt;
+    file->SetDeletions(deletions);
+  }
   return files;
 }
 
-void CopyReader::Remember(const KnownFiles& files, bool is_whole,
-                          std::optional<HeldShard> listing) const {
-  if (listing && SizeGap(*listing, files) > kEmptyLogBytesMax) listing.reset();
-  const std::uint64_t large = operation_.shared.tuning.large_bytes;
-  const Omission earlier = operation_.shared.notes.PassOf(key_).at_rest;
-  Omission at_rest{earlier.since};
-  for (const KnownFile& file : files) {
-    if (std::ranges::binary_search(earlier.files, file.name, {}, &KnownFile::name)) {
-      at_rest.files.push_back(file);
-    }
+void CopyReader::Remember(KnownFiles files, bool is_whole, std::optional<HeldShard> listing) {
+  const bool was_listed = last_.is_worth_listing;
+  last_.files = std::move(files);
+  last_.is_whole = is_whole;
+  last_.is_worth_listing = TotalBytes(last_.files) >= operation_.shared.tuning.listed_bytes();
+  if (!was_listed) {
+    // A later listing serves too, if it shows that nothing has been written since.
+    listing = Listing();
+    if (listing && SizeGap(*listing, last_.files) != 0) listing.reset();
   }
-  if (TotalBytes(at_rest.files) < large) at_rest = {};
-  const std::optional<std::int64_t> modified = LastModifiedNs(listing);
-  if (modified && TotalBytes(files) >= TotalBytes(at_rest.files) + large) {
-    at_rest = {*modified, files};
+  last_.known_until = LastModifiedNs(listing).value_or(kSinceAlways);
+  for (const KnownFile& file : last_.files) {
+    last_.known_until = std::max(last_.known_until, file.modified.first - 1);
   }
-  operation_.shared.notes.SetPass(
-      key_, {files, TotalBytes(files) >= large, is_whole, std::move(listing), std::move(at_rest)});
+  if (listing && SizeGap(*listing, last_.files) > kEmptyLogBytesMax) listing.reset();
+  last_.listing = std::move(listing);
+  operation_.shared.notes.SetPass(key_, last_);
+  if (last_.is_worth_listing) operation_.task.files[node()] = last_.files;
 }
 
-void CopyReader::Assume(KnownFiles uploaded) const {
-  LastPass expected;
-  expected.is_large = TotalBytes(uploaded) >= operation_.shared.tuning.large_bytes;
-  const std::optional<HeldShard> listing = Listing(expected);
+void CopyReader::Assume(KnownFiles uploaded, const std::map<tsm::FileName, Instant>& sent) {
+  last_.is_worth_listing = TotalBytes(uploaded) >= operation_.shared.tuning.listed_bytes();
+  const std::optional<HeldShard> listing = Listing();
   const std::optional<std::int64_t> modified = LastModifiedNs(listing);
-  if (!listing || !modified || listing->size_bytes < TotalBytes(uploaded) ||
+  if (!listing || !modified || *modified <= 0 || listing->size_bytes < TotalBytes(uploaded) ||
       SizeGap(*listing, uploaded) > kEmptyLogBytesMax) {
     return;
   }
-  const auto rounded =
-      std::chrono::round<std::chrono::seconds>(std::chrono::nanoseconds(*modified));
-  for (KnownFile& file : uploaded) file.modified_ns = std::chrono::nanoseconds(rounded).count();
-  Remember(uploaded, /*is_whole=*/false, listing);
+  const Instant now = operation_.client.clock().Now();
+  for (KnownFile& file : uploaded) {
+    const std::chrono::nanoseconds age = now - sent.at(file.name) + kFileClockLag;
+    file.modified = {*modified - age.count(), *modified};
+  }
+  Remember(std::move(uploaded), /*is_whole=*/false, listing);
 }
 
 tl::unexpected<Error> CopyReader::KeepsChanging() const {
@@ -143,94 +138,93 @@ tl::unexpected<Error> CopyReader::KeepsChanging() const {
                                            " were compacted while they were being read");
 }
 
-Result<KnownFiles> CopyReader::Run(const PassPlan& plan, Evidence evidence) {
-  for (int attempt = 0; attempt < kPassAttemptsMax; ++attempt) {
-    const LastPass last = operation_.shared.notes.PassOf(key_);
-    // Otherwise the pass's own flush would outdate the listing, and IsUnchanged() would stream
-    // again.
-    if (last.is_large && evidence == Evidence::kWhole) {
+Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
+  const Tuning& tuning = operation_.shared.tuning;
+  // A pass whose files do not add up is repeated with fewer left out. 0 leaves out none.
+  for (const std::uint64_t threshold : {tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL}) {
+    // After a flush, the listed size is that of the files.
+    if (last_.is_worth_listing) {
       const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
       if (!flushed) return tl::unexpected(flushed.error());
     }
-    const std::optional<HeldShard> listing = Listing(last);
-    const bool is_unchanged = listing && listing == last.listing;
+    const std::optional<HeldShard> listing = Listing();
+    const bool is_unchanged = listing && listing == last_.listing;
     const bool is_known =
-        evidence == Evidence::kAny || (evidence == Evidence::kWhole && last.is_whole);
-    if (is_unchanged && is_known && !plan.visitor) return last.files;
-
-    const bool may_omit = listing && evidence == Evidence::kAny && attempt == 0;
-    const Omission omission = may_omit ? Omittable(last, plan) : Omission{};
-    const auto walked = Walk(plan, nullptr, omission);
-    if (!walked) return tl::unexpected(walked.error());
-    const std::optional<KnownFiles>& files = *walked;
-    if (!files) continue;
-    const bool is_short = !omission.files.empty();
-    if (is_short && listing &&
-        SizeGap(*listing, *files) > operation_.shared.tuning.large_bytes / 2) {
-      continue;
+        evidence == Evidence::kAny || (evidence == Evidence::kWhole && last_.is_whole);
+    if (is_unchanged && is_known && !(is_needed && std::ranges::any_of(last_.files, is_needed))) {
+      return last_.files;
     }
-    Remember(*files, !is_short || (is_unchanged && last.is_whole && *files == last.files), listing);
-    return *files;
+    const bool may_omit = listing && evidence == Evidence::kAny && threshold > 0;
+    Omission omission = may_omit ? Omit(last_, threshold, is_needed) : Omission();
+    auto walked = Walk(omission, nullptr, nullptr);
+    if (!walked) return tl::unexpected(walked.error());
+    std::optional<KnownFiles> files = std::move(*walked);
+    const bool is_short = !omission.files.empty();
+    if (files && listing && is_short) {
+      files = Reconcile(last_.files, std::move(omission), std::move(*files), listing->size_bytes);
+    }
+    if (!files) continue;
+    const bool is_whole = !is_short || (is_unchanged && last_.is_whole &&
+                                        VersionOf(*files) == VersionOf(last_.files));
+    Remember(std::move(*files), is_whole, listing);
+    return last_.files;
   }
   return KeepsChanging();
 }
 
-Result<KnownFiles> CopyReader::Scan(Evidence evidence) { return Run({}, evidence); }
-
-Result<KnownFiles> CopyReader::Visit(const PassPlan& plan) { return Run(plan, Evidence::kAny); }
-
-Result<KnownFiles> CopyReader::Stream(const Relay& relay, const BlockVisitor& visitor) {
-  const std::optional<HeldShard> listing = Listing(operation_.shared.notes.PassOf(key_));
-  const auto walked = Walk({.visitor = visitor}, relay, {});
+Result<KnownFiles> CopyReader::Stream(const Relay& relay, const FileVisitor& visitor) {
+  const std::optional<HeldShard> listing = Listing();
+  Omission none;
+  auto walked = Walk(none, relay, visitor);
+  streams_.CloseIdle();
   if (!walked) return tl::unexpected(walked.error());
-  const std::optional<KnownFiles>& files = *walked;
+  std::optional<KnownFiles>& files = *walked;
   if (!files) return KeepsChanging();
-  Remember(*files, /*is_whole=*/true, listing);
-  return *files;
+  Remember(std::move(*files), /*is_whole=*/true, listing);
+  return last_.files;
 }
 
 TailMark CopyReader::MarkAfter(const KnownFiles& files) const {
-  if (files.empty()) return {0, std::numeric_limits<std::int64_t>::min()};
-  const std::int64_t newest = std::ranges::max(files, {}, &KnownFile::modified_ns).modified_ns;
+  if (files.empty()) return {0, kSinceAlways};
+  const tsm::TimeRange newest = std::ranges::max(files, {}, &KnownFile::modified).modified;
   std::uint64_t newest_bytes = 0;
-  for (const KnownFile& file : files) newest_bytes += file.modified_ns == newest ? file.size : 0;
+  for (const KnownFile& file : files) {
+    newest_bytes += file.modified.last >= newest.first ? file.size() : 0;
+  }
   // Later flushes may share the last second. Ask for it again unless that would cost much.
-  const bool repeats = newest > 0 && newest_bytes < operation_.shared.tuning.large_bytes;
-  return {files.back().name.generation,
-          repeats ? newest - kHalfSecondNs - 1 : LatestTimeShownAs(newest)};
+  const bool repeats = newest_bytes < operation_.shared.tuning.large_bytes;
+  return {files.back().name.generation, repeats ? newest.first - 1 : newest.last};
 }
 
-Result<TailMark> CopyReader::VisitFlushes(TailMark mark, const BlockVisitor& visitor) {
-  const auto opened = FileWalk::Open(operation_, node(), mark.since, /*proves_flush=*/false);
-  if (!opened) return tl::unexpected(opened.error());
-  FileWalk& walk = **opened;
+Result<TailMark> CopyReader::VisitFlushes(TailMark mark, const FileVisitor& visitor) {
+  FileWalk walk(operation_, node(), last_.files);
+  if (Status opened = walk.Open(mark.since, /*proves_flush=*/false); !opened) {
+    return tl::unexpected(opened.error());
+  }
   KnownFiles flushes;
   for (;;) {
     const auto next = walk.Next();
     if (!next) return tl::unexpected(next.error());
     if (*next == nullptr) return flushes.empty() ? mark : MarkAfter(flushes);
     const tsm::FileName name = (*next)->name;
-    const bool is_new_flush = name.generation > mark.generation && name.sequence == 1;
-    const auto file = walk.Read(is_new_flush);
+    if (name.generation <= mark.generation || name.sequence != 1) continue;
+    Result<KnownFile> file = walk.Read(/*keeps=*/true);
     if (!file) return tl::unexpected(file.error());
-    if (!is_new_flush) continue;
-    if (const Status visited = walk.Visit(visitor); !visited) {
-      return tl::unexpected(visited.error());
-    }
-    flushes.push_back(*file);
+    if (const Status visited = visitor(*file); !visited) return tl::unexpected(visited.error());
+    file->kept = nullptr;
+    flushes.push_back(std::move(*file));
   }
 }
 
 Result<std::uint64_t> CopyReader::Peek() {
-  const auto opened = FileWalk::Open(operation_, node(), Omission{}.since, /*proves_flush=*/false);
-  if (!opened) return tl::unexpected(opened.error());
-  const auto first = (*opened)->Next();
+  const auto stream = FileStream::Open(operation_, node(), {.proves_flush = false});
+  if (!stream) return tl::unexpected(stream.error());
+  const auto first = (*stream)->Next();
   if (!first) return tl::unexpected(first.error());
   const std::uint64_t size = *first == nullptr ? 0 : (*first)->size;
-  if (size >= operation_.shared.tuning.large_bytes) {
-    LastPass last = operation_.shared.notes.PassOf(key_);
-    last.is_large = true;
-    operation_.shared.notes.SetPass(key_, std::move(last));
+  if (size >= operation_.shared.tuning.listed_bytes()) {
+    last_.is_worth_listing = true;
+    operation_.shared.notes.SetPass(key_, last_);
   }
   return size;
 }

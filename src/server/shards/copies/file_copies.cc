@@ -2,25 +2,62 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/copies/file_copies.h"
 
+#include <functional>
 #include <optional>
 
 #include "datanode/upload.h"
 #include "server/shards/copies/comparison.h"
 #include "server/shards/copies/copy_reader.h"
+#include "server/shards/copies/file_cursor.h"
 #include "server/shards/copies/value_writer.h"
 
 namespace almanac::server::copies {
 namespace {
 
-Attempt<> WriteBlock(const VisitedBlock& visited, ValueWriter& writer) {
-  const auto decoded = visited.Values();
-  if (!decoded) return ReadFailure(decoded.error(), Side::kSource);
-  const tsm::Column& column = **decoded;
-  if (column.empty()) return {};
-  const bool has_strings = column.type == tsm::ValueType::kString;
-  Attempt<> step = writer.Begin(visited.block.key, column.type);
-  for (std::size_t i = 0; step && i < column.size(); ++i) {
-    step = writer.Add(column.times[i], column.values[i], has_strings ? column.string_at(i) : "");
+/// A check starts again if a compaction removes a file before its blocks are read.
+constexpr int kChecksMax = 3;
+
+/// An operation that continues the task of `progress`.
+class TaskOperation {
+ public:
+  TaskOperation(SharedState& shared, datanode::Client client, const ShardIdentity& shard,
+                Progress& progress)
+      : memory_(shared.idle_tasks.Resume(progress, shard.id)),
+        operation_{shared, std::move(client), shard, progress, memory_} {}
+  ~TaskOperation() {
+    operation_.shared.idle_tasks.Suspend(operation_.progress, std::move(memory_));
+  }
+  TaskOperation(const TaskOperation&) = delete;
+  TaskOperation& operator=(const TaskOperation&) = delete;
+
+  [[nodiscard]] const Operation& get() const { return operation_; }
+
+ private:
+  TaskMemory memory_;
+  const Operation operation_;
+};
+
+/// Calls `visitor` with a cursor at each key of the file.
+Status VisitKeys(CopyReader& reader, const KnownFile& file,
+                 const std::function<Status(FileCursor&)>& visitor) {
+  const auto opened = FileCursor::Open(reader.streams(), file);
+  if (!opened) return tl::unexpected(opened.error());
+  FileCursor& cursor = **opened;
+  Status step;
+  while (step && cursor.has_key()) {
+    step = visitor(cursor).and_then([&] { return cursor.NextKey(); });
+  }
+  return step;
+}
+
+Attempt<> WriteKey(FileCursor& cursor, ValueWriter& writer) {
+  Attempt<> step;
+  while (step && cursor.has_values()) {
+    Result<ValueRun> run = cursor.Take(cursor.step_end());
+    if (!run) return ReadFailure(run.error(), Side::kSource);
+    if (!run->empty()) step = writer.Begin(cursor.name().key, cursor.name().type);
+    for (; step && !run->empty(); ++run->at)
+      step = writer.Add(run->time(), run->bits(), run->text());
   }
   return step;
 }
@@ -29,9 +66,11 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
                     ValueWriter& writer) {
   CopyReader source(operation, pair.source);
   Attempt<> written;
-  const auto next = source.VisitFlushes(mark, [&](const VisitedBlock& visited) -> Status {
-    written = WriteBlock(visited, writer);
-    return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
+  const auto next = source.VisitFlushes(mark, [&](const KnownFile& file) {
+    return VisitKeys(source, file, [&](FileCursor& cursor) -> Status {
+      written = WriteKey(cursor, writer);
+      return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
+    });
   });
   if (!written) return written;
   if (!next) return FirstReadFailure(next.error());
@@ -42,11 +81,16 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
 
 /// A comparison would check no file, because all of them cancel.
 MergeReport CheckCopy(const Operation& operation, const std::string& node) {
-  const auto files =
-      CopyReader(operation, node).Visit({.visitor = [](const VisitedBlock&) { return Status(); }});
-  if (files) return {.outcome = Outcome::kDone, .source_version = VersionOf(*files)};
-  const Failure failure = FirstReadFailure(files.error()).value();
-  return {failure.outcome, failure.reason};
+  CopyReader reader(operation, node);
+  for (int checks = 1;; ++checks) {
+    const auto files = reader.Stream(nullptr, [&](const KnownFile& file) {
+      return VisitKeys(reader, file, &FileCursor::CheckBlocks);
+    });
+    if (files) return {.outcome = Outcome::kDone, .source_version = VersionOf(*files)};
+    if (reader.streams().TakeDisturbed() && checks < kChecksMax) continue;
+    const Failure failure = FirstReadFailure(files.error()).value();
+    return {failure.outcome, failure.reason};
+  }
 }
 
 /// Relays one pass over the source, and checks each file before the destination takes it in.
@@ -66,12 +110,11 @@ class FileRelay {
     const auto first_bytes = destination.Peek();
     if (!first_bytes) return Rejection(first_bytes.error());
     if (*first_bytes == 0 && bytes_ > 0) {
-      return tl::unexpected(
-          Failure{Outcome::kNotAccepted,
-                  "data node " + pair_.destination +
-                      " did not keep the uploaded files; check its free disk space and its log"});
+      return tl::unexpected(Failure{Outcome::kNotAccepted,
+                                    "data node " + pair_.destination +
+                                        " did not keep the uploaded files; its log has the cause"});
     }
-    destination.Assume(uploaded_);
+    destination.Assume(uploaded_, sent_at_);
     operation_.shared.notes.SetTail({pair_.source, pair_.shard.id}, mark_);
     return {};
   }
@@ -92,11 +135,12 @@ class FileRelay {
     reading.client = operation_.client.With(writer.stop());
     CopyReader source(reading, pair_.source);
     NameCheck names(reading, pair_.source);
+    const auto check_key = [&](FileCursor& cursor) {
+      return names.Check(cursor.name().key).and_then([&] { return cursor.CheckBlocks(); });
+    };
     const auto files =
         source.Stream([&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
-                      [&](const VisitedBlock& visited) {
-                        return visited.block.starts_key ? names.Check(visited.block.key) : Status();
-                      });
+                      [&](const KnownFile& file) { return VisitKeys(source, file, check_key); });
     if (files) {
       mark_ = source.MarkAfter(*files);
       uploaded_ = *files;
@@ -119,7 +163,9 @@ class FileRelay {
     }
     sent_ = writer.AddFile(file.name, file.size);
     if (!sent_) return tl::unexpected(sent_.error());
-    return tsm::Sink([this, &writer](std::string_view piece) {
+    Instant& sent_at = sent_at_[file.name] = operation_.client.clock().Now();
+    return tsm::Sink([this, &writer, &sent_at](std::string_view piece) {
+      sent_at = operation_.client.clock().Now();
       sent_ = writer.Write(piece);
       bytes_ += piece.size();
       operation_.progress.bytes_uploaded += piece.size();
@@ -135,6 +181,7 @@ class FileRelay {
   TailMark mark_;
   std::set<tsm::FileName> omitted_;
   KnownFiles uploaded_;
+  std::map<tsm::FileName, Instant> sent_at_;
   std::uint64_t bytes_ = 0;
 };
 
@@ -159,7 +206,8 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
   if (pair.source == pair.destination && (options.mode != Mode::kCompare || options.is_proof)) {
     return {Outcome::kRefused, "the copy on " + pair.source + " cannot be compared with itself"};
   }
-  const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
+  const TaskOperation task(shared_, client_.With(std::move(stop)), pair.shard, progress);
+  const Operation& operation = task.get();
   if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
   if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
   const std::optional<TailMark> mark = shared_.notes.TailOf({pair.source, pair.shard.id});
@@ -201,8 +249,10 @@ Attempt<> FileCopies::CreateUpcoming(const datanode::Client& client, const Pair&
 
 UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, Progress& progress,
                                 std::stop_token stop) {
-  const Operation operation{shared_, client_.With(std::move(stop)), pair.shard, progress};
+  const TaskOperation task(shared_, client_.With(std::move(stop)), pair.shard, progress);
+  const Operation& operation = task.get();
   shared_.notes.Forget({pair.destination, pair.shard.id});
+  operation.task.Forget(pair.destination);
   FileRelay relay(operation, pair, options);
   Attempt<> step;
   if (const auto peeked = CopyReader(operation, pair.source).Peek(); !peeked) {
@@ -226,8 +276,8 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
 Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentity& shard,
                                      const std::string& version, std::stop_token stop) {
   Progress unobserved;
-  const Operation operation{shared_, client_.With(std::move(stop)), shard, unobserved};
-  const auto files = CopyReader(operation, node).Scan(Evidence::kWhole);
+  const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
+  const auto files = CopyReader(task.get(), node).Scan(Evidence::kWhole);
   if (files) return VersionOf(*files) == version;
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;

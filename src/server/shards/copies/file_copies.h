@@ -20,7 +20,7 @@
 
 namespace almanac::server::copies {
 
-/// Nine concurrent calls take about 200 MB at most, whatever the sizes of the shards, and no disk.
+/// Nine concurrent calls take about 250 MB at most, whatever the sizes of the shards, and no disk.
 class FileCopies final : public ShardCopies {
  public:
   /// `handoff` outlives it. Each call obeys its own stop token instead of the client's.

@@ -3,211 +3,16 @@
 // Comparisons, merges and uploads between nodes in memory, checked against plain maps.
 #include "server/shards/copies/file_copies.h"
 
-#include <array>
-#include <optional>
-#include <random>
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/shards/copies/memory_nodes_test_kit.h"
+#include "server/shards/copies/file_copies_test_kit.h"
 
 namespace almanac::server::copies {
 namespace {
 
 using enum tsm::ValueType;
 using ::testing::HasSubstr;
-
-constexpr std::int64_t kGroupStart = -5000;
-constexpr std::int64_t kGroupEnd = 1'000'000;
-
-/// With these, files of a few kilobytes take every path that large ones take.
-Tuning TinyLimits() {
-  Tuning tuning;
-  tuning.shared_bytes = 4096;
-  tuning.batch_bytes_max = 4096;
-  tuning.batch_bytes_assured = 1024;
-  tuning.file_bytes_max = 1024;
-  tuning.file_bytes_assured = 256;
-  tuning.chunk_bytes = 128;
-  tuning.large_bytes = 1024;
-  return tuning;
-}
-
-ModelValues Integers(const std::string& key, std::int64_t first, std::int64_t count,
-                     std::uint64_t seed = 1) {
-  ModelValues values;
-  for (std::int64_t time = first; time < first + count; ++time) {
-    values[{key, kInteger, time}] =
-        std::to_string((seed + static_cast<std::uint64_t>(time)) * 0x9E3779B97F4A7C15ULL);
-  }
-  return values;
-}
-
-class NoHttp final : public http::Sender {
-  void Send(http::ClientRequest, Done done) override { done(Fail(ErrorCode::kClosed, "no HTTP")); }
-  void Stop() override {}
-};
-
-class FileCopiesTest : public ::testing::Test {
- protected:
-  FileCopiesTest() { Restart({}); }
-
-  /// A new leader, which remembers nothing.
-  void Restart(Tuning tuning, Rates rates = {}) {
-    tuning.settle_time = {};
-    tuning.flush_patience = {};
-    copies_ =
-        std::make_unique<FileCopies>(datanode::Client(clock_, nodes_), handoff_, rates, tuning);
-  }
-  static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
-    if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
-    node.copy->Write(values);
-    node.copy->Flush();
-    return *node.copy;
-  }
-  MergeReport Merge(const MergeOptions& options) {
-    return copies_->Merge({shard_, "s", "d"}, options, progress_, stop_.get_token());
-  }
-  MergeReport CheckUpload() {
-    return copies_->Merge({shard_, "d", "s"}, {.mode = Mode::kCompare, .explains_missing = true},
-                          progress_, {});
-  }
-  UploadReport Upload(const UploadOptions& options = {}) {
-    return copies_->Upload({shard_, "s", "d"}, options, progress_, stop_.get_token());
-  }
-  bool IsUnchanged(const MergeReport& proof) {
-    return copies_->IsUnchanged("s", shard_, proof.source_version, {}).value();
-  }
-
-  SystemClock clock_;
-  NoHttp http_;
-  datanode::HandoffProbe handoff_{clock_, http_, {}};
-  MemoryNodes nodes_;
-  MemoryNode& s_ = nodes_["s"];
-  MemoryNode& d_ = nodes_["d"];
-  const ShardIdentity shard_{MemoryNodes::kShard, "db", "rp", kGroupStart, kGroupEnd};
-  std::unique_ptr<FileCopies> copies_;
-  Progress progress_;
-  std::stop_source stop_;
-};
-
-/// Gives both copies a random history. The parameter is the seed.
-class RandomCopiesTest : public FileCopiesTest, public ::testing::WithParamInterface<unsigned> {
- protected:
-  static constexpr std::array<std::pair<std::string_view, tsm::ValueType>, 6> kColumns{{
-      {"cpu,host=a#!~#idle", kFloat},
-      {R"("m",t\ 1=x\,y#!~#f "=,\g)", kInteger},
-      {"m#!~#on", kBoolean},
-      {"m#!~#text", kString},
-      {"m#!~#u", kUnsigned},
-      {"m,h=b#!~#u", kUnsigned},
-  }};
-
-  std::uint64_t Below(std::uint64_t limit) { return random_() % limit; }
-  /// Half of all times fall into one cell.
-  std::int64_t Time() {
-    return kGroupStart + static_cast<std::int64_t>(Below(60) * (Below(2) == 0 ? 1 : 17'000));
-  }
-  ModelValues Values(std::uint64_t count) {
-    ModelValues values;
-    while (count-- > 0) {
-      const auto& [key, type] = kColumns[Below(kColumns.size())];
-      std::uint64_t bits = type == kBoolean ? Below(2) : random_();
-      if (type == kFloat) bits = std::bit_cast<std::uint64_t>(static_cast<double>(bits) / -7e9);
-      values[{std::string(key), type, Time()}] =
-          type == kString ? std::string(Below(4), "\"\\,x"[Below(4)]) : std::to_string(bits);
-    }
-    return values;
-  }
-  void ChangeCopies() {
-    for (std::uint64_t steps = 1 + Below(6); steps-- > 0;) {
-      const std::uint64_t kind = Below(8);
-      const ModelValues values = Values(1 + Below(80));
-      const std::string key(kColumns[Below(kColumns.size())].first);
-      const tsm::TimeRange times{Time(), Time()};
-      for (MemoryCopy* copy : {s_.copy.get(), d_.copy.get()}) {
-        if (Below(4) == 0) continue;
-        if (kind == 0) copy->Compact();
-        if (kind == 1) copy->Delete(key, times);
-        if (kind > 1) copy->Write(values);
-        if (Below(2) == 0) copy->Flush();
-      }
-    }
-  }
-  /// The counts of missing and differing values.
-  [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> Differences() const {
-    const ModelValues theirs = d_.copy->Values();
-    std::pair<std::uint64_t, std::uint64_t> counts;
-    for (const auto& [place, value] : s_.copy->Values()) {
-      const auto found = theirs.find(place);
-      if (found == theirs.end()) ++counts.first;
-      if (found != theirs.end() && found->second != value) ++counts.second;
-    }
-    return counts;
-  }
-
-  std::mt19937_64 random_{GetParam()};
-};
-
-TEST_P(RandomCopiesTest, ProofsCountAndMergesAddExactlyWhatIsMissing) {
-  Restart(GetParam() % 4 == 0 ? Tuning{} : TinyLimits());
-  Fill(s_, Values(300));
-  ASSERT_EQ(Upload().outcome, Outcome::kDone);
-  d_.copy->block_values = 3;
-  for (int round = 0; round < 3; ++round) {
-    ChangeCopies();
-    const MergeReport proof = Merge({.mode = Mode::kCompare, .is_proof = true});
-    ASSERT_EQ(proof.outcome, Outcome::kDone) << proof.reason;
-    EXPECT_EQ(proof.missing, Differences().first);
-    EXPECT_TRUE(IsUnchanged(proof));
-
-    ModelValues expected = d_.copy->Values();
-    expected.merge(s_.copy->Values());
-    const MergeReport merged = Merge({.mode = Mode::kAddMissing});
-    ASSERT_EQ(merged.outcome, Outcome::kDone) << merged.reason;
-    EXPECT_EQ(merged.written, proof.missing);
-    EXPECT_EQ(d_.copy->Values(), expected);
-    EXPECT_TRUE(Merge({.is_proof = true}).IsSettled());
-  }
-}
-
-TEST_P(RandomCopiesTest, TheSourceWinsWhateverTheOrderOfTheFiles) {
-  Restart(GetParam() % 4 == 0 ? Tuning{} : TinyLimits());
-  Fill(s_, Values(5));
-  Fill(d_, Values(5)).block_values = 3;
-  for (int round = 0; round < 3; ++round) {
-    ChangeCopies();
-    const MergeReport compared = Merge({.mode = Mode::kCompare});
-    ASSERT_EQ(compared.outcome, Outcome::kDone) << compared.reason;
-    EXPECT_EQ(std::pair(compared.missing, compared.differing), Differences());
-
-    ModelValues expected = s_.copy->Values();
-    expected.merge(d_.copy->Values());
-    const MergeReport merged = Merge({.mode = Mode::kSourceWins});
-    ASSERT_EQ(merged.outcome, Outcome::kDone) << merged.reason;
-    EXPECT_EQ(d_.copy->Values(), expected);
-    EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
-  }
-}
-
-TEST_P(RandomCopiesTest, CompactionsDuringAProofHideNoMissingValue) {
-  Restart(TinyLimits());
-  Fill(s_, Values(300));
-  ASSERT_EQ(Upload().outcome, Outcome::kDone);
-  ChangeCopies();
-  for (MemoryNode* node : {&s_, &d_}) {
-    node->on_stream = [node, left = Below(12)]() mutable {
-      if (left-- == 0) node->copy->Compact();
-      return std::string::npos;
-    };
-  }
-  const MergeReport proof = Merge({.mode = Mode::kCompare, .is_proof = true});
-  ASSERT_EQ(proof.outcome, Outcome::kDone) << proof.reason;
-  EXPECT_EQ(proof.missing, Differences().first);
-}
-
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomCopiesTest, ::testing::Range(0U, 16U));
 
 TEST_F(FileCopiesTest, ASmallMoveNeedsNoListing) {
   const ModelValues values = Integers("m#!~#v", 0, 100);
@@ -477,14 +282,23 @@ TEST_F(FileCopiesTest, AStopEndsEveryCall) {
   EXPECT_EQ(Upload().outcome, Outcome::kStopped);
 }
 
-TEST(MemoryBudget, LendsHalfOfWhatIsFreeAndNeverLessThanAssured) {
-  MemoryBudget budget(1000);
-  auto first = budget.Take(5000, 10).value();
-  EXPECT_EQ(first->bytes().size(), 510U);
-  EXPECT_EQ(budget.Take(5000, 10).value()->bytes().size(), 260U);
-  EXPECT_EQ(budget.Take(20, 10).value()->bytes().size(), 20U);
-  first.reset();
-  EXPECT_EQ(budget.Take(5000, 0).value()->bytes().size(), 500U);
+TEST(MemoryBudget, KeepsAShareForEachNeedAndReclaimsIdleMemory) {
+  MemoryBudget::Charge idle;
+  MemoryBudget::Charge busy;
+  bool has_idle = true;
+  MemoryBudget budget(800, [&] {
+    idle.Release();
+    return std::exchange(has_idle, false);
+  });
+  EXPECT_TRUE(budget.Add(idle, 300, Need::kWholeFile));
+  EXPECT_FALSE(budget.Add(busy, 1, Need::kWholeFile));
+  EXPECT_TRUE(budget.Add(busy, 500, Need::kIndex));
+  EXPECT_EQ(budget.used(), 500U);
+  EXPECT_FALSE(budget.Add(busy, 1, Need::kIndex));
+  EXPECT_TRUE(budget.Add(busy, 300, Need::kEssential));
+  EXPECT_FALSE(budget.Add(busy, 1, Need::kEssential));
+  busy.Release();
+  EXPECT_EQ(budget.used(), 0U);
 }
 
 }  // namespace

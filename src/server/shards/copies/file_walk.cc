@@ -3,197 +3,157 @@
 #include "server/shards/copies/file_walk.h"
 
 #include <algorithm>
-#include <utility>
+#include <cstring>
+#include <limits>
 
-#include "datanode/point_encoder.h"
-#include "tsm/tombstones.h"
+#include "tsm/file_reader.h"
+#include "tsm/packed_index.h"
 
 namespace almanac::server::copies {
 namespace {
 
-Status Discard(tsm::Source& source, std::uint64_t size, std::span<char> scratch) {
-  while (size > 0) {
-    const std::span<char> piece = scratch.first(std::min<std::uint64_t>(size, scratch.size()));
-    if (Status read = tsm::ReadExactly(source, piece); !read) return read;
-    size -= piece.size();
-  }
-  return {};
+/// The longest key with its header, which precedes the entry that marks the index.
+constexpr std::size_t kIndexLeadBytes = (64 << 10) + 64;
+
+/// The times that a stream shows as `rounded_ns`.
+tsm::TimeRange TimesShownAs(std::int64_t rounded_ns) {
+  constexpr std::int64_t kHalfSecond = 500'000'000;
+  constexpr std::int64_t kLimit = std::numeric_limits<std::int64_t>::max() - 2 * kHalfSecond;
+  const std::int64_t time = std::clamp(rounded_ns, -kLimit, kLimit);
+  return {time - kHalfSecond, time + kHalfSecond - 1};
 }
 
 }  // namespace
 
-Result<const tsm::Column*> VisitedBlock::Values() const {
-  if (const Status decoded = tsm::Decode(block, &scratch); !decoded) {
-    return tl::unexpected(decoded.error());
-  }
-  if (!deleted.empty()) scratch.Remove(deleted);
-  return &scratch;
-}
-
-FileWalk::FileWalk(const Operation& operation, std::string node, datanode::StreamOptions options)
-    : operation_(operation), node_(std::move(node)), options_(std::move(options)) {}
-
-Result<std::unique_ptr<FileWalk>> FileWalk::Open(const Operation& operation,
-                                                 const std::string& node, std::int64_t since,
-                                                 bool proves_flush) {
-  const auto is_listed = [&operation, node] {
-    return operation.shared.listings
-        .Find(operation.client, node, operation.shard.id, datanode::kSilenceMax)
-        .map([](const std::optional<HeldShard>& listed) { return listed.has_value(); });
+Status FileWalk::Open(std::int64_t since, bool proves_flush) {
+  datanode::StreamOptions options{.since = since, .proves_flush = proves_flush};
+  options.on_lone_tombstone = [this](datanode::ShardFile file) {
+    return KeepDeletions(std::move(file.tombstones)).map([&](std::shared_ptr<Deletions> kept) {
+      lone_deletions_.emplace_back(file.name, std::move(kept));
+    });
   };
-  datanode::StreamOptions options{since, proves_flush, operation.shared.tuning.flush_patience,
-                                  is_listed};
-  auto stream = datanode::ShardStream::Open(operation.client, node, operation.path(), options);
+  auto stream = FileStream::Open(operation_, node_, std::move(options));
   if (!stream) return tl::unexpected(stream.error());
-  options.proves_flush = false;
-  auto walk = std::make_unique<FileWalk>(operation, node, std::move(options));
-  walk->main_ = std::move(*stream);
-  return walk;
-}
-
-tsm::FunctionSource FileWalk::Metered(datanode::ShardStream& stream) const {
-  return tsm::FunctionSource([this, &stream](std::span<char> out) -> Result<std::size_t> {
-    datanode::Throttle& throttle = operation_.shared.read_bytes;
-    if (const std::uint64_t rate = throttle.units_per_second(); rate != 0) {
-      out = out.first(std::min<std::uint64_t>(out.size(), rate / 8 + 1));
-    }
-    const auto got = stream.Read(out);
-    if (!got) return got;
-    operation_.progress.bytes_read += *got;
-    return throttle.Take(*got, operation_.client.stop()).map([&] { return *got; });
-  });
+  stream_ = std::move(*stream);
+  return {};
 }
 
 Result<const datanode::ShardFile*> FileWalk::Next() {
-  buffer_.reset();
-  kept_ = {};
-  auto next = main_->Next();
+  const auto next = stream_->Next();
   if (!next) return tl::unexpected(next.error());
-  std::optional<datanode::ShardFile>& file = *next;
-  if (!file) return nullptr;
-  file_ = std::move(*file);
-  ++files_;
-  if (!file_.tombstones.empty()) {
-    operation_.shared.notes.AddTombstones({node_, operation_.shard.id}, file_.tombstones);
+  if (file_ = *next; file_ == nullptr) return nullptr;
+  passed_.emplace_back(file_->modified_ns, file_->size);
+  if (!file_->tombstones.empty()) {
+    operation_.shared.notes.AddTombstones({node_, operation_.shard.id}, file_->tombstones);
   }
-  return &file_;
+  return file_;
+}
+
+Result<std::shared_ptr<Deletions>> FileWalk::KeepDeletions(std::string file) const {
+  if (file.empty()) return nullptr;
+  operation_.shared.notes.AddTombstones({node_, operation_.shard.id}, file);
+  for (const KnownFile& other : known_) {
+    if (other.deletions != nullptr && other.deletions->file() == file) return other.deletions;
+  }
+  auto kept = Deletions::Keep(std::move(file), operation_.shared.memory);
+  if (kept) return kept;
+  return Annotate(kept.error(), operation_.path().Directory() + " on data node " + node_);
+}
+
+bool FileWalk::ReserveWhole(KeptBytes& kept) const {
+  const Tuning& tuning = operation_.shared.tuning;
+  // A stream for this file would first send the earlier files that are not older.
+  std::uint64_t skipped = 0;
+  for (const auto& [modified_ns, size] : std::span(passed_).first(passed_.size() - 1)) {
+    if (modified_ns >= file_->modified_ns) skipped += size;
+  }
+  if (file_->size >= tuning.large_bytes && file_->size > skipped) return false;
+  const Need need = file_->size < tuning.tiny_bytes() ? Need::kBatch : Need::kWholeFile;
+  if (!operation_.shared.memory.Add(kept.charge, file_->size, need)) return false;
+  if (kept.pages.Map(file_->size)) return true;
+  kept.charge.Release();
+  return false;
+}
+
+void FileWalk::KeepIndex(KeptBytes& kept, std::string_view window, std::size_t fresh,
+                         std::uint64_t end) {
+  std::string_view added = window.substr(window.size() - fresh);
+  if (kept.form == KeptBytes::Form::kNothing) {
+    const std::size_t mark = tsm::FindFirstIndexEntry(window, operation_.group_times());
+    if (mark == std::string_view::npos) return;
+    added = window.substr(mark - std::min(mark, kIndexLeadBytes));
+    kept.from = end - added.size();
+    kept.form = KeptBytes::Form::kPackedEnd;
+    const std::uint64_t packed_max = 2 * (file_->size - kept.from) + kIndexLeadBytes;
+    seeks_index_ =
+        kept.pages.Map(std::min<std::uint64_t>(packed_max, operation_.shared.tuning.shared_bytes))
+            .has_value();
+  }
+  const std::string packed = tsm::Pack(added);
+  const std::span<char> pages = kept.pages.bytes();
+  seeks_index_ = seeks_index_ && kept.bytes.size() + packed.size() <= pages.size() &&
+                 operation_.shared.memory.Add(kept.charge, packed.size(), Need::kIndex);
+  if (!seeks_index_) return;
+  std::ranges::copy(packed, pages.data() + kept.bytes.size());
+  kept.bytes = {pages.data(), kept.bytes.size() + packed.size()};
+}
+
+Status FileWalk::ReadBytes(KnownFile& file, KeptBytes* kept, const tsm::Sink& relay) {
+  const bool is_whole = kept != nullptr && ReserveWhole(*kept);
+  seeks_index_ = kept != nullptr && !is_whole;
+  const std::size_t chunk = operation_.shared.tuning.chunk_bytes;
+  const std::size_t lead = std::min(chunk, kIndexLeadBytes);
+  if (!is_whole) window_.resize(lead + chunk);
+  char* const buffer = is_whole ? kept->pages.bytes().data() : window_.data();
+  std::size_t filled = 0;
+  DigestBuilder digest;
+  for (std::uint64_t at = 0; at < file.tsm_size; at += chunk) {
+    if (!is_whole && filled > lead) {
+      std::memmove(buffer, buffer + filled - lead, lead);
+      filled = lead;
+    }
+    const std::size_t fresh = std::min<std::uint64_t>(chunk, file.tsm_size - at);
+    const std::string_view piece(buffer + filled, fresh);
+    Status step = tsm::ReadExactly(*stream_, {buffer + filled, fresh});
+    if (step && relay) step = relay(piece);
+    if (!step) return step;
+    digest.Add(piece);
+    filled += fresh;
+    if (kept != nullptr && seeks_index_) KeepIndex(*kept, {buffer, filled}, fresh, at + fresh);
+  }
+  const std::string_view end(buffer, filled);
+  file.tsm_digest = digest.Finish();
+  file.index_offset =
+      tsm::ParseFooter(end.substr(filled - std::min(filled, tsm::kFooterBytes)), file.tsm_size)
+          .value_or(0);
+  if (is_whole) {
+    kept->form = KeptBytes::Form::kWhole;
+    kept->bytes = end;
+  } else if (kept != nullptr && (!seeks_index_ || kept->from > file.index_offset)) {
+    kept->form = KeptBytes::Form::kNothing;
+    kept->bytes = {};
+    kept->pages.Unmap();
+    kept->charge.Release();
+  }
+  return {};
 }
 
 Result<KnownFile> FileWalk::Read(bool keeps, const tsm::Sink& relay) {
-  const Tuning& tuning = operation_.shared.tuning;
-  const std::size_t chunk = tuning.chunk_bytes;
-  std::uint64_t kept_from = file_.size;
-  if (keeps) {
-    auto taken = operation_.shared.memory.Take(
-        std::min<std::uint64_t>(file_.size, tuning.file_bytes_max), tuning.file_bytes_assured);
-    if (!taken) return tl::unexpected(taken.error());
-    buffer_ = std::move(*taken);
-    const std::uint64_t excess =
-        file_.size - std::min<std::uint64_t>(file_.size, buffer_->bytes().size());
-    kept_from = (excess + chunk - 1) / chunk * chunk;
-    kept_ = {buffer_->bytes().data(), file_.size - kept_from};
-  }
-  if (kept_from > 0) chunk_.resize(std::min<std::uint64_t>(chunk, file_.size));
-
-  tsm::FunctionSource source = Metered(*main_);
-  DigestBuilder content;
-  content.Add(file_.tombstones);
-  for (std::uint64_t at = 0; at < file_.size; at += chunk) {
-    const std::span<char> piece(
-        at < kept_from ? chunk_.data() : buffer_->bytes().data() + (at - kept_from),
-        std::min<std::uint64_t>(chunk, file_.size - at));
-    Status step = tsm::ReadExactly(source, piece);
-    const std::string_view bytes(piece.data(), piece.size());
-    if (step && relay) step = relay(bytes);
-    if (!step) return tl::unexpected(step.error());
-    content.Add(bytes);
-  }
-  return KnownFile{file_.name, file_.size + file_.tombstones.size(), file_.modified_ns,
-                   content.Finish()};
-}
-
-Status FileWalk::CatchUp(std::unique_ptr<datanode::ShardStream>& stream) {
-  if (stream == nullptr) {
-    auto opened =
-        datanode::ShardStream::Open(operation_.client, node_, operation_.path(), options_);
-    if (!opened && opened.error().code != ErrorCode::kNotFound) {
-      return tl::unexpected(opened.error());
-    }
-    if (opened) stream = std::move(*opened);
-  }
-  while (stream != nullptr) {
-    const auto next = stream->Next();
-    if (!next) return tl::unexpected(next.error());
-    const std::optional<datanode::ShardFile>& other = *next;
-    if (!other || other->name > file_.name) break;
-    if (other->name == file_.name) {
-      if (other->size != file_.size || other->modified_ns != file_.modified_ns) break;
-      return {};
-    }
-    tsm::FunctionSource source = Metered(*stream);
-    if (Status skipped = Discard(source, other->size, chunk_); !skipped) return skipped;
-  }
-  was_disturbed_ = true;
-  return Fail(ErrorCode::kUnavailable, "the file was replaced while it was being read");
-}
-
-Status FileWalk::VisitStreamed(const BlockVisitor& visitor) {
-  const auto index_offset =
-      tsm::ParseFooter(kept_.substr(kept_.size() - tsm::kFooterBytes), file_.size);
-  if (!index_offset) return tl::unexpected(index_offset.error());
-  if (Status ready = CatchUp(for_blocks_); !ready) return ready;
-  tsm::FunctionSource blocks = Metered(*for_blocks_);
-
-  const std::uint64_t index_bytes = file_.size - *index_offset;
-  if (index_bytes <= kept_.size()) {
-    tsm::MemorySource index(kept_.substr(kept_.size() - index_bytes));
-    return VisitBlocks(tsm::FileReader::Open(blocks, index, file_.size, *index_offset), visitor);
-  }
-  buffer_.reset();
-  kept_ = {};
-  if (Status ready = CatchUp(for_index_); !ready) return ready;
-  tsm::FunctionSource index = Metered(*for_index_);
-  if (Status skipped = Discard(index, *index_offset, chunk_); !skipped) return skipped;
-  return VisitBlocks(tsm::FileReader::Open(blocks, index, file_.size, *index_offset), visitor);
-}
-
-Status FileWalk::VisitBlocks(Result<tsm::FileReader> reader, const BlockVisitor& visitor) {
-  if (!reader) return tl::unexpected(reader.error());
-  const auto tombstones = file_.tombstones.empty()
-                              ? tsm::Tombstones()
-                              : tsm::Tombstones::Parse(file_.tombstones, kParsedTombstoneBytesMax);
-  if (!tombstones) return tl::unexpected(tombstones.error());
-  const ShardIdentity& shard = operation_.shard;
-  std::span<const tsm::TimeRange> deleted;
-  for (;;) {
-    if (operation_.client.stop().stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
-    const auto next = reader->Next();
-    if (!next) return tl::unexpected(next.error());
-    if (*next == nullptr) return {};
-    const tsm::Block& block = **next;
-    if (block.starts_key) deleted = tombstones->Of(block.key);
-    const VisitedBlock visited{block, files_, deleted, scratch_};
-    if (block.times.first < shard.start || block.times.last >= shard.end) {
-      const auto values = visited.Values();
-      if (!values) return tl::unexpected(values.error());
-      const std::vector<std::int64_t>& times = (*values)->times;
-      if (!times.empty() && (times.front() < shard.start || times.back() >= shard.end)) {
-        return Fail(ErrorCode::kInvalid, datanode::DescribeKey(block.key) +
-                                             " has points outside the time of the shard group, "
-                                             "so this is a copy of another shard");
-      }
-    }
-    if (Status done = visitor(visited); !done) return done;
-  }
-}
-
-Status FileWalk::Visit(const BlockVisitor& visitor) {
-  const Status visited = kept_.size() == file_.size
-                             ? VisitBlocks(tsm::FileReader::Open(kept_), visitor)
-                             : VisitStreamed(visitor);
-  if (visited) return {};
-  return Annotate(visited.error(), operation_.path().Directory() + tsm::FormatFileName(file_.name) +
-                                       " on data node " + node_);
+  KnownFile file{file_->name, file_->size};
+  file.modified = TimesShownAs(file_->modified_ns);
+  const KnownFile* before = FindFile(known_, file.name);
+  const bool is_kept = before != nullptr && before->kept != nullptr &&
+                       before->tsm_size == file.tsm_size &&
+                       before->modified.Overlaps(file.modified);
+  const auto kept = keeps && !is_kept ? std::make_shared<KeptBytes>() : nullptr;
+  if (Status read = ReadBytes(file, kept.get(), relay); !read) return tl::unexpected(read.error());
+  auto deletions = KeepDeletions(std::move(file_->tombstones));
+  if (!deletions) return tl::unexpected(deletions.error());
+  file.SetDeletions(std::move(*deletions));
+  if (before != nullptr && before->tsm_digest == file.tsm_digest) file.kept = before->kept;
+  operation_.task.Attach(file);
+  if (file.kept == nullptr && keeps) file.kept = is_kept ? std::make_shared<KeptBytes>() : kept;
+  return file;
 }
 
 }  // namespace almanac::server::copies

@@ -1,83 +1,59 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the files of one stream in bounded memory: hashes them, and visits their blocks.
+// Reads the files of one stream once: hashes them, and keeps what a join will need of each.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
 
-#include <cstddef>
-#include <functional>
+#include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "datanode/shard_stream.h"
+#include "server/shards/copies/file_streams.h"
 #include "server/shards/copies/operation.h"
-#include "tsm/file_reader.h"
 
 namespace almanac::server::copies {
 
-/// About 250,000 keys. Beyond that, an operation waits until the node has compacted the file.
-inline constexpr std::size_t kParsedTombstoneBytesMax = 48 << 20;
-
-/// A block whose CRC is right and whose times lie in the shard's group. Valid during its visit.
-struct VisitedBlock {
-  const tsm::Block& block;
-  std::size_t file = 0;  ///< Counts the files of the stream from 1.
-  std::span<const tsm::TimeRange> deleted;
-  tsm::Column& scratch;
-
-  /// The values that are not deleted.
-  [[nodiscard]] Result<const tsm::Column*> Values() const;
-};
-
-using BlockVisitor = std::function<Status(const VisitedBlock&)>;
-
-/// Errors are those of datanode::ShardStream, and kInvalid for times outside the group.
+/// Errors are those of datanode::ShardStream, and kExhausted for too many tombstones.
 /// Thread-compatible.
 class FileWalk {
  public:
-  [[nodiscard]] static Result<std::unique_ptr<FileWalk>> Open(const Operation& operation,
-                                                              const std::string& node,
-                                                              std::int64_t since,
-                                                              bool proves_flush);
-  FileWalk(const Operation& operation, std::string node, datanode::StreamOptions options);
+  /// `known` are the files of the last pass, and outlive the walk.
+  FileWalk(const Operation& operation, const std::string& node, const KnownFiles& known)
+      : operation_(operation), node_(node), known_(known) {}
 
+  [[nodiscard]] Status Open(std::int64_t since, bool proves_flush);
   /// The next file, or null at the end.
   [[nodiscard]] Result<const datanode::ShardFile*> Next();
-  /// Reads the current file. `relay`, if set, gets its bytes. With `keeps`, Visit() may follow.
+  /// Reads the current file. `relay`, if set, gets its bytes. With `keeps`, and as far as memory is
+  /// free, the result holds a small file whole, and the index of any other.
   [[nodiscard]] Result<KnownFile> Read(bool keeps, const tsm::Sink& relay = nullptr);
-  /// Checks the file that was read, and visits its blocks.
-  [[nodiscard]] Status Visit(const BlockVisitor& visitor);
 
-  /// A compaction has replaced a file that Visit() had to stream again. Another walk may succeed.
-  [[nodiscard]] bool was_disturbed() const { return was_disturbed_; }
-  [[nodiscard]] bool has_lone_tombstone() const { return main_->has_lone_tombstone(); }
+  /// Tombstones that arrived without their TSM file.
+  [[nodiscard]] const auto& lone_deletions() const { return lone_deletions_; }
 
  private:
-  /// Counts and throttles what is read from `stream`.
-  [[nodiscard]] tsm::FunctionSource Metered(datanode::ShardStream& stream) const;
-  /// Moves another stream, which it opens if necessary, to the start of the current file.
-  [[nodiscard]] Status CatchUp(std::unique_ptr<datanode::ShardStream>& stream);
-  [[nodiscard]] Status VisitStreamed(const BlockVisitor& visitor);
-  [[nodiscard]] Status VisitBlocks(Result<tsm::FileReader> reader, const BlockVisitor& visitor);
+  [[nodiscard]] Result<std::shared_ptr<Deletions>> KeepDeletions(std::string file) const;
+  [[nodiscard]] bool ReserveWhole(KeptBytes& kept) const;
+  /// `window` is the newest part of the file, and ends with `fresh` bytes at offset `end`.
+  void KeepIndex(KeptBytes& kept, std::string_view window, std::size_t fresh, std::uint64_t end);
+  /// Sets the digest and the index offset of `file`.
+  [[nodiscard]] Status ReadBytes(KnownFile& file, KeptBytes* kept, const tsm::Sink& relay);
 
   const Operation& operation_;
-  const std::string node_;
-  const datanode::StreamOptions options_;
-  std::unique_ptr<datanode::ShardStream> main_;
-  std::unique_ptr<datanode::ShardStream> for_blocks_;
-  std::unique_ptr<datanode::ShardStream> for_index_;
-  datanode::ShardFile file_;
-  std::size_t files_ = 0;
-  std::unique_ptr<MemoryBudget::Buffer> buffer_;
-  std::string_view kept_;  ///< The end of the current file, in buffer_.
-  std::vector<char> chunk_;
-  tsm::Column scratch_;
-  bool was_disturbed_ = false;
+  const std::string& node_;
+  const KnownFiles& known_;
+  std::unique_ptr<FileStream> stream_;
+  datanode::ShardFile* file_ = nullptr;
+  /// The time and size of each file so far.
+  std::vector<std::pair<std::int64_t, std::uint64_t>> passed_;
+  std::vector<std::pair<tsm::FileName, std::shared_ptr<Deletions>>> lone_deletions_;
+  std::vector<char> window_;
+  bool seeks_index_ = false;
 };
 
 }  // namespace almanac::server::copies

@@ -2,39 +2,44 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/copies/memory_budget.h"
 
-#include <algorithm>
-
 #include <sys/mman.h>
 
 namespace almanac::server::copies {
 
-MemoryBudget::Buffer::~Buffer() {
-  ::munmap(bytes_.data(), bytes_.size());
-  budget_.Return(charged_);
+void MemoryBudget::Charge::Release() {
+  if (used_ != nullptr) *used_ -= std::exchange(bytes_, 0);
 }
 
-Result<std::unique_ptr<MemoryBudget::Buffer>> MemoryBudget::Take(std::size_t wanted,
-                                                                 std::size_t assured) {
-  wanted = std::max<std::size_t>(wanted, 1);
-  assured = std::min(assured, wanted);
-  std::size_t charged = 0;
-  {
-    const std::lock_guard lock(mutex_);
-    charged = std::min(wanted - assured, free_ / 2);
-    free_ -= charged;
+bool MemoryBudget::Add(Charge& charge, std::size_t bytes, Need need) {
+  const std::size_t share = bytes_ / 8 * static_cast<std::size_t>(need);
+  if (bytes > share) return false;
+  for (std::size_t used = *used_;; used = *used_) {
+    if (used + bytes > share) {
+      if (need == Need::kWholeFile || !reclaim_()) return false;
+    } else if (used_->compare_exchange_weak(used, used + bytes)) {
+      break;
+    }
   }
-  const std::size_t size = assured + charged;
-  void* pages = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  charge.used_ = used_;
+  charge.bytes_ += bytes;
+  return true;
+}
+
+Status Pages::Map(std::size_t size) {
+  Unmap();
+  if (size == 0) return {};
+  void* pages = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
+                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (pages == MAP_FAILED) {
-    Return(charged);
     return Fail(ErrorCode::kUnavailable, "not enough memory to read a shard");
   }
-  return std::make_unique<Buffer>(*this, std::span(static_cast<char*>(pages), size), charged);
+  bytes_ = {static_cast<char*>(pages), size};
+  return {};
 }
 
-void MemoryBudget::Return(std::size_t bytes) {
-  const std::lock_guard lock(mutex_);
-  free_ += bytes;
+void Pages::Unmap() {
+  if (!bytes_.empty()) ::munmap(bytes_.data(), bytes_.size());
+  bytes_ = {};
 }
 
 }  // namespace almanac::server::copies

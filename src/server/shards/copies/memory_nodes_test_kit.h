@@ -6,6 +6,7 @@
 // Layer: server/shards, for tests.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <functional>
@@ -82,6 +83,7 @@ struct MemoryCopy {
   std::map<tsm::FileName, File> files{};
   ModelValues cache{};
   std::size_t block_values = 5;
+  std::uint64_t generation = 0;             ///< Of the last flush.
   std::int64_t now_ns = 1'000'000'000'000;  ///< Every change takes a second.
 
   std::int64_t Tick() { return now_ns += 1'000'000'000; }
@@ -91,19 +93,23 @@ struct MemoryCopy {
   }
   void Flush() {
     if (cache.empty()) return;
-    const std::uint64_t last = files.empty() ? 0 : files.rbegin()->first.generation;
-    files[{last + 1, 1}] = {EncodeModelFile(cache, block_values), cache, Tick()};
+    generation = std::max(generation, files.empty() ? 0 : files.rbegin()->first.generation) + 1;
+    files[{generation, 1}] = {EncodeModelFile(cache, block_values), cache, Tick()};
     cache.clear();
   }
-  void Compact() {
+  /// Compacts the last `count` files.
+  void Compact(std::size_t count = std::numeric_limits<std::size_t>::max()) {
     Flush();
     if (files.empty()) return;
-    const ModelValues values = Values();
     const tsm::FileName last = files.rbegin()->first;
-    files.clear();
+    ModelValues values;
+    for (; count > 0 && !files.empty(); --count) {
+      values.merge(files.extract(std::prev(files.end())).mapped().values);
+    }
+    Tick();
     if (values.empty()) return;
     files[{last.generation, last.sequence + 1}] = {EncodeModelFile(values, block_values), values,
-                                                   Tick()};
+                                                   now_ns};
   }
   void Delete(const std::string& key, tsm::TimeRange times) {
     const auto is_deleted = [&](const auto& entry) {
@@ -136,9 +142,11 @@ struct MemoryNode {
   std::function<std::size_t()> on_stream = nullptr;
   std::function<void()> after_stream = nullptr;
   std::function<void()> on_write = nullptr;
+  std::function<void()> after_write = nullptr;
+  bool models_uploads = true;  ///< Otherwise uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
   int listings = 0;
-  std::uint64_t streamed_bytes = 0;
+  std::uint64_t streamed_bytes = 0;  ///< Those that the caller has received.
 };
 
 class MemoryNodes final : public datanode::Dialer {
@@ -175,10 +183,12 @@ class MemoryNodes final : public datanode::Dialer {
           if (node_.has_space) return Fail(ErrorCode::kTimeout, "timed out");
           return std::size_t{0};
         }
+        is_stream_ = request_[1] == static_cast<char>(dn::RecordType::kBackupShard);
         response_ = Respond(node_, std::exchange(request_, {}));
       }
       const std::size_t count = response_.copy(into.data(), into.size(), sent_);
       sent_ += count;
+      if (is_stream_ && response_.size() > tsm::TarEndMark().size()) node_.streamed_bytes += count;
       return count;
     }
 
@@ -189,6 +199,7 @@ class MemoryNodes final : public datanode::Dialer {
     std::string request_;
     std::string response_;
     std::size_t sent_ = 0;
+    bool is_stream_ = false;
   };
 
   static std::string Respond(MemoryNode& node, std::string_view request) {
@@ -242,7 +253,6 @@ class MemoryNodes final : public datanode::Dialer {
       }
       add(name, file.bytes, file.modified_ns);
     }
-    node.streamed_bytes += tar.size();
     if (wants_files && node.after_stream) node.after_stream();
     return tar.append(tsm::TarEndMark()).substr(0, length);
   }
@@ -250,11 +260,12 @@ class MemoryNodes final : public datanode::Dialer {
   static std::string Receive(MemoryNode& node, std::string_view bytes) {
     tsm::MemorySource source(bytes);
     tsm::TarReader tar(source);
+    if (node.copy) node.copy->Tick();
     while (const auto entry = tar.Next().value()) {
       if (!entry->is_file) continue;
       const std::string file = tar.ReadAll(entry->size).value();
       node.copy->files[tsm::ParseFileName(entry->path).value_or(tsm::FileName())] = {
-          file, DecodeModelFile(file), node.copy->Tick()};
+          file, node.models_uploads ? DecodeModelFile(file) : ModelValues(), node.copy->now_ns};
     }
     return "";
   }
@@ -300,6 +311,7 @@ class MemoryNodes final : public datanode::Dialer {
     for (const std::string& point : request.points) {
       if (node.copy) node.copy->Write(Parse(dn::DecodePoint(point).value()));
     }
+    if (node.after_write) node.after_write();
     return dn::EncodeAnswer(dn::WriteShardAnswer{});
   }
 

@@ -6,6 +6,7 @@
 // Layer: server/shards.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include "server/shards/copies/memory_budget.h"
 #include "server/shards/copies/shard_copies.h"
 #include "server/shards/copies/shared_listings.h"
+#include "server/shards/copies/task_memory.h"
 
 namespace almanac::server::copies {
 
@@ -29,23 +31,26 @@ struct Rates {
   std::uint64_t written_values_per_second = 0;
 };
 
-/// An operation needs at most about 10 MB beside the shared memory.
+/// An operation needs about 5 MB beside the shared memory.
 struct Tuning {
-  std::size_t shared_bytes = 96 << 20;
-  /// For the values that are compared one by one. Each batch costs up to four passes.
+  std::size_t shared_bytes = 208 << 20;
+  /// For the differences between two looks at the copies.
   std::size_t batch_bytes_max = 40 << 20;
-  std::size_t batch_bytes_assured = 4 << 20;
-  /// Holds a file, or else its end. A larger file takes a second stream, and a third if its index
-  /// is larger too. At least two chunks are assured.
-  std::size_t file_bytes_max = 16 << 20;
-  std::size_t file_bytes_assured = 1 << 20;
+  std::size_t batch_bytes_assured = 2 << 20;
   std::size_t chunk_bytes = 256 << 10;  ///< The unit of reading and hashing.
-  /// From this size, a listing of all the node's shards costs less than streaming the copy again.
+  /// Smaller files are held whole. Closing a stream early wastes up to a quarter of this.
   std::uint64_t large_bytes = 16 << 20;
+  /// How old the last look at the copies may be when a value is written.
+  Duration look_interval = std::chrono::seconds(2);
   /// How long a write in flight may take to reach the second copy.
   Duration settle_time = std::chrono::milliseconds(100);
   Duration flush_patience = std::chrono::seconds(15);
   datanode::UploadGuard upload_guard{};
+
+  /// From this size, a listing of all the node's shards costs less than streaming the copy again.
+  [[nodiscard]] std::uint64_t listed_bytes() const { return large_bytes / 4; }
+  /// Smaller files are mostly recent flushes, which the node soon compacts.
+  [[nodiscard]] std::uint64_t tiny_bytes() const { return large_bytes / 32; }
 };
 
 /// What all operations share. Thread-safe.
@@ -54,11 +59,12 @@ struct SharedState {
       : tuning(chosen),
         read_bytes(clock, rates.read_bytes_per_second),
         written_values(clock, rates.written_values_per_second),
-        memory(chosen.shared_bytes) {}
+        memory(chosen.shared_bytes, [this] { return idle_tasks.DropOldest(); }) {}
 
   const Tuning tuning;
   datanode::Throttle read_bytes;
   datanode::Throttle written_values;
+  IdleTasks idle_tasks;
   MemoryBudget memory;
   CopyNotes notes;
   SharedListings listings;
@@ -69,10 +75,12 @@ struct Operation {
   datanode::Client client;  ///< With the operation's stop token.
   const ShardIdentity& shard;
   Progress& progress;
+  TaskMemory& task;
 
   [[nodiscard]] datanode::ShardPath path() const {
     return {shard.database, shard.policy, shard.id};
   }
+  [[nodiscard]] tsm::TimeRange group_times() const { return {shard.start, shard.end - 1}; }
 };
 
 struct Failure {
@@ -84,6 +92,18 @@ template <typename T = void>
 using Attempt = tl::expected<T, Failure>;
 
 enum class Side : std::uint8_t { kSource, kDestination };
+
+inline constexpr std::array kBothSides{Side::kSource, Side::kDestination};
+
+/// One `T` for each side.
+template <typename T>
+struct Both {
+  T source;
+  T destination;
+
+  T& operator[](Side side) { return side == Side::kSource ? source : destination; }
+  const T& operator[](Side side) const { return side == Side::kSource ? source : destination; }
+};
 
 /// The outcome for an error in reading a copy (see datanode/shard_stream.h).
 [[nodiscard]] inline tl::unexpected<Failure> ReadFailure(const Error& error, Side side) {

@@ -10,6 +10,8 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -83,6 +85,8 @@ struct MergeOptions {
   std::uint64_t missing_max = 0;
   /// Sets `is_explained`. For comparing a fresh upload, as the source, with its original.
   bool explains_missing = false;
+  /// Sets `surplus`, which saves a comparison in the other direction.
+  bool counts_surplus = false;
 };
 
 /// The counts are complete only with kDone.
@@ -100,6 +104,9 @@ struct MergeReport {
   bool is_explained = false;
   /// Identifies the source's files that were read, for IsUnchanged().
   std::string source_version{};
+  /// With `counts_surplus` and kDone: values of the destination that the source lacks. If it is
+  /// absent, compare in the other direction.
+  std::optional<std::uint64_t> surplus{};
 
   /// Each value of the source was in the destination's flushed files.
   [[nodiscard]] bool IsSettled() const {
@@ -121,11 +128,15 @@ struct UploadReport {
   std::uint64_t bytes = 0;
 };
 
-/// Counters that an operation increases while it runs. Thread-safe.
+struct TaskMemory;
+
+/// Counters that an operation increases while it runs. Thread-safe. Use one for all operations of a
+/// task and end it with the task, because it also keeps the indexes that they have read.
 struct Progress {
   std::atomic<std::uint64_t> bytes_read{0};
   std::atomic<std::uint64_t> bytes_uploaded{0};
   std::atomic<std::uint64_t> values_written{0};
+  std::shared_ptr<TaskMemory> memory{};  ///< For the implementation.
 };
 
 /// Thread-safe. Every wait has a deadline, also on a frozen node, and every call returns within a

@@ -49,6 +49,7 @@ class ValueWriter {
   [[nodiscard]] Attempt<> Flush();
 
   [[nodiscard]] std::uint64_t written() const { return written_; }
+  [[nodiscard]] bool is_flushed() const { return points_.empty(); }
 
  private:
   const Operation& operation_;

@@ -66,6 +66,7 @@ struct ShardOperation {
   Reach reach = Reach::kRunningNodes;
   bool omits_tombstoned = false;  ///< kUpload.
   std::string version{};          ///< kRemove with kProof: only if the copy is still this.
+  bool counts_surplus = false;    ///< kMerge: also counts what `node` lacks.
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 

@@ -3,6 +3,7 @@
 //
 // The step that compares or merges all owners of a shard.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "server/placement/capacity.h"
@@ -27,6 +28,8 @@ void StepReplay::MergeOwners() {
   std::uint64_t differing = 0;
   bool is_any_listed = owners.size() < 2;
   NodeId starved;  // Lacks values, and has no space for them.
+  // What the second lacks of the first, as counted while comparing in the other direction.
+  std::map<std::pair<NodeId, NodeId>, std::uint64_t> lacks;
   for (const NodeId to : owners) {
     const bool writes = repairs && !placement::IsMarkedFull(cluster_, to);
     // Refills go by rising id, so that each owner gets at most one.
@@ -34,13 +37,20 @@ void StepReplay::MergeOwners() {
         writes && may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
     for (const NodeId from : owners) {
       if (from == to) continue;
-      const ShardObservation* pass =
-          Ask({Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare, purpose},
-              {Verdict::kUnlisted, Verdict::kNeedsUpload});
+      const auto known = lacks.find({from, to});
+      if (known != lacks.end() && (known->second == 0 || !repairs)) {
+        missing += known->second;
+        continue;
+      }
+      ShardOperation merge{Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare,
+                           purpose};
+      merge.counts_surplus = from > to;
+      const ShardObservation* pass = Ask(merge, {Verdict::kUnlisted, Verdict::kNeedsUpload});
       if (pass == nullptr) return;
       if (pass->verdict == Verdict::kNeedsUpload) {
         return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
       }
+      if (const auto& surplus = pass->merge.surplus) lacks[{to, from}] = *surplus;
       is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
       if (repairs && !writes && pass->merge.missing > 0) starved = to;
       missing += pass->merge.missing;

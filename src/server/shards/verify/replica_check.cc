@@ -4,12 +4,15 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <utility>
 
 namespace almanac::server {
 namespace {
 
-/// Counting further would read a large shard many times, and not change the verdict.
-constexpr std::uint64_t kCountedValuesMax = 100'000;
+/// Counting stops at several percent of a shard's values, so that an emptied copy is reported soon.
+constexpr std::uint64_t kCountedValuesMin = 100'000;
+constexpr std::uint64_t kShardBytesPerCountedValue = 8;
 
 }  // namespace
 
@@ -33,21 +36,32 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
                                                    const std::stop_token& stop) {
   using copies::Outcome;
   // Whole passes also notice an old file that has gone.
-  const copies::MergeOptions options{.mode = copies::Mode::kCompare,
-                                     .is_proof = check.urgency == CheckUrgency::kSuspect ||
-                                                 (check.is_at_rest && check.compared_at != 0),
-                                     .missing_max = kCountedValuesMax};
+  const copies::MergeOptions options{
+      .mode = copies::Mode::kCompare,
+      .is_proof =
+          check.urgency == CheckUrgency::kSuspect || (check.is_at_rest && check.compared_at != 0),
+      .missing_max = std::max(kCountedValuesMin, check.largest() / kShardBytesPerCountedValue),
+      .counts_surplus = true};
   model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
   std::map<NodeId, std::uint64_t> missing;
   const std::size_t count = check.owners.size();
+  std::set<std::pair<std::size_t, std::size_t>> counted;  // As the surplus of the other direction.
+  const auto note = [&](std::size_t owner, std::uint64_t values) {
+    const NodeId id = check.owners[owner].id;
+    if (values > 0) missing[id] = std::max(missing[id], values);
+  };
   // If each replica is contained in the next, all are equal. Otherwise every pair is needed to tell
   // which ones are incomplete.
   for (std::size_t distance = 1; distance < count && (distance == 1 || !missing.empty());
        ++distance) {
     for (std::size_t from = 0; from < count; ++from) {
-      const CheckedOwner& to = check.owners[(from + distance) % count];
-      const copies::MergeReport report = copies.Merge(
-          {check.shard, check.owners[from].address, to.address}, options, progress, stop);
+      const std::size_t to = (from + distance) % count;
+      const bool is_implied = to == 0 && distance == 1 && counted.size() == count - 1 &&
+                              missing.empty() && verdict.conflicts == 0;
+      if (is_implied || counted.contains({from, to})) continue;
+      const copies::MergeReport report =
+          copies.Merge({check.shard, check.owners[from].address, check.owners[to].address}, options,
+                       progress, stop);
       if (report.outcome == Outcome::kRetry || report.outcome == Outcome::kStopped) {
         return std::nullopt;
       }
@@ -56,7 +70,9 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
         verdict.problem = report.reason;
         continue;
       }
-      if (report.missing > 0) missing[to.id] = std::max(missing[to.id], report.missing);
+      note(to, report.missing);
+      note(from, report.surplus.value_or(0));
+      if (report.surplus) counted.emplace(to, from);
       verdict.conflicts = std::max(verdict.conflicts, report.differing);
     }
   }

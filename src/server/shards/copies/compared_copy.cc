@@ -1,0 +1,135 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/compared_copy.h"
+
+#include <algorithm>
+
+namespace almanac::server::copies {
+namespace {
+
+/// Each further attempt follows a compaction.
+constexpr int kLooksMax = 4;
+
+}  // namespace
+
+Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed) {
+  Result<KnownFiles> files = reader_.Scan(evidence, is_needed);
+  const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
+  has_scanned_ = true;
+  is_absent_ = may_be_absent && !files && files.error().code == ErrorCode::kNotFound;
+  if (!files && !is_absent_) return tl::unexpected(files.error());
+  files_ = std::move(files).value_or(KnownFiles());
+  return {};
+}
+
+FileNumber ComparedCopy::NumberOf(const KnownFile& file) {
+  const auto [entry, is_new] =
+      numbers_.try_emplace({file.name, file.tsm_digest}, static_cast<FileNumber>(names_.size()));
+  if (is_new) names_.push_back(file.name);
+  return entry->second;
+}
+
+Result<FileCursors> ComparedCopy::OpenJoin(std::size_t base) {
+  joined_.clear();
+  base_.clear();
+  cursors_.clear();
+  FileCursors cursors;
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    const FileNumber number = NumberOf(files_[i]);
+    (i < base ? base_ : joined_).insert(number);
+    if (i < base) continue;
+    auto cursor = FileCursor::Open(reader_.streams(), files_[i], number);
+    if (!cursor) return tl::unexpected(cursor.error());
+    cursors.push_back(std::move(*cursor));
+  }
+  return cursors;
+}
+
+void ComparedCopy::BeginBatch() { consulted_ = joined_; }
+
+Status ComparedCopy::LookUp(const ValueBatch& batch, Values values, const KnownFile& file) {
+  const FileNumber number = NumberOf(file);
+  std::unique_ptr<FileCursor>& cursor = cursors_[number];
+  for (ValueBatch::Value& value : values) {
+    const bool has_later_file = value.file[side_] != 0 && names_[value.file[side_]] > file.name;
+    if (has_later_file || (base_.contains(number) && (value.is_stale || value.is_settled()))) {
+      continue;
+    }
+    if (cursor == nullptr) {
+      auto opened = FileCursor::Open(reader_.streams(), file, number);
+      if (!opened) return tl::unexpected(opened.error());
+      cursor = std::move(*opened);
+    }
+    const ColumnName& name = batch.NameOf(value);
+    if (Status moved = cursor->Seek(name); !moved) return moved;
+    if (!cursor->has_key()) break;
+    if (cursor->name() != name) continue;
+    const Result<ValueRun> found =
+        cursor->SkipBefore(value.time).and_then([&] { return cursor->Take(value.time); });
+    if (!found) return tl::unexpected(found.error());
+    if (found->empty()) continue;
+    value.file[side_] = number;
+    value.is_same[side_] =
+        found->is_text() ? found->text() == batch.TextOf(value) : found->bits() == value.bits;
+    if (value.side == side_ && !value.is_same[side_]) value.is_stale = true;
+  }
+  return {};
+}
+
+Result<bool> ComparedCopy::DropDeleted(const ValueBatch& batch, Values values) {
+  std::map<FileNumber, const KnownFile*> current;
+  for (const KnownFile& file : files_) current[NumberOf(file)] = &file;
+  std::erase_if(cursors_, [&](const auto& entry) { return !current.contains(entry.first); });
+  for (ValueBatch::Value& value : values) {
+    if (value.file[side_] == 0) continue;
+    if (const auto found = current.find(value.file[side_]); found != current.end()) {
+      const KnownFile& file = *found->second;
+      if (file.is_doubtful && !value.is_stale && !value.is_settled()) return false;
+      if (file.deletions == nullptr) continue;
+      const auto tombstones = file.deletions->Parsed(operation_.shared.memory);
+      if (!tombstones) return tl::unexpected(tombstones.error());
+      if (!(*tombstones)->Covers(batch.NameOf(value).key, value.time)) continue;
+    }
+    // The delete may not have reached the other copy yet.
+    value.file[side_] = 0;
+    value.is_same[side_] = false;
+    value.is_stale = true;
+  }
+  return true;
+}
+
+Status ComparedCopy::Look(const ValueBatch& batch, Values values, bool includes_base) {
+  for (int attempt = 0; attempt < kLooksMax; ++attempt) {
+    Status step;
+    if (attempt > 0 || !includes_base) {
+      step = Scan(attempt == 0 ? Evidence::kAny : Evidence::kWhole, &KnownFile::lacks_deletions);
+    }
+    // The newest file first, so that an older one is read only for values that are still unknown.
+    for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {
+      const FileNumber number = NumberOf(*file);
+      if (consulted_.contains(number) || (!includes_base && base_.contains(number))) continue;
+      step = LookUp(batch, values, *file);
+      if (step) {
+        consulted_.insert(number);
+      } else {
+        cursors_.erase(number);
+      }
+    }
+    if (!step && reader_.streams().TakeDisturbed()) continue;
+    const Result<bool> is_certain = step.and_then([&] { return DropDeleted(batch, values); });
+    if (!is_certain) return tl::unexpected(is_certain.error());
+    if (*is_certain) return {};
+  }
+  return Fail(ErrorCode::kUnavailable,
+              "data node " + reader_.node() + " keeps compacting the shard");
+}
+
+Status ComparedCopy::LookAgain(const ValueBatch& batch, Values values) {
+  return Look(batch, values, /*includes_base=*/false);
+}
+
+Status ComparedCopy::LookInBase(const ValueBatch& batch, Values values) {
+  return base_.empty() ? Status() : Look(batch, values, /*includes_base=*/true);
+}
+
+}  // namespace almanac::server::copies

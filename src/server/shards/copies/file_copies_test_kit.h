@@ -1,0 +1,92 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The fixture for operations between the nodes "s" and "d" in memory.
+//
+// Layer: server/shards, for tests.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "server/shards/copies/file_copies.h"
+#include "server/shards/copies/memory_nodes_test_kit.h"
+
+namespace almanac::server::copies {
+
+inline constexpr std::int64_t kGroupStart = -5000;
+inline constexpr std::int64_t kGroupEnd = 1'000'000;
+
+/// With these, files of a few kilobytes take every path that large ones take.
+inline Tuning TinyLimits() {
+  Tuning tuning;
+  tuning.shared_bytes = 64 << 10;
+  tuning.batch_bytes_max = 4096;
+  tuning.batch_bytes_assured = 1024;
+  tuning.chunk_bytes = 128;
+  tuning.large_bytes = 1024;
+  return tuning;
+}
+
+inline ModelValues Integers(const std::string& key, std::int64_t first, std::int64_t count,
+                            std::uint64_t seed = 1) {
+  ModelValues values;
+  for (std::int64_t time = first; time < first + count; ++time) {
+    values[{key, tsm::ValueType::kInteger, time}] =
+        std::to_string((seed + static_cast<std::uint64_t>(time)) * 0x9E3779B97F4A7C15ULL);
+  }
+  return values;
+}
+
+class NoHttp final : public http::Sender {
+  void Send(http::ClientRequest, Done done) override { done(Fail(ErrorCode::kClosed, "no HTTP")); }
+  void Stop() override {}
+};
+
+class FileCopiesTest : public ::testing::Test {
+ protected:
+  FileCopiesTest() { Restart({}); }
+
+  /// A new leader, which remembers nothing.
+  void Restart(Tuning tuning, Rates rates = {}) {
+    progress_.memory = nullptr;
+    tuning.settle_time = {};
+    tuning.flush_patience = {};
+    copies_ =
+        std::make_unique<FileCopies>(datanode::Client(clock_, nodes_), handoff_, rates, tuning);
+  }
+  static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
+    if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
+    node.copy->Write(values);
+    node.copy->Flush();
+    return *node.copy;
+  }
+  MergeReport Merge(const MergeOptions& options) {
+    return copies_->Merge({shard_, "s", "d"}, options, progress_, stop_.get_token());
+  }
+  MergeReport CheckUpload() {
+    return copies_->Merge({shard_, "d", "s"}, {.mode = Mode::kCompare, .explains_missing = true},
+                          progress_, {});
+  }
+  UploadReport Upload(const UploadOptions& options = {}) {
+    return copies_->Upload({shard_, "s", "d"}, options, progress_, stop_.get_token());
+  }
+  bool IsUnchanged(const MergeReport& proof) {
+    return copies_->IsUnchanged("s", shard_, proof.source_version, {}).value();
+  }
+
+  SystemClock clock_;
+  NoHttp http_;
+  datanode::HandoffProbe handoff_{clock_, http_, {}};
+  MemoryNodes nodes_;
+  MemoryNode& s_ = nodes_["s"];
+  MemoryNode& d_ = nodes_["d"];
+  const ShardIdentity shard_{MemoryNodes::kShard, "db", "rp", kGroupStart, kGroupEnd};
+  std::unique_ptr<FileCopies> copies_;
+  Progress progress_;
+  std::stop_source stop_;
+};
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,94 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Moves through one file by key and time. It follows the index, and fetches and decodes a block
+// only when its values are asked for.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "server/shards/copies/file_streams.h"
+#include "server/shards/copies/value_run.h"
+#include "tsm/index_reader.h"
+
+namespace almanac::server::copies {
+
+/// Never moves back, and leaves out deleted values. Errors name the file; they are those of
+/// FileStreams and of the TSM reader, and kInvalid for a value outside the shard's group.
+/// Thread-compatible.
+class FileCursor {
+ public:
+  /// Stands at the first key. The file's deletions are attached, if it has any.
+  [[nodiscard]] static Result<std::unique_ptr<FileCursor>> Open(FileStreams& streams,
+                                                                const KnownFile& file,
+                                                                FileNumber number = 0);
+  FileCursor(FileStreams& streams, KnownFile file, FileNumber number);
+
+  [[nodiscard]] bool has_key() const { return has_key_; }
+  [[nodiscard]] ColumnName name() const { return {index_->key(), index_->type()}; }
+  [[nodiscard]] FileNumber number() const { return number_; }
+  [[nodiscard]] Status NextKey();
+  /// Moves to the first column that is not before `wanted`.
+  [[nodiscard]] Status Seek(const ColumnName& wanted);
+
+  // Within the current key.
+  [[nodiscard]] bool has_values() const { return has_decoded() || next_ < earliest_.size(); }
+  /// With has_values(): no value is earlier.
+  [[nodiscard]] std::int64_t first_time() const;
+  /// With has_values(): the end of the decoded values, or else of the next block.
+  [[nodiscard]] std::int64_t step_end() const;
+  [[nodiscard]] Status SkipBefore(std::int64_t time);
+  /// The values up to `last`. They are valid until the next call.
+  [[nodiscard]] Result<ValueRun> Take(std::int64_t last);
+
+  /// The next block's entry, if its bytes alone determine the values up to its end. Otherwise null.
+  [[nodiscard]] const tsm::IndexEntry* plain_entry() const;
+  /// The next block, with its checksum verified. It stays the next until DropBlock().
+  [[nodiscard]] Result<const tsm::Block*> PeekBlock();
+  void DropBlock();
+  /// Verifies the checksums of the key's remaining blocks.
+  [[nodiscard]] Status CheckBlocks();
+
+ private:
+  [[nodiscard]] bool has_decoded() const { return taken_ < decoded_.size(); }
+  [[nodiscard]] const tsm::IndexEntry& next_entry() const { return index_->entries()[next_]; }
+  [[nodiscard]] Status OpenIndex();
+  [[nodiscard]] Status OpenBlocks();
+  [[nodiscard]] Status ChargeStream();
+  [[nodiscard]] Status SkipBlock();
+  [[nodiscard]] Status DecodeBlock();
+  [[nodiscard]] tl::unexpected<Error> Named(const Error& error) const;
+
+  FileStreams& streams_;
+  const KnownFile file_;
+  const FileNumber number_;
+  const tsm::TimeRange group_;
+  const tsm::Tombstones* tombstones_ = nullptr;
+  MemoryBudget::Charge charge_;
+
+  std::unique_ptr<tsm::Source> packed_index_;
+  std::unique_ptr<FileStream> index_stream_;
+  std::unique_ptr<tsm::IndexReader> index_;
+  std::unique_ptr<FileStream> block_stream_;
+  std::unique_ptr<tsm::Stretch> blocks_;
+
+  bool has_key_ = false;
+  std::span<const tsm::TimeRange> deleted_;
+  /// For each entry of the key, the earliest time in it and the entries that follow it.
+  std::vector<std::int64_t> earliest_;
+  std::size_t next_ = 0;
+  tsm::Block block_;
+  bool has_block_ = false;
+  tsm::Column decoded_;
+  std::size_t taken_ = 0;
+  tsm::Column scratch_;
+};
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,84 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the leader knows about a file that it has read. A TSM file never changes.
+//
+// Layer: server/shards.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/digest.h"
+#include "base/error.h"
+#include "server/shards/copies/memory_budget.h"
+#include "tsm/tar.h"
+#include "tsm/tombstones.h"
+
+namespace almanac::server::copies {
+
+/// About 250,000 keys. Beyond that, an operation waits until the node has compacted the file.
+inline constexpr std::size_t kParsedTombstoneBytesMax = 48 << 20;
+
+/// The part of a file that is in memory.
+struct KeptBytes {
+  enum class Form : std::uint8_t { kNothing, kPackedEnd, kWhole };
+  Form form = Form::kNothing;
+  std::uint64_t from = 0;  ///< kPackedEnd: an offset at or before the index.
+  std::string_view bytes;  ///< In `pages`.
+  Pages pages;
+  MemoryBudget::Charge charge;
+};
+
+/// A tombstone file. Thread-compatible.
+class Deletions {
+ public:
+  /// kExhausted if the memory for it is not free.
+  [[nodiscard]] static Result<std::shared_ptr<Deletions>> Keep(std::string file,
+                                                               MemoryBudget& budget);
+  /// Parses the file on the first call.
+  [[nodiscard]] Result<const tsm::Tombstones*> Parsed(MemoryBudget& budget);
+  [[nodiscard]] const std::string& file() const { return file_; }
+
+ private:
+  std::string file_;
+  std::optional<tsm::Tombstones> parsed_;
+  MemoryBudget::Charge charge_;
+};
+
+/// A TSM file together with its tombstone file.
+struct KnownFile {
+  tsm::FileName name;
+  std::uint64_t tsm_size = 0;
+  std::uint64_t tombstone_size = 0;
+  /// When it was last written, by its node's clock. A stream rounds that time to a second.
+  tsm::TimeRange modified{};
+  Digest tsm_digest{};
+  Digest content{};                ///< Of both files.
+  std::uint64_t index_offset = 0;  ///< 0 if the footer is damaged.
+  /// No pass has shown it since a change that may have removed it.
+  bool is_doubtful = false;
+  /// Null unless the current task has read the file.
+  std::shared_ptr<const KeptBytes> kept{};
+  std::shared_ptr<Deletions> deletions{};
+
+  [[nodiscard]] std::uint64_t size() const { return tsm_size + tombstone_size; }
+  [[nodiscard]] bool lacks_deletions() const { return tombstone_size > 0 && deletions == nullptr; }
+  /// Null: it has no tombstone file.
+  void SetDeletions(std::shared_ptr<Deletions> tombstones);
+};
+
+/// In ascending order, so a later file's value counts.
+using KnownFiles = std::vector<KnownFile>;
+
+[[nodiscard]] std::uint64_t TotalBytes(const KnownFiles& files);
+/// Null if no file has that name.
+[[nodiscard]] const KnownFile* FindFile(const KnownFiles& files, const tsm::FileName& name);
+/// Identifies the contents of files, in their order.
+[[nodiscard]] std::string VersionOf(const KnownFiles& files);
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads the files of two copies in step, by key and time, and finds where their values differ.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/shards/copies/file_cursor.h"
+#include "server/shards/copies/value_batch.h"
+
+namespace almanac::server::copies {
+
+/// In the order of the files, so a later one's value counts.
+using FileCursors = std::vector<std::unique_ptr<FileCursor>>;
+
+/// A join has passed everything before this.
+struct JoinPosition {
+  std::string key;
+  tsm::ValueType type = tsm::ValueType::kFloat;
+  std::int64_t time = std::numeric_limits<std::int64_t>::min();
+
+  [[nodiscard]] ColumnName name() const { return {key, type}; }
+};
+
+/// Holds about one block of each file. Errors are those of FileCursor. Thread-compatible.
+class MergeJoin {
+ public:
+  /// Values that only the destination has enter a batch only with `takes_surplus`.
+  MergeJoin(Both<FileCursors> cursors, JoinPosition from, bool takes_surplus)
+      : cursors_(std::move(cursors)), position_(std::move(from)), takes_surplus_(takes_surplus) {}
+
+  /// Adds differences until the batch is full. True at the end of the files.
+  [[nodiscard]] Result<bool> Fill(ValueBatch& batch);
+
+  /// After an error, another join can continue here.
+  [[nodiscard]] const JoinPosition& position() const { return position_; }
+  /// The copy that was being read when Fill() failed.
+  [[nodiscard]] Side failed_side() const { return reading_; }
+  /// The files with a value that the other copy lacks or has differently.
+  [[nodiscard]] const std::set<FileNumber>& differing(Side side) const { return differing_[side]; }
+
+ private:
+  /// Makes the cursors at the next column the active ones. False if there is none.
+  [[nodiscard]] Result<bool> BeginColumn();
+  /// Reads the values up to the end of the next block. False if the column has no more.
+  [[nodiscard]] Result<bool> Step();
+  [[nodiscard]] Result<bool> DropEqualBlocks(std::int64_t last);
+  [[nodiscard]] Status Collect(Side side, std::int64_t last);
+  /// False if the batch is full.
+  [[nodiscard]] bool CompareRuns(ValueBatch& batch);
+  void MarkDiffering(Side side);
+
+  Both<FileCursors> cursors_;
+  JoinPosition position_;
+  const bool takes_surplus_;
+  Side reading_ = Side::kSource;
+  Both<std::vector<FileCursor*>> active_;
+  Both<ValueRun> runs_;
+  Both<MergedValues> merged_;
+  MergedValues spare_;
+  bool has_begun_ = false;
+  Both<std::set<FileNumber>> differing_;
+  Both<FileNumber> last_marked_{};
+};
+
+}  // namespace almanac::server::copies

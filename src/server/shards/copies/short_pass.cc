@@ -1,0 +1,91 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/short_pass.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace almanac::server::copies {
+namespace {
+
+/// The pass's two requests and the node itself can flush between the listing and the stream.
+constexpr int kUnlistedFlushesMax = 3;
+
+/// Drops the files that a compaction has turned into `output`. Its inputs are adjacent generations
+/// that end with the output's, so they are as many as the copy has `excess` bytes for.
+void DropCompacted(KnownFiles& assumed, const tsm::FileName& survivor, const tsm::FileName& output,
+                   std::uint64_t excess, std::uint64_t slack) {
+  const auto begin = std::ranges::upper_bound(assumed, survivor, {}, &KnownFile::name);
+  const auto end = std::ranges::upper_bound(assumed, output, {}, &KnownFile::name);
+  auto first = end;
+  while (first != begin &&
+         (excess > slack || std::prev(first)->name.generation == output.generation)) {
+    --first;
+    excess -= std::min(excess, first->size());
+  }
+  for (auto file = first; file != begin && std::prev(file)->size() <= 2 * slack; --file) {
+    std::prev(file)->is_doubtful = true;
+  }
+  assumed.erase(first, end);
+}
+
+}  // namespace
+
+Omission Omit(const LastPass& last, std::uint64_t threshold, const FileFilter& is_needed) {
+  std::int64_t newest = kSinceAlways;
+  Omission omission{.threshold = threshold};
+  for (const KnownFile& file : last.files) {
+    newest = std::max(newest, file.modified.last);
+    if (file.size() >= threshold) omission.since = std::min(newest, last.known_until);
+  }
+  for (const KnownFile& file : last.files) {
+    if (is_needed && is_needed(file)) {
+      omission.since = std::min(omission.since, file.modified.first - 1);
+    }
+  }
+  for (const KnownFile& file : last.files) {
+    if (file.modified.first <= omission.since) omission.files.push_back(file);
+  }
+  return omission.files.empty() ? Omission() : omission;
+}
+
+std::optional<KnownFiles> Reconcile(const KnownFiles& before, Omission omission, KnownFiles arrived,
+                                    std::uint64_t listed_bytes) {
+  KnownFiles assumed = std::move(omission.files);
+  std::erase_if(assumed, [&](const KnownFile& file) { return FindFile(arrived, file.name); });
+  std::uint64_t slack = omission.threshold / 2;
+  std::uint64_t flushed = 0;
+  int flushes = 0;
+  const KnownFile* output = nullptr;  // The first file that a compaction has written.
+  tsm::FileName survivor;             // The last known file before it.
+  bool has_more_outputs = false;
+  for (auto file = arrived.rbegin(); file != arrived.rend(); ++file) {
+    if (FindFile(before, file->name) != nullptr) {
+      if (output != nullptr) survivor = std::max(survivor, file->name);
+    } else if (file->name.sequence == 1) {
+      flushed += file->size();
+      if (++flushes <= kUnlistedFlushesMax) slack += file->size();
+    } else {
+      has_more_outputs |= output != nullptr && output->name.generation != file->name.generation;
+      output = &*file;
+      survivor = {};
+    }
+  }
+  const auto total = [&] { return TotalBytes(assumed) + TotalBytes(arrived); };
+  if (output != nullptr) {
+    if (has_more_outputs && !assumed.empty() && assumed.back().name > output->name) {
+      return std::nullopt;
+    }
+    DropCompacted(assumed, survivor, output->name, total() - std::min(total(), listed_bytes),
+                  slack);
+  } else if (total() - flushed > listed_bytes) {
+    // A compaction writes nothing if all values of its inputs are deleted.
+    for (KnownFile& file : assumed) file.is_doubtful |= file.size() <= 2 * slack;
+  }
+  if (total() > listed_bytes + slack || listed_bytes > total() + slack) return std::nullopt;
+  arrived.insert(arrived.end(), assumed.begin(), assumed.end());
+  std::ranges::sort(arrived, {}, &KnownFile::name);
+  return arrived;
+}
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,80 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/task_memory.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace almanac::server::copies {
+namespace {
+
+constexpr std::size_t kFindingsMax = 16;
+
+}  // namespace
+
+void TaskMemory::Attach(KnownFile& file) const {
+  for (const auto& [node, known] : files) {
+    for (const KnownFile& other : known) {
+      if (file.kept == nullptr && other.tsm_digest == file.tsm_digest) file.kept = other.kept;
+      if (file.lacks_deletions() && other.content == file.content) file.deletions = other.deletions;
+    }
+  }
+}
+
+void TaskMemory::Note(Containment finding) {
+  findings.push_front(std::move(finding));
+  if (findings.size() > kFindingsMax) findings.pop_back();
+}
+
+std::size_t TaskMemory::CountContained(const KnownFiles& ours, const std::string& node,
+                                       const KnownFiles& theirs, bool is_proof) const {
+  std::set<Digest> present;
+  tsm::FileName last_compacted;
+  for (const KnownFile& file : theirs) {
+    present.insert(file.content);
+    if (file.name.sequence > 1) last_compacted = file.name;
+  }
+  std::size_t most = 0;
+  for (const Containment& finding : findings) {
+    const bool may_be_compacted = !is_proof && finding.node == node;
+    const bool holds = std::ranges::all_of(finding.within, [&](const auto& entry) {
+      return present.contains(entry.second) || (may_be_compacted && entry.first < last_compacted &&
+                                                FindFile(theirs, entry.first) == nullptr);
+    });
+    // A later file with differences can hide some in an earlier one.
+    if (!holds || (is_proof && !finding.is_total)) continue;
+    const auto end = std::ranges::find_if_not(
+        ours, [&](const KnownFile& file) { return finding.contents.contains(file.content); });
+    most = std::max(most, static_cast<std::size_t>(end - ours.begin()));
+  }
+  return most;
+}
+
+void TaskMemory::Forget(const std::string& node) {
+  files.erase(node);
+  std::erase_if(findings, [&](const Containment& finding) { return finding.node == node; });
+}
+
+TaskMemory IdleTasks::Resume(Progress& progress, ShardId shard) {
+  const std::lock_guard lock(mutex_);
+  const std::shared_ptr<TaskMemory> memory = std::exchange(progress.memory, nullptr);
+  return memory != nullptr && memory->shard == shard ? std::move(*memory) : TaskMemory{shard};
+}
+
+void IdleTasks::Suspend(Progress& progress, TaskMemory memory) {
+  if (memory.files.empty()) return;
+  const std::lock_guard lock(mutex_);
+  std::erase_if(idle_, [](const std::weak_ptr<TaskMemory>& task) { return task.expired(); });
+  progress.memory = std::make_shared<TaskMemory>(std::move(memory));
+  idle_.push_back(progress.memory);
+}
+
+bool IdleTasks::DropOldest() {
+  const std::lock_guard lock(mutex_);
+  if (idle_.empty()) return false;
+  if (const auto memory = idle_.front().lock()) memory->files.clear();
+  idle_.pop_front();
+  return true;
+}
+
+}  // namespace almanac::server::copies
