@@ -234,8 +234,9 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
     const bool is_active = http::JsonText(job, "finished").empty();
     if (is_active || shown.size() < ListLimit(flags, kEveryTask)) shown.push_back(job);
   }
-  out << "Jobs\n  PrintJobTable(shown, out);
-      if (shown.size() < jobs.size()) {
+  out << "Jobs\n==========\n";
+  PrintJobTable(shown, out);
+  if (shown.size() < jobs.size()) {
     out << "... and " << jobs.size() - shown.size() << " older; -v lists them\n";
   }
   out << "\n";
