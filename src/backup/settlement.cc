@@ -7,7 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "backup/directory.h"
 #include "base/os/waiting.h"
+#include "datanode/shard_stream.h"
 
 namespace almanac::backup {
 namespace {
@@ -15,6 +17,20 @@ namespace {
 constexpr std::chrono::milliseconds kFirstDropPause{100};
 /// For a DROP that had deleted the files just before a copy was created, and so left no other sign.
 constexpr std::chrono::seconds kDropCommitLag{1};
+
+/// A copy that was created during a DROP DATABASE can stay listed without its directory, and
+/// without the node's record of the database. Removing it then crashes the node. Such a copy cannot
+/// be streamed, and any new shard of the database brings the record back.
+Status RemoveCopyOfDropped(const datanode::Client& client, const std::string& address,
+                           const datanode::ShardPath& path) {
+  const Result<bool> is_whole = datanode::StreamsShard(client, address, path.id);
+  if (!is_whole) return tl::unexpected(is_whole.error());
+  if (*is_whole) return client.EnsureRemoved(address, path.id);
+  const datanode::ShardPath spare{path.database, path.policy, ShardId()};  // No shard has the id 0.
+  if (Status created = client.CreateShard(address, spare); !created) return created;
+  const Status removed = client.EnsureRemoved(address, path.id);
+  return client.EnsureRemoved(address, spare.id).and_then([&] { return removed; });
+}
 
 class Settlement {
  public:
@@ -29,7 +45,7 @@ class Settlement {
     if (status && CreateUnlistedCopies()) {
       SleepFor(clock_, kDropCommitLag);
       status = AwaitDrops();
-      if (status) RemoveCreatedCopiesOfDeleted();
+      if (status) RemoveCreatedCopiesOfDropped();
     }
     if (!status) return tl::unexpected(status.error());
     // A move may have taken points to a node that this run did not read.
@@ -44,6 +60,7 @@ class Settlement {
   Status Refresh() {
     const Result<model::PublicState> state = env_.read_metadata();
     if (!state) return tl::unexpected(state.error());
+    state_ = *state;
     std::map<ShardId, std::vector<NodeId>> owners;
     for (ShardWork& shard : SelectShards(*state, env_.selection)) {
       owners[shard.path.id] = std::move(shard.owners);
@@ -89,7 +106,7 @@ class Settlement {
       std::vector<NodeId> owners = std::exchange(shard.unlisted, {});
       std::erase_if(owners, [&](NodeId node) { return listings_.at(node).copies.contains(id); });
       if (owners.empty() || moved_.contains(id)) continue;
-      created_[id] = owners;
+      created_.emplace_back(shard.path, owners);
       lanes[owners.front()].emplace_back([this, owners, work = &shard] { Create(owners, *work); });
     }
     RunLanes(lanes);
@@ -107,15 +124,17 @@ class Settlement {
     }
   }
 
-  /// A copy that this misses is reported as a stray.
-  void RemoveCreatedCopiesOfDeleted() {
-    for (const auto& [id, owners] : created_) {
-      if (!deleted_.contains(id)) continue;
+  /// The nodes delete the copies of a deleted group themselves, as long as the metadata lists it.
+  void RemoveCreatedCopiesOfDropped() {
+    const std::map<ShardId, SavedShard> listed = SavedShardsOf(state_);
+    for (const auto& [path, owners] : created_) {
+      if (listed.contains(path.id)) continue;
       for (const NodeId owner : owners) {
         const Listing& listing = listings_.at(owner);
-        const auto copy = listing.copies.find(id);
+        const auto copy = listing.copies.find(path.id);
         if (copy == listing.copies.end() || copy->second.bytes > kEmptyCopyBytesMax) continue;
-        static_cast<void>(env_.nodes.client().EnsureRemoved(listing.address, id));
+        // A copy that remains is reported as a stray.
+        static_cast<void>(RemoveCopyOfDropped(env_.nodes.client(), listing.address, path));
       }
     }
   }
@@ -123,11 +142,12 @@ class Settlement {
   const SettlementEnvironment& env_;
   const Clock& clock_;
   std::vector<ShardWork>& shards_;
+  model::PublicState state_;
   Listings listings_;
   std::set<ShardId> deleted_;
   std::set<ShardId> moved_;
   std::set<ShardId> lost_;  ///< A copy is missing, and the wait for a deletion is over.
-  std::map<ShardId, std::vector<NodeId>> created_;
+  std::vector<std::pair<datanode::ShardPath, std::vector<NodeId>>> created_;
 };
 
 }  // namespace

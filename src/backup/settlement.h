@@ -32,7 +32,8 @@ struct SettlementEnvironment {
 
 /// Removes the shards that have been deleted, and returns their ids. Adds a doubt where the owners
 /// have changed. Has each owner in `unlisted` create its copy, which fails if it has one that it
-/// cannot open, and leaves no such copy of a deleted shard. Fails only as `read_metadata` does.
+/// cannot open, and removes it again if a DROP has overtaken that. Fails only as `read_metadata`
+/// does.
 [[nodiscard]] Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
                                                   std::vector<ShardWork>& shards);
 
