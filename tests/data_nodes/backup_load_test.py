@@ -1,9 +1,12 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Under writes and kills, a backup misses no acknowledged point outside the shards that it reports."""
+import base64
 import os
+import pathlib
 import random
 import threading
+import time
 import unittest
 from typing import Any
 
@@ -20,6 +23,11 @@ def fnv1a(data: bytes) -> int:
     for byte in data:
         digest = (digest ^ byte) * 0x100000001b3 % 2**64
     return digest
+
+
+def bytes_read(nodes: list[data_node.DataNode]) -> int:
+    """From files and sockets. Compactions map their files, and so do not count."""
+    return sum(int(pathlib.Path(f"/proc/{node.process.pid}/io").read_text().split()[1]) for node in nodes)
 
 
 class TimedLoad(shard_load.Load):
@@ -76,6 +84,32 @@ class BackupsUnderLoad(unittest.TestCase):
                   f"{excused} missing in reported shards")
             self.assertGreater(clean, 0)
             cluster.must("backup", "-verify", saved.directory)
+
+    def test_the_nodes_read_at_most_six_times_a_busy_shard(self) -> None:
+        if not scenario.REAL:
+            self.skipTest("the fake reads its files for other purposes too")
+        for thousands in (6, 60):
+            with self.subTest(thousands), scenario.Cluster(size=1) as cluster:
+                cluster.nodes[0].environment = {"INFLUXDB_SHARDS_VERIFY_INTERVAL": "0s"}
+                nodes = cluster.form().join_data(2, data_node.Settings(quick_handoff=True))
+                cluster.create_database("db", shard_duration="5200w")
+                began = time.time_ns()
+                for part in range(6):
+                    nodes[0].write("db", [f'logs,host=h{n % 200} text="{base64.b64encode(os.urandom(750)).decode()}" '
+                                          f"{began - part * 10**9 - n}" for n in range(thousands * 1000 // 6)],
+                                   consistency="all", timeout=120)
+                    (shard,) = cluster.shards("db")
+                    for node, period in zip(nodes, (2, 3), strict=True):
+                        if part % period == period - 1:
+                            node.flush_shard(shard)
+                size = max(node.shards()[shard]["size"] for node in nodes)
+                with shard_load.Load(nodes, "db", late=0, levels=("all",)) as load:
+                    load.wait_for(100)
+                    before = bytes_read(nodes)
+                    saved = back_up(cluster)
+                    ratio = (bytes_read(nodes) - before) / size
+                print(f"{size} bytes: the nodes read {ratio:.1f}x, the tool {saved.answer['bytes'] / size:.1f}x")
+                self.assertTrue(1 < ratio <= 6, ratio)
 
     def test_two_replicas_with_inmem(self) -> None:
         self.run_rounds("inmem", 2)

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import ssl
 import time
@@ -116,6 +117,46 @@ class Restore(unittest.TestCase):
             first.write("db", kit.telegraf_lines(), consistency="all")
             self.assertEqual(sum(len(owners[0].read_shard("db", shard)) for shard, owners in new.shards("db").items()),
                              count)
+
+    def test_the_rights_of_existing_users_and_roles_are_named_or_restored(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            (node,) = cluster.join_data(1)
+            kit.fill(cluster, "my db", copies=1, days=1)
+            for user in ("ann", "bob", "cy"):
+                node.query(f"CREATE USER {user} WITH PASSWORD 'word'")
+            node.query('GRANT READ ON "my db" TO ann')
+            node.query('GRANT WRITE ON "my db" TO cy')
+            cluster.must("role", "create", "writers", "WriteData", "DropData", "-database", "my db")
+            cluster.must("role", "add-users", "writers", "bob")
+            directory = kit.back_up(cluster)
+            node.query("DROP USER cy")
+
+            def rights() -> list[str]:
+                return [cluster.must(kind, "list", "-o", "json") for kind in ("user", "role")]
+            before = rights()
+            kit.drop(cluster, "my db")
+            plan = cluster.must("restore", "-y", "-db", "my db", directory)
+            self.assertIn('Will leave out user cy, which had WriteData on database "my db"', plan)
+            self.assertNotIn("my db", "".join(rights()))
+            commands = re.findall(r"needs -grants, or afterwards: (.*)", plan)
+            self.assertEqual(len(commands), 2, plan)
+            for command in commands:
+                cluster.must(*shlex.split(command)[3:])
+            self.assertEqual(rights(), before)
+
+            kit.drop(cluster, "my db")
+            cluster.must("restore", "-y", "-grants", "-db", "my db", directory)
+            self.assertEqual(rights(), before)
+            cluster.must("restore", "-y", "-grants", "-db", "my db", "-newdb", "new", directory)
+            self.assertIn({"series": "", "database": "new", "privilege": "READ"}, node.query("SHOW GRANTS FOR ann"))
+
+            kit.drop(cluster, "my db")
+            cluster.must("role", "delete", "writers")
+            result = json.loads(cluster.must("restore", "-y", "-grants", "-o", "json", directory))
+            (left_out,) = result["left_out"]
+            self.assertEqual(result["grants"], 1)
+            self.assertIn("role add-users writers bob", left_out)
+            self.refused(cluster, 1, "only for backups of InfluxDB", "-y", "-unite", directory)
 
     def test_with_tls_and_authentication_it_needs_an_admin(self) -> None:
         with scenario.Cluster(size=1) as cluster:
