@@ -10,7 +10,7 @@ import disk_kit
 import job_kit
 import scenario
 from job_kit import DATABASE, SLOW, bulk, is_receiving, lines
-from scenario import START, pc
+from scenario import DAY, START, pc
 
 
 class LongTransfers(job_kit.JobCase):
@@ -39,24 +39,27 @@ class LongTransfers(job_kit.JobCase):
 
     def test_a_node_whose_every_flush_is_slow_sends_its_shard(self):
         self.begin(keys={"move-grace": "1s"})
-        # A real node then needs over a second to flush a second's writes.
+        # A real node then needs over a second for each flush of the points below.
         self.settings = dataclasses.replace(
             self.settings, extra={"data": {"compact-throughput": "40k", "compact-throughput-burst": "40k"}})
         slow = self.add()
         self.assert_ends(self.start_move(self.cluster.data[0], slow))
         with open(os.path.join(slow.data_dir, "slow"), "w", encoding="ascii"):
             pass  # The fake's setting.
-        stopped, texts = threading.Event(), bulk()
+        stopped, texts = threading.Event(), bulk()[:60]
 
         def write():
-            for first in range(0, len(texts), 4):
-                slow.write(DATABASE, texts[first:first + 4])
-                if stopped.wait(0.2):
-                    return
+            while not stopped.wait(0.1):
+                slow.write(DATABASE, [*texts, f"clock v=1 {START + time.monotonic_ns() % DAY}"])
         writer = threading.Thread(target=write)
-        slow.write(DATABASE, bulk()[-60:])
+        slow.write(DATABASE, texts)
         writer.start()
         try:
+            for _ in range(2):
+                slow.write(DATABASE, texts)
+                began = time.monotonic()
+                slow.backup_shard(1, since=2**62)
+                self.assertGreater(time.monotonic() - began, 1.1)
             job = self.start_move(slow, self.cluster.data[0])
             self.wait_job(job, "has copied the shard",
                           lambda state: state["tasks"][0]["step"] not in ("queued", "clear", "copy"), 200)
@@ -101,7 +104,8 @@ class LongTransfers(job_kit.JobCase):
         destination.write_shard(DATABASE, 1, lines([1000]))
         self.wait_step(job, "clear")
         self.assert_ends(job, seconds=200)
-        self.assertLess(self.metric("almanac_job_written_values_total"), 1_100_000)
+        print("values written one by one:", written := self.metric("almanac_job_written_values_total"))
+        self.assertLess(written, 1_100_000)
         self.assertEqual(self.owners(), {other, destination})
         for node in (other, destination):
             self.assertEqual(node.count(DATABASE), 1001)

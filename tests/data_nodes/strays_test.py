@@ -1,6 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """A copy that no job recorded is reported, and is merged or deleted only on request."""
+import os
+import shutil
+
+import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
@@ -35,6 +39,16 @@ class Strays(job_kit.JobCase):
         self.cluster.must("strays", "delete", node.tcp, "1", *kit.TO_THE_END)
         self.assertEqual((node.shard_files("payroll", 1), owner.count(DATABASE, "salary")), ([], 0))
         pc.wait_for("health recovers", lambda: not self.stray_reasons(), 45, 0.2)
+
+    def test_a_listed_copy_without_its_directory_is_not_deleted(self):
+        """A write during a DROP DATABASE can leave one, and its removal would crash the node."""
+        (node,) = self.begin()
+        node.write_shard("dropped", 70, lines([1]))
+        shutil.rmtree(os.path.join(node.data_dir, "dropped"))
+        self.assertIn("restart the node", self.assert_ends(self.start("strays", "delete", node.tcp), "refused"))
+        self.assertIn(70, node.shards())
+        disk_kit.restart(node)
+        self.assertNotIn(70, node.shards())
 
     def test_a_copy_with_times_outside_the_group_is_not_merged(self):
         (owner,) = self.begin()

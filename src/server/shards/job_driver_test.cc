@@ -302,8 +302,8 @@ TEST(NextAction, CatchesUpUntilARoundWritesNothing) {
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kCatchUp});
     StepMemory memory;
     ASSERT_THAT(Play(world, id, memory), ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge));
-    EXPECT_EQ(memory.seen[3].operation,
-              (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing}));
+    EXPECT_EQ(memory.seen[3].operation, (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing,
+                                                        ShardOperation::Purpose::kOrRefill}));
     EXPECT_EQ(memory.seen[4].operation,
               (ShardOperation{kMerge, kA, kB, copies::Mode::kSourceWins}));
     EXPECT_EQ(std::get<model::AdvanceTask>(Next(world, id, memory)).to, TaskStep::kRetire);

@@ -268,6 +268,21 @@ ShardObservation ShardIo::Remove(const Request& request) {
       return Observed(OperationVerdict::kChanged, "the copy on " + address + " is still changing");
     }
   }
+  if (const ShardId shard = request.at.task().shard; !model::FindShard(request.at.cluster, shard)) {
+    // A copy that was created during a DROP DATABASE can stay listed without its directory. No file
+    // matches an empty identity, so this check ends as soon as the node streams one.
+    const copies::MergeReport checked =
+        env_.copies.Merge({{shard, "", ""}, address, address}, {.mode = copies::Mode::kCompare},
+                          request.progress, request.stop);
+    if (checked.outcome == copies::Outcome::kRetry)
+      return failed({ErrorCode::kUnavailable, checked.reason});
+    if (checked.outcome == copies::Outcome::kSourceUnflushed) {
+      return Observed(OperationVerdict::kRefused,
+                      address +
+                          " lists the copy but cannot read it, and deleting it could crash the "
+                          "node; restart the node first");
+    }
+  }
   if (auto fenced = Fence(request.at); fenced.verdict != OperationVerdict::kOk) return fenced;
   const Status removed = env_.copies.Remove(address, request.at.task().shard, request.stop);
   return removed ? ShardObservation() : failed(removed.error());

@@ -225,6 +225,19 @@ TEST(SickNodes, ADroppedShardLeavesNoCopyThatATaskCreated) {
   });
 }
 
+TEST(SickNodes, ACopyOfADroppedDatabaseIsDeletedOnlyIfItsNodeStreamsIt) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    world.Commit(model::DropDatabase{"db1"});
+    for (const bool streams : {false, true}) {
+      world.node(kA).copies[shard].is_unflushed = !streams;
+      EXPECT_EQ(ResultOf(world, StartTask(world, {shard, TaskKind::kErase, kA})),
+                streams ? TaskResult::kDone : TaskResult::kRefused);
+      EXPECT_NE(Holds(world, kA, shard), streams);
+    }
+  });
+}
+
 TEST(RemovalWindow, IsClosedAroundTheStartOfAGroupAndWhileAShardArrives) {
   InWorld([](World& world) {
     constexpr std::int64_t kWeek = Duration(hours(7 * 24)).count();

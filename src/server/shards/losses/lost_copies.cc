@@ -31,7 +31,8 @@ std::uint64_t LargestOtherCopy(const LossFacts& facts, const CopyKey& copy, cons
   return largest;
 }
 
-bool IsCleared(const LossFacts& facts, const CopyKey& copy, const LostCopies::Suspect& suspect) {
+bool IsCleared(const LossFacts& facts, const LostCopies::Suspects& suspects, const CopyKey& copy) {
+  const LostCopies::Suspect& suspect = suspects.at(copy);
   const auto [shard, node] = copy;
   if (!OwnsKeptShard(facts.cluster, shard, node)) return true;
   const std::optional<std::uint64_t> bytes = facts.census.BytesOf(node, shard);
@@ -41,9 +42,12 @@ bool IsCleared(const LossFacts& facts, const CopyKey& copy, const LostCopies::Su
       verdict->compared_at > suspect.noticed_wall.unix_nanos) {
     return true;
   }
-  return suspect.has_only_shrunk &&
-         !IsUnderHalf(*bytes,
-                      LargestOtherCopy(facts, copy, [](const DataNodeReport&) { return true; }));
+  // A copy that is itself lost is no measure.
+  const std::uint64_t largest = LargestOtherCopy(facts, copy, [&](const DataNodeReport& other) {
+    const auto found = suspects.find({copy.first, other.node.id});
+    return found == suspects.end() || found->second.has_only_shrunk;
+  });
+  return suspect.has_only_shrunk && largest > 0 && !IsUnderHalf(*bytes, largest);
 }
 
 template <typename Visit>
@@ -75,7 +79,7 @@ void LostCopies::Observe(const LossFacts& facts) {
     if (IsRefillOfLostCopy(task)) suspects_.erase({task.shard, task.destination});
   });
   std::erase_if(suspects_,
-                [&](const auto& entry) { return IsCleared(facts, entry.first, entry.second); });
+                [&](const auto& entry) { return IsCleared(facts, suspects_, entry.first); });
 }
 
 void LostCopies::Compare(const LossFacts& facts, const DataNodeReport& node,
