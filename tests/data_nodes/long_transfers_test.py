@@ -1,16 +1,21 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Transfers continue on data nodes that pause or are slow, and take their files from the best replica."""
+import concurrent.futures
 import dataclasses
+import glob
 import os
 import threading
 import time
 
 import disk_kit
 import job_kit
+import operator_kit
+import restore_kit
 import scenario
 from job_kit import DATABASE, SLOW, bulk, is_receiving, lines
 from scenario import DAY, START, pc
+from secure_test import self_signed
 
 
 class LongTransfers(job_kit.JobCase):
@@ -19,23 +24,55 @@ class LongTransfers(job_kit.JobCase):
         (value,) = [line.split()[-1] for line in text.splitlines() if line.startswith(name + " ")]
         return float(value)
 
+    def move_through_a_pause(self, source, role):
+        source.write(DATABASE, bulk())
+        source.flush_shard(1)
+        size = sum(map(os.path.getsize, disk_kit.files_of(source, DATABASE, 1, ".tsm")))
+        destination = self.add()
+        job = self.start_move(source, destination)
+        pc.wait_for("the upload runs", lambda: is_receiving(destination), 30)
+        paused = source if role == "source" else destination
+        paused.pause()
+        time.sleep(4)
+        paused.resume()
+        self.assert_ends(job, seconds=120)
+        self.assertEqual(self.metric("almanac_job_uploaded_bytes_total"), size)
+        self.assert_only_on([destination])
+
     def test_an_upload_continues_after_a_pause_of_either_node(self):
         for role, index in (("destination", "inmem"), ("source", "tsi1")):
             with self.subTest(role):
                 (source,) = self.begin(keys=SLOW, index=index)
-                source.write(DATABASE, bulk())
-                source.flush_shard(1)
-                size = sum(map(os.path.getsize, disk_kit.files_of(source, DATABASE, 1, ".tsm")))
-                destination = self.add()
-                job = self.start_move(source, destination)
-                pc.wait_for("the upload runs", lambda node=destination: is_receiving(node), 30)
-                paused = source if role == "source" else destination
-                paused.pause()
+                self.move_through_a_pause(source, role)
+
+    def test_an_upload_over_tls_continues_after_a_pause(self):
+        self.cluster = self.enterContext(operator_kit.Cluster(1, SLOW))
+        self.cluster.nodes[0].settings = {"data-use-tls": True, "data-insecure-tls": True}
+        self.cluster.form()
+        self.settings = dataclasses.replace(operator_kit.QUICK, tcp_tls=self_signed(self.cluster.root))
+        source = self.add()
+        self.cluster.create_database(DATABASE, 1)
+        source.write(DATABASE, lines(range(1000)))
+        self.move_through_a_pause(source, "destination")
+
+    def test_a_restore_continues_after_a_pause(self):
+        if not scenario.REAL:
+            self.skipTest("the fake shows no file before an upload has ended")
+        (node,) = self.begin()
+        for part in range(15):
+            node.write(DATABASE, [line.replace("bulk", f"bulk{part}") for line in bulk()])
+        directory = restore_kit.back_up(self.cluster)
+        partial = os.path.join(node.data_dir, "again", "rp", "*", "*.tsm.tmp")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            restored = pool.submit(self.cluster.must, "restore", "-y", "-db", DATABASE, "-newdb", "again", directory)
+            first = pc.wait_for("the upload runs", lambda: glob.glob(partial), 60, 0.001)[0]
+            with open(first, "rb") as file:
+                node.pause()
                 time.sleep(4)
-                paused.resume()
-                self.assert_ends(job, seconds=120)
-                self.assertEqual(self.metric("almanac_job_uploaded_bytes_total"), size)
-                self.assert_only_on([destination])
+                node.resume()
+                restored.result()
+                self.assertGreater(os.fstat(file.fileno()).st_nlink, 0, "the first attempt was kept")
+        self.assertEqual(node.count("again"), 1000)
 
     def test_a_node_whose_every_flush_is_slow_sends_its_shard(self):
         self.begin(keys={"move-grace": "1s"})
