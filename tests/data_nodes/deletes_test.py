@@ -79,6 +79,7 @@ class Deletes(job_kit.JobCase):
         pc.wait_for("the upload ends", lambda: not is_receiving(destination), 30)
         disk_kit.restart(source, lambda: os.remove(first_file))
         self.assert_ends(job, "refused", 120)
+        pc.wait_for("the sweep has kept the copy", lambda: "unknown" in self.cluster.must("strays"), 120, 0.5)
         self.assert_stray_stays(destination)
         self.assertEqual((numbers_on(source), numbers_on(destination)), ([], list(range(1000))))
         self.assert_ends(self.start("strays", "merge", destination.tcp), seconds=120)
