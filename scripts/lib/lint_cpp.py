@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs clang-tidy, and caches each result by the content of the file and of everything that it includes.
 
-The compile commands come from build/lint, a tree that is configured without unity builds and precompiled headers
-and is never compiled.
+The compile commands come from build/lint, a tree that is configured without precompiled headers and is never compiled.
+Sources that the build compiles as one unit are checked as one, because the libraries' headers take half of the time.
 """
 import functools
 import hashlib
@@ -11,6 +11,7 @@ import json
 import os
 import re
 import shlex
+import subprocess
 import tempfile
 from pathlib import Path
 
@@ -27,21 +28,26 @@ def relative(path: str) -> str:
     return os.path.normpath(path).removeprefix(f"{ROOT}/")
 
 
-def configured_flags() -> dict[str, list[str]]:
-    """Maps each source that CMake knows to its preprocessor and language flags."""
+def configured_sources() -> tuple[dict[str, list[str]], dict[str, str]]:
+    """Maps each source that CMake knows to its preprocessor and language flags, and to the unit that compiles it."""
     if not (BUILD / "build.ninja").exists():
         output_of("cmake", "-S", ROOT, "-B", BUILD, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
-                  "-DCMAKE_UNITY_BUILD=OFF", "-DALMANAC_PRECOMPILE=OFF")
+                  "-DCMAKE_UNITY_BUILD=ON", "-DALMANAC_PRECOMPILE=OFF")
     output_of("ninja", "-C", BUILD, "build.ninja")
     generated = re.findall(r"^(gen/\S+\.h): CUSTOM_COMMAND", output_of("ninja", "-C", BUILD, "-t", "targets", "all"),
                            re.M)
     if generated:
         output_of("ninja", "-C", BUILD, *generated)
     flags: dict[str, list[str]] = {}
+    units: dict[str, str] = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text("utf-8")):
         words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
-        flags.setdefault(relative(entry["file"]), [w for w in words if w.startswith(("-I", "-isystem", "-D", "-std"))])
-    return flags
+        unit = entry["file"]
+        sources = re.findall(r'^#include "(.+)"', Path(unit).read_text("utf-8"), re.M) if "/Unity/" in unit else [unit]
+        for source in map(relative, sources):
+            flags.setdefault(source, [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std"))])
+            units.setdefault(source, unit)
+    return flags, units
 
 
 @functools.cache
@@ -83,15 +89,33 @@ def cache_file(path: str, flags: list[str], inputs: list[str], version: str) -> 
     return CACHE / hashlib.sha256("\n".join(parts).encode()).hexdigest()
 
 
-def tidy(path: str, flags: list[str], cached: Path | None, exempt: set[str]) -> list[str]:
+def run_tidy(paths: list[str], flags: list[str]) -> subprocess.CompletedProcess[str]:
+    command = [TIDY, "--quiet", "--header-filter=.*", "--warnings-as-errors=-*"]
+    if len(paths) == 1:
+        return run_tool(*command, paths[0], "--", *flags)
+    # With this name, the analyzer treats the included sources like the main file.
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=BUILD, prefix="UnifiedSource", suffix=".cc") as unit:
+        unit.writelines(f'#include "{ROOT / path}"  // NOLINT(bugprone-suspicious-include)\n' for path in paths)
+        unit.flush()
+        return run_tool(*command, unit.name, "--", *flags)
+
+
+def needs_own_run(path: str) -> bool:
+    """clang-tidy looks for unused namespace aliases, and for a folder's own settings, only by the main file."""
+    text = (ROOT / path).read_text("utf-8", "replace")
+    has_unused_alias = any(f"{alias}::" not in text for alias in re.findall(r"\bnamespace (\w+) =", text))
+    return has_unused_alias or any((ROOT / folder / ".clang-tidy").is_file() for folder in Path(path).parents[:-1])
+
+
+def tidy(paths: list[str], flags: list[str], cached: Path | None, exempt: set[str]) -> list[str]:
     """The cache holds the diagnostics of exempt headers too, so it does not depend on the list of exempt files."""
     if cached and cached.exists():
         output = cached.read_text("utf-8")
     else:
-        done = run_tool(TIDY, "--quiet", "--header-filter=.*", "--warnings-as-errors=-*", path, "--", *flags)
+        done = run_tidy(paths, flags)
         output = done.stdout.replace(f"{ROOT}/", "")
         if done.returncode != 0:
-            return [f"{output}{done.stderr}{path}: clang-tidy failed with status {done.returncode}"]
+            return [f"{output}{done.stderr}{' '.join(paths)}: clang-tidy failed with status {done.returncode}"]
         if cached:
             CACHE.mkdir(parents=True, exist_ok=True)
             with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=CACHE, delete=False) as file:
@@ -106,13 +130,22 @@ def tidy(path: str, flags: list[str], cached: Path | None, exempt: set[str]) -> 
 
 
 def jobs(paths: list[str]) -> list[Job]:
-    """One job per source, and one per header that none of these sources includes."""
-    known = configured_flags()
+    """One job per unit of sources, and one per header that none of these sources includes."""
+    known, units = configured_sources()
     flags = {path: flags_for(path, known) for path in paths}
     inputs = scan_includes(flags)
     covered = {file for path in inputs if not path.endswith(HEADER_SUFFIXES) for file in inputs[path] if file != path}
     version = output_of(TIDY, "--version").splitlines()[0]
     exempt = exempt_files()
-    return [functools.partial(tidy, path, flags[path],
-                              cache_file(path, flags[path], inputs[path], version) if path in inputs else None, exempt)
-            for path in paths if path not in covered]
+    groups: dict[str, list[str]] = {}
+    for path in paths:
+        if path not in covered:
+            groups.setdefault(path if needs_own_run(path) else units.get(path, path), []).append(path)
+
+    def job(group: list[str]) -> Job:
+        first, cached = group[0], None
+        if all(path in inputs for path in group):
+            cached = cache_file(first, flags[first], sorted({file for path in group for file in inputs[path]}), version)
+        return functools.partial(tidy, group, flags[first], cached, exempt)
+
+    return [job(group) for group in sorted(groups.values(), key=len, reverse=True)]

@@ -16,7 +16,8 @@ LINTER = ["scripts/lint", "scripts/lib/lint_cpp.py", "scripts/lib/lint_files.py"
 CLEAN = {
     ".gitignore": "/build/\n",
     "CMakeLists.txt": "cmake_minimum_required(VERSION 3.25)\nproject(sample CXX)\n"
-                      "set(CMAKE_EXPORT_COMPILE_COMMANDS ON)\nadd_library(sample src/old.cc src/user.cc)\n",
+                      "set(CMAKE_EXPORT_COMPILE_COMMANDS ON)\n"
+                      "add_library(sample src/old.cc src/user.cc src/bad.cc)\n",
     "src/old.cc": '#include "only_old_includes.h"\n',
     "src/user.cc": '#include "shared.h"\n',
     "engine/Cargo.toml": '[package]\nname = "sample"\nversion = "0.1.0"\nedition = "2021"\n',
@@ -84,6 +85,13 @@ class LintTest(unittest.TestCase):
         self.write("src/shared.h", FAULTY["src/shared.h"][0])
         self.assertIn("src/shared.h:1", self.lint("src/user.cc", status=1))
         self.assertIn("src/shared.h:1", self.lint("src/user.cc", status=1))
+
+    def test_each_source_of_a_unit_gets_every_check(self):
+        for text, finding in [("int Read() {\n  int* none = nullptr;\n  return *none;\n}\n", "core.NullDereference"),
+                              ("namespace a {}\nnamespace b = a;\n", "misc-unused-alias-decls"),
+                              ("#include <cstddef>\n#include <cstddef>\n", "readability-duplicate-include")]:
+            self.write("src/bad.cc", text)
+            self.assertRegex(self.lint("src/user.cc", "src/bad.cc", status=1), rf"src/bad.cc:\d+.*{finding}")
 
     def test_a_file_that_cannot_be_checked_fails(self):
         self.write("src/user.cc", '#include "absent.h"\n')
