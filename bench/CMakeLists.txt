@@ -11,4 +11,5 @@ if(ALMANAC_TESTS)
     DEPS almanac almanac_http_rope_gzip almanac_raft_node almanac_server_planner almanac_store almanac_wire
          almanac_test_cluster almanac_testing)
   target_include_directories(almanac-bench PRIVATE ${CMAKE_SOURCE_DIR})
+  almanac_program(almanac-write-shard SOURCES write_shard.cc DEPS almanac_kit_shard_generator)
 endif()

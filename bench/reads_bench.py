@@ -1,0 +1,232 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Measures how often real data nodes read a shard for one verification, repair, move or backup."""
+import argparse
+import contextlib
+import dataclasses
+import functools
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from move_bench import verdict
+from move_rig import DATABASE, GRACE_SECONDS, cpu_seconds, make_certificate, process_number
+from verify_bench import metric
+
+import data_node  # isort: skip
+import process_cluster as pc  # isort: skip
+
+#: A Monday, on which a weekly shard group begins.
+START = 19674 * 86400 * 10**9
+TIMES, INTERVAL = 3600, 160 * 10**9
+#: What the generator writes for one series.
+SERIES_BYTES = 238_000
+WRITTEN_SERIES = 100
+MEMORY_GOAL_MB = 512
+PATIENCE_SECONDS = 3600
+
+
+@dataclasses.dataclass(frozen=True)
+class Replica:
+    #: 0 is one compacted file; the others are seven files, cut at different times.
+    layout: int
+    missing_per_mille: int = 0
+
+
+@dataclasses.dataclass
+class Site:
+    cluster: pc.Cluster
+    #: The two owners, and an empty node.
+    nodes: list[data_node.DataNode]
+    shard: int
+    #: The values of each owner at the start.
+    values: list[int]
+
+    def must(self, *words: str) -> str:
+        done = self.cluster.ctl(*words, timeout=PATIENCE_SECONDS)
+        if done.returncode != 0:
+            raise pc.ClusterError(f"influxd-ctl {' '.join(words)}: {done.stdout}{done.stderr}")
+        return str(done.stdout)
+
+
+def verify(site: Site) -> None:
+    server = site.cluster.nodes[0]
+    pc.wait_for("the shard is verified", lambda: metric(server, 'shards_compared{result="verified"}') == 1,
+                PATIENCE_SECONDS, 0.2)
+
+
+def compare(site: Site) -> None:
+    output, gap = site.must("entropy", "show", str(site.shard)), site.values[0] - site.values[1]
+    if f" {gap} values missing, 0 in conflict" not in output if gap else "missing" in output:
+        raise pc.ClusterError(f"{gap} values are missing, but: {output}")
+
+
+def repair(site: Site) -> None:
+    site.must("entropy", "repair", str(site.shard), "-wait", "1h")
+
+
+def move(site: Site) -> None:
+    site.must("move-shard", site.nodes[0].tcp, site.nodes[2].tcp, str(site.shard), "-y", "-wait", "1h")
+    if site.shard in site.nodes[0].shards():
+        raise pc.ClusterError("the source still has the shard")
+
+
+def backup(site: Site) -> None:
+    site.must("backup", os.path.join(site.cluster.root, "backup"))
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    work: Callable[[Site], None]
+    replicas: tuple[Replica, Replica]
+    goal: float
+    has_writes: bool = False
+
+
+ROWS = {
+    "verify-identical": Row(verify, (Replica(0), Replica(0)), 2.2),
+    "compare-equal": Row(compare, (Replica(1), Replica(2)), 5),
+    "compare-1%": Row(compare, (Replica(1), Replica(2, 10)), 5),
+    "repair-1%": Row(repair, (Replica(1), Replica(2, 10)), 11),
+    "repair-30%": Row(repair, (Replica(1), Replica(2, 300)), 14),
+    "move-identical": Row(move, (Replica(1), Replica(1)), 6.5),
+    "move-different": Row(move, (Replica(1), Replica(2)), 10),
+    "move-writes": Row(move, (Replica(1), Replica(2)), 13, has_writes=True),
+    "backup-writes": Row(backup, (Replica(1), Replica(2)), 6, has_writes=True),
+}
+
+
+@functools.cache
+def generate(bin_dir: str, root: str, series: int, replica: Replica) -> tuple[str, int]:
+    """A directory with the replica's files, whose times are a minute apart, and its number of values."""
+    directory = tempfile.mkdtemp(dir=root)
+    numbers = (series, TIMES, START, INTERVAL, replica.layout, replica.missing_per_mille)
+    values = subprocess.check_output([os.path.join(bin_dir, "almanac-write-shard"), directory, *map(str, numbers)])
+    for age, name in enumerate(sorted(os.listdir(directory), reverse=True), 1):
+        os.utime(os.path.join(directory, name), (time.time() - 60 * age,) * 2)
+    return directory, int(values)
+
+
+@contextlib.contextmanager
+def started_site(options: argparse.Namespace, program: data_node.Program, copies: list[tuple[str, int]],
+                 verifies: bool) -> Iterator[Site]:
+    """One meta server, which has not read the shard, and three data nodes with default settings."""
+    with pc.Cluster(options.bin, 1) as cluster:
+        server, files = cluster.nodes[0], make_certificate(cluster.root) if options.tls else None
+        server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = f"{GRACE_SECONDS}s"
+        server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "0s"
+        if files:
+            server.settings = {"data-use-tls": True, "https-ca-certificate": files[0]}
+        cluster.form()
+        settings = data_node.Settings(quick_handoff=True, tcp_tls=files, index=options.index)
+        nodes = [data_node.DataNode(program, os.path.join(cluster.root, name), settings) for name in "abc"]
+        try:
+            site = Site(cluster, nodes, 0, [values for _, values in copies])
+            for node in nodes[:2]:
+                site.must("add-data", node.start().tcp)
+            nodes[0].query(f"CREATE DATABASE {DATABASE} WITH REPLICATION 2 SHARD DURATION 1w NAME rp")
+            nodes[0].write(DATABASE, f"cpu load=0 {START}", consistency="all")
+            (site.shard,) = nodes[0].shards()
+            for node, (directory, _) in zip(nodes, copies):
+                node.wipe_shard(site.shard)
+                install(node, site.shard, directory)
+            site.must("add-data", nodes[2].start().tcp)
+            if verifies:
+                server.stop()
+                del server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"]
+            yield site
+        finally:
+            for node in nodes:
+                node.kill()
+
+
+def install(node: data_node.DataNode, shard: int, directory: str) -> None:
+    """Gives the node links to the files. It builds its index from them when it starts."""
+    node.stop()
+    shutil.copytree(directory, os.path.join(node.data_dir, DATABASE, "rp", str(shard)), copy_function=os.link)
+    node.start()
+
+
+@contextlib.contextmanager
+def late_writes(node: data_node.DataNode, times: list[int]) -> Iterator[None]:
+    """Writes 1,000 values per second, all over the shard's week, and adds each acknowledged time to `times`."""
+    has_ended = threading.Event()
+
+    def write() -> None:
+        while not has_ended.wait(0.1):
+            when = START + len(times) * 37 % TIMES * INTERVAL + len(times) + 1
+            node.write(DATABASE, [f"cpu,host=server-{10**8 + n},region=west load={n} {when}"
+                                  for n in range(WRITTEN_SERIES)])
+            times.append(when)
+
+    with ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            has_ended.set()
+        writer.result()
+
+
+def expect_complete(site: Site, values: int) -> None:
+    for node in site.nodes:
+        if site.shard in node.shards():
+            (counts,) = node.query("SELECT count(*) FROM cpu", DATABASE, timeout=PATIENCE_SECONDS)
+            if (counted := sum(count for name, count in counts.items() if name.startswith("count_"))) != values:
+                raise pc.ClusterError(f"{node.name} has {counted} of {values} values")
+
+
+def measure(name: str, row: Row, site: Site) -> None:
+    size = site.nodes[0].shards()[site.shard]["size"]
+    server, times = site.cluster.nodes[0], list[int]()
+
+    def totals() -> list[float]:
+        return [sum(process_number(node, "io", "rchar") for node in site.nodes), sum(map(cpu_seconds, site.nodes)),
+                cpu_seconds(server) if server.alive() else 0, time.monotonic()]
+
+    with late_writes(site.nodes[1], times) if row.has_writes else contextlib.nullcontext():
+        time.sleep(row.has_writes)
+        before = totals()
+        if not server.alive():
+            server.start()
+        row.work(site)
+        read, nodes_cpu, leader_cpu, seconds = (now - then for now, then in zip(totals(), before, strict=True))
+    peak = process_number(server, "status", "VmHWM") / 1024
+    print(f"{name:17}{size / 1e6:6.0f} MB {seconds:6.1f} s; CPU: leader {leader_cpu:5.1f} s, nodes {nodes_cpu:5.1f} s; "
+          f"peak {peak:3.0f} MB; read {read / size:5.2f}x; goals {MEMORY_GOAL_MB} MB and {row.goal}x:",
+          verdict(read / size <= row.goal and peak <= MEMORY_GOAL_MB), flush=True)
+    if row.work in (repair, move):
+        expect_complete(site, site.values[0] + WRITTEN_SERIES * len(times))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench reads", description=__doc__)
+    parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
+    parser.add_argument("-megabytes", type=int, nargs="+", default=[139, 2048], help="of one replica")
+    parser.add_argument("-only", choices=ROWS, nargs="+", default=list(ROWS), metavar="ROW")
+    parser.add_argument("-tls", action="store_true", help="use TLS for port 8088")
+    parser.add_argument("-index", choices=("inmem", "tsi1"), default="inmem")
+    options = parser.parse_args()
+    program = data_node.real_program()
+    if program is None:
+        sys.exit(f"{data_node.VARIABLE} is not set")
+    # Tests limit a data node to one core.
+    os.environ.setdefault("GOMAXPROCS", str(os.cpu_count()))
+    for megabytes in options.megabytes:
+        # Beside the nodes' directories, which link to the files.
+        with tempfile.TemporaryDirectory(dir=os.path.dirname(os.path.abspath(options.bin))) as root:
+            for name in options.only:
+                row, series = ROWS[name], megabytes * 10**6 // SERIES_BYTES
+                copies = [generate(options.bin, root, series, replica) for replica in row.replicas]
+                with started_site(options, program, copies, row.work is verify) as site:
+                    measure(name, row, site)
+
+
+if __name__ == "__main__":
+    main()
