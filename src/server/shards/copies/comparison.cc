@@ -100,7 +100,10 @@ class Comparison {
       return {{equal, equal}, false, equal == ours.size() && equal == theirs.size()};
     }
     // The destination's other files may overwrite equal ones, so compare what is cheap to compare.
-    if (!only_adds && !options_.explains_missing && equal < theirs.size()) {
+    // The source's may repeat them, and kSourceWins does not look into the base.
+    const bool has_others =
+        equal < theirs.size() || (options_.mode == Mode::kSourceWins && equal < ours.size());
+    if (!only_adds && !options_.explains_missing && has_others) {
       for (std::uint64_t bytes = 0; equal > 0; --equal) {
         bytes += ours[equal - 1].size();
         if (bytes >= tuning_.large_bytes) break;

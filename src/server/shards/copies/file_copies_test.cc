@@ -134,7 +134,7 @@ TEST_F(FileCopiesTest, AMergeCreatesOnlyAShardThatTheSourceStillHas) {
   EXPECT_EQ(Upload().outcome, Outcome::kSourceUnlisted);
   Fill(s_, Integers("m#!~#v", 0, 5));
   s_.on_stream = [&, streams = 0]() mutable {
-    if (++streams == 3) s_.copy.reset();
+    if (++streams == 2) s_.copy.reset();
     return std::string::npos;
   };
   EXPECT_EQ(Merge({}).outcome, Outcome::kRetry);

@@ -54,8 +54,8 @@ class FileCopiesTest : public ::testing::Test {
     progress_.memory = nullptr;
     tuning.settle_time = {};
     tuning.flush_patience = {};
-    copies_ =
-        std::make_unique<FileCopies>(datanode::Client(clock_, nodes_), handoff_, rates, tuning);
+    copies_ = std::make_unique<FileCopies>(datanode::Client(*client_clock_, nodes_), handoff_,
+                                           rates, tuning);
   }
   static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
     if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
@@ -78,6 +78,7 @@ class FileCopiesTest : public ::testing::Test {
   }
 
   SystemClock clock_;
+  const Clock* client_clock_ = &clock_;
   NoHttp http_;
   datanode::HandoffProbe handoff_{clock_, http_, {}};
   MemoryNodes nodes_;

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -21,6 +22,7 @@
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
+#include "testing/manual_clock.h"
 #include "tsm/file_writer.h"
 #include "tsm/tar.h"
 #include "wire/data_node_codec.h"
@@ -143,7 +145,8 @@ struct MemoryNode {
   std::function<void()> after_stream = nullptr;
   std::function<void()> on_write = nullptr;
   std::function<void()> after_write = nullptr;
-  bool models_uploads = true;  ///< Otherwise uploaded files have no values in the model.
+  std::int64_t upload_ns_per_byte = 0;  ///< Also advances MemoryNodes::clock.
+  bool models_uploads = true;           ///< Otherwise uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
   int listings = 0;
   std::uint64_t streamed_bytes = 0;  ///< Those that the caller has received.
@@ -152,6 +155,8 @@ struct MemoryNode {
 class MemoryNodes final : public datanode::Dialer {
  public:
   static constexpr ShardId kShard{7};
+
+  testing::ManualClock clock;
 
   MemoryNode& operator[](const std::string& address) { return nodes_[address]; }
 
@@ -170,6 +175,10 @@ class MemoryNodes final : public datanode::Dialer {
     Status Write(std::string_view bytes, Duration) override {
       if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
       request_ += bytes;
+      if (request_.starts_with("\x03\x07")) {
+        nodes_.clock.Advance(
+            std::chrono::nanoseconds(std::ssize(bytes) * node_.upload_ns_per_byte));
+      }
       return {};
     }
     Result<std::size_t> ReadSome(std::span<char> into, Duration) override {
@@ -260,10 +269,12 @@ class MemoryNodes final : public datanode::Dialer {
   static std::string Receive(MemoryNode& node, std::string_view bytes) {
     tsm::MemorySource source(bytes);
     tsm::TarReader tar(source);
-    if (node.copy) node.copy->Tick();
+    const std::int64_t began_ns = node.copy ? node.copy->Tick() : 0;
     while (const auto entry = tar.Next().value()) {
       if (!entry->is_file) continue;
       const std::string file = tar.ReadAll(entry->size).value();
+      node.copy->now_ns =
+          began_ns + static_cast<std::int64_t>(tar.position()) * node.upload_ns_per_byte;
       node.copy->files[tsm::ParseFileName(entry->path).value_or(tsm::FileName())] = {
           file, node.models_uploads ? DecodeModelFile(file) : ModelValues(), node.copy->now_ns};
     }

@@ -231,6 +231,12 @@ TEST_F(MergeJoinTest, BlocksOfAKeyMayOverlapAndLieInAnyOrder) {
   EXPECT_EQ(Merge({.mode = Mode::kCompare, .counts_surplus = true}).differing, 0U);
 }
 
+TEST_F(MergeJoinTest, PointsThatAClientWritesAgainAndAgainAreNotMissing) {
+  Fill(d_, Integers("m#!~#v", 0, 60));
+  for (int flush = 0; flush < 3; ++flush) Fill(s_, Integers("m#!~#v", 0, 60));
+  EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+}
+
 TEST_F(MergeJoinTest, NothingIsWrittenIfALaterKeyShowsAnotherShard) {
   Restart(TinyLimits());
   ModelValues values = Integers("m#!~#a", 0, 500);

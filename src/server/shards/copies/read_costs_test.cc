@@ -26,7 +26,8 @@ class ReadCosts : public FileCopiesTest, public ::testing::WithParamInterface<st
     tuning_.batch_bytes_assured /= 100;
     tuning_.large_bytes /= 100;
     tuning_.chunk_bytes = 2048;
-    tuning_.look_interval = std::chrono::hours(1);
+    client_clock_ = &nodes_.clock;
+    d_.upload_ns_per_byte = 500;  // A hundredth of 200 MB/s.
     Restart(tuning_);
     d_.models_uploads = false;
   }
@@ -176,7 +177,8 @@ TEST_P(ReadCosts, EqualFileTimesMakeStreamsSkip) {
 }
 
 TEST_P(ReadCosts, IndexesBeyondTheMemoryTakeASecondStream) {
-  tuning_.shared_bytes = 24 << 10;
+  tuning_.shared_bytes = 8 << 10;
+  tuning_.chunk_bytes = 256;
   Restart(tuning_);
   const std::uint64_t gap = Generate(s_, WeeklyLayout(0)) - Generate(o_, Lacking(10));
   EXPECT_EQ(Run("s", "o", kBothWays).missing, gap);
