@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes a generated shard into a directory, for `./dev bench reads`, and prints its number of values.
+// Writes a generated shard into a directory, for `./dev bench reads`, and prints its number of
+// values.
 //
 // Usage: almanac-write-shard DIRECTORY SERIES TIMES START INTERVAL LAYOUT MISSING_PER_MILLE
 // LAYOUT 0 is one compacted file; any other is a variant of seven generations.
@@ -19,7 +20,8 @@ int main(int argc, char** argv) {
   namespace testing = almanac::testing;
   const std::vector<std::string> words(argv, argv + argc);
   if (words.size() != 8) {
-    std::cerr << "usage: almanac-write-shard DIRECTORY SERIES TIMES START INTERVAL LAYOUT MISSING\n";
+    std::cerr
+        << "usage: almanac-write-shard DIRECTORY SERIES TIMES START INTERVAL LAYOUT MISSING\n";
     return 2;
   }
   const std::uint64_t variant = std::stoull(words[6]);
