@@ -41,7 +41,7 @@ const lastResort = (dangerous) => {
 };
 
 /** @type {(finding: Finding) => Child} */
-const mapLink = ({ code }) => /^(shards-|replicas-incomplete)/.test(code) && [' ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')];
+const mapLink = ({ code }) => /^(shards-|replicas-incomplete)/.test(code) && [' · ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')];
 
 /** @type {(cause: Cause) => HTMLElement} */
 export const causeItem = (cause) => {

@@ -58,6 +58,8 @@ const dataTable = (nodes) => {
   const mostBytes = Math.max(...nodes.map(sizeOf));
   // Beside a gauge, a bar on another scale would mislead.
   const hasGauges = nodes.some((node) => node.capacity);
+  // A data node that was built without a version announces "unknown".
+  const hasVersions = nodes.some((node) => node.version && node.version !== 'unknown');
   /** @type {(node: DataNode) => number} */
   const rank = (node) => (['down', 'hung', 'refused', 'full'].includes(node.state) ? 0 : 1);
   const rows = [...nodes].sort((a, b) => rank(a) - rank(b)).map((node) => [
@@ -70,7 +72,7 @@ const dataTable = (nodes) => {
     bar(node.shards, mostShards, count(node.shards)),
     node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : sizeOf(node), mostBytes, bytes(sizeOf(node))),
   ]);
-  return table(['Node', 'State', nodes.some((node) => node.zone) && 'Zone', 'Version', 'Shards', 'Size'], rows,
+  return table(['Node', 'State', nodes.some((node) => node.zone) && 'Zone', hasVersions && 'Version', 'Shards', 'Size'], rows,
     ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);
 };
 

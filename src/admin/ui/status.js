@@ -14,7 +14,10 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
  *            user_bytes?: number, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
  */
-/** @typedef {{shards: number, bytes: number, seconds?: number, verified_at_rest_percent: number, busy_shards: number}} Backlog */
+/**
+ * @typedef {{shards: number, bytes: number, seconds?: number, shards_at_rest: number, verified_at_rest_percent: number,
+ *            busy_shards: number}} Backlog
+ */
 /**
  * @typedef {{total: number, healthy: number, under_replicated: number, unavailable: number, ownerless: number,
  *            replicated: number, verified: number, incomplete: number, conflicting: number, verified_percent: number}} Shards
@@ -54,10 +57,11 @@ const verified = ({ shards, verification, 'verification_backlog': backlog }) => 
   if (shards.replicated === 0) return figure('Replicas verified', '–', 'No shard has several owners');
   return figure('Replicas verified', `${shards.verified_percent}%`, findings,
     h('div', {}, `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}`),
+    backlog && backlog.shards_at_rest > 0 &&
+      h('div', {}, `${backlog.verified_at_rest_percent}% of the ${count(backlog.shards_at_rest)} at rest`),
     backlog && backlog.shards > 0 && h('div', {}, `${count(backlog.shards)} to compare: ${bytes(backlog.bytes)}`,
       Boolean(backlog.seconds) && `, about ${span(backlog.seconds || 0)}`),
-    backlog && backlog.busy_shards > 0 &&
-      h('div', {}, `${count(backlog.busy_shards)} taking writes; ${backlog.verified_at_rest_percent}% of the others`));
+    backlog && backlog.busy_shards > 0 && h('div', {}, `${count(backlog.busy_shards)} recently written`));
 };
 
 /** @type {(status: Status) => HTMLElement} */

@@ -34,13 +34,15 @@ const COLUMNS = [
   { key: 'handoff_bytes', title: 'Queued handoff', format: bytes },
 ];
 
+/** @type {(figures: Figures, key: string) => number | undefined} Without queries, there is no time per query. */
+const valueOf = (figures, key) => (key === 'query_seconds' && !figures.queries_per_second ? undefined : figures[key]);
 /** @type {(sample: Record<string, any>) => number} */
 const timeOf = (sample) => Date.parse(sample.time) / 1000;
 /** @type {(nodes: History[], key: string) => number} */
 const peakOf = (nodes, key) => Math.max(0, ...nodes.flatMap((node) => node.samples.map((sample) => sample[key] || 0)));
 
 /** @type {(node: History, key: string, axis: Axis, top: number) => string} A lone sample is a dot. */
-const pathOf = (node, key, axis, top) => node.samples.filter((sample) => sample[key] !== undefined).map((sample, i, samples) => {
+const pathOf = (node, key, axis, top) => node.samples.filter((sample) => valueOf(sample, key) !== undefined).map((sample, i, samples) => {
   const x = WIDTH * (1 - (axis.end - timeOf(sample)) / axis.seconds);
   const point = `${x.toFixed(1)} ${(HEIGHT * (1 - sample[key] / (top || 1))).toFixed(1)}`;
   return i > 0 && timeOf(sample) - timeOf(samples[i - 1]) <= axis.gap ? `L${point}` : `M${point}h0`;
@@ -56,7 +58,7 @@ const axisOf = (nodes, interval) => {
 /** @type {(history: {data_nodes: History[], interval_seconds: number}, current: Map<number, Figures | undefined>) => Child} */
 const charts = ({ 'data_nodes': nodes, 'interval_seconds': interval }, current) => {
   /** @type {(node: History, key: string) => number | undefined} */
-  const now = (node, key) => (current.get(node.id) || {})[key];
+  const now = (node, key) => valueOf(current.get(node.id) || {}, key);
   /** @type {(node: History) => number} */
   const rank = (node) => (now(node, 'failed_writes_per_second') ? 0 : 1);
   const offset = offsetOf('workload');

@@ -152,11 +152,12 @@ Shards )"));
 }
 
 TEST_F(CtlStatus, ShowsTheBacklogOfVerification) {
-  status_["verification_backlog"] = boost::json::parse(
-      R"({"shards":3,"bytes":4096,"seconds":600,"verified_at_rest_percent":70,"busy_shards":2})");
+  status_["verification_backlog"] =
+      boost::json::parse(R"({"shards":3,"bytes":4096,"seconds":600,"busy_shards":2,
+      "shards_at_rest":10,"verified_at_rest_percent":70})");
   Serve();
-  EXPECT_THAT(Ask().out, HasSubstr("  70% of those at rest; 3 shards to compare (4.0 KiB, about 10 "
-                                   "minutes), 2 taking writes\n"));
+  EXPECT_THAT(Ask().out, HasSubstr("  70% of the 10 at rest, 3 to compare (4.0 KiB, about 10 "
+                                   "minutes), 2 recently written\n"));
 }
 
 TEST_F(CtlStatus, SaysWhatItDidNotCheckWithoutAWarning) {

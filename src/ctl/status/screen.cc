@@ -115,21 +115,23 @@ std::string CountIfAny(const boost::json::object& object, std::string_view key,
   return count == 0 ? "" : ", " + std::to_string(count) + " " + std::string(words);
 }
 
-/// Empty if every replicated shard is verified.
+/// Empty without replicated shards.
 std::string BacklogText(const boost::json::object& backlog) {
   std::vector<std::string> parts;
+  if (JsonNumber(backlog, "shards_at_rest") > 0) {
+    parts.push_back(NumberText(backlog, "verified_at_rest_percent") + "% of the " +
+                    NumberText(backlog, "shards_at_rest") + " at rest");
+  }
   if (const std::uint64_t shards = JsonNumber(backlog, "shards"); shards > 0) {
     const std::uint64_t seconds = JsonNumber(backlog, "seconds");
-    parts.push_back(FormatCount(shards, "shard") + " to compare (" +
+    parts.push_back(std::to_string(shards) + " to compare (" +
                     FormatBytes(JsonNumber(backlog, "bytes")) +
                     (seconds == 0 ? "" : ", about " + AgeText(seconds)) + ")");
   }
   if (const std::uint64_t busy = JsonNumber(backlog, "busy_shards"); busy > 0) {
-    parts.push_back(std::to_string(busy) + " taking writes");
+    parts.push_back(std::to_string(busy) + " recently written");
   }
-  if (parts.empty()) return "";
-  return NumberText(backlog, "verified_at_rest_percent") + "% of those at rest; " +
-         CommaList(parts);
+  return CommaList(parts);
 }
 
 std::string StatusJobText(const boost::json::object& job) {
