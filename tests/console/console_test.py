@@ -82,7 +82,10 @@ class Console(unittest.TestCase):
                 page.wait_text(".banner", "The cluster is empty")
                 page.wait_text(META, leader.http, "leader", "up", "0")
                 third.kill()
-                page.wait_text(".reason", "warning", third.http, "remove-meta")
+                page.wait_text(".reason", "warning", third.http)
+                self.assertNotIn("remove-meta", page.driver.page_source)
+                page.click(".danger button", "last resort")
+                page.wait_text(".danger", "gives up the server", "remove-meta")
                 self.assertIn(f"influxd-ctl -bind {watched.http} remove-meta -force -tcpAddr {third.raft} {third.http}",
                               self.commands())
                 third.start()
@@ -161,10 +164,37 @@ class Console(unittest.TestCase):
                 page.wait_text(DATA, second.tcp, "down")
                 page.wait_text(".verdict .bad", "critical")
                 page.wait_text(".figure", "Healthy shards", "unavailable")
-                heal = f"influxd-ctl -bind {watched.http} heal"
+                heal = f"influxd-ctl -bind {watched.http} heal {second.tcp}"
                 page.wait("the command", lambda: heal in self.commands())
                 page.click(f'button[aria-label="Copy {heal}"]')
                 self.assertEqual(page.script("return getSelection().toString()"), heal)
+
+    def test_the_workload_and_an_outage_with_one_cause(self):
+        with with_consoles(1) as cluster:
+            (server,) = cluster.nodes
+            server.environment["INFLUXDB_SHARDS_NODE_STATISTICS"] = "on"
+            first, *lost = cluster.form().join_data(3)
+            fill(cluster, "db", 2, 3)
+            with self.shown(server) as page:
+                def has_rate():
+                    first.write("db", data_node.points(100, START))
+                    time.sleep(0.2)
+                    cells = page.texts('[aria-label="Workload"] td[data-label="Points/s"]')
+                    return cells and cells[0] not in ("–", "0")
+                page.wait("a rate of points", has_rate, 100)
+                page.wait("its chart", lambda: page.script("return !!document.querySelector('.chart [d^=M]')"))
+
+                for node in lost:
+                    node.kill()
+                page.wait_text(".reason", "critical", "2 data nodes are down", "no readable replica", "fewer replicas")
+                self.assertEqual(len(page.texts(".reason")), 1)
+                self.assertNotIn("-force", page.driver.page_source)
+                page.click(".danger button", "last resort")
+                page.wait_text(".danger", f"gives up {lost[0].tcp} and the points of", f"-force {lost[1].tcp}")
+                page.click(".tabs a", "Jobs")
+                page.wait_text("main", "No jobs")
+                page.click(".tabs a", "Overview")
+                page.wait_text(".danger button", "Show the last resort")
 
     def test_a_replica_that_lacks_points(self):
         with with_consoles(1) as cluster:
