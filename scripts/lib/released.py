@@ -7,6 +7,8 @@ from pathlib import Path
 FIRST = "3d93657"
 #: Also reports the version 0.1.0. Its jobs read shards with a query that the fake data node lacks.
 LEVEL_4 = "9e6d65a"
+#: Version 0.2.0.
+LEVEL_5 = "b94cc4c"
 
 
 def prefix(commit: str) -> Path:
