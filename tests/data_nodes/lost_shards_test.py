@@ -24,8 +24,10 @@ class LostShards(job_kit.JobCase):
     def restart_all(self, node, while_down=lambda: None):
         (server,) = self.cluster.nodes
         server.stop()
-        disk_kit.restart(node, while_down)
+        node.kill()
+        while_down()
         server.start()
+        node.start()
 
     def wait_lost(self):
         found = wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)

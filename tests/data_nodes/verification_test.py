@@ -177,7 +177,7 @@ class Findings(job_kit.JobCase):
         disk_kit.fill(full)
         sender.write(DATABASE, lines(range(1000, 9000)), consistency="one")
         found = wait_status(self.cluster, "the warning", lambda found: "handoff-stalled" in codes(found), 90, 2)
-        self.assertIn(f"{sender.tcp} cannot deliver its queued points of 1 shard to {full.tcp}", str(found))
+        self.assertIn(f"{sender.tcp} has not delivered its queued points of 1 shard to {full.tcp}", str(found))
         disk_kit.restart(full, lambda: disk_kit.free(full))
         wait_verified(self.cluster, 60)
         self.assert_only_on([full, sender], range(9000))

@@ -129,7 +129,7 @@ TEST(VerificationSchedule, DroppedHandoffIsRememberedUntilItsShardIsCompared) {
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kC).drops[{kB, shard}] = 1;
-    WriteFor(world, shard, minutes(1));
+    WriteFor(world, shard, seconds(65));  // The old leader has no round in its last moments.
     world.node(kC).drops.clear();
     world.ChangeLeader();
     EXPECT_EQ(world.comparisons, 0U);

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Verification and the status in the simulated world, with the default settings.
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 
@@ -17,7 +18,7 @@ namespace {
 void Hollow(World& world, NodeId node, ShardId shard, std::size_t kept) {
   testing::sim::SimCopy& copy = world.node(node).copies.at(shard);
   while (copy.points.size() > kept) copy.points.erase(copy.points.begin());
-  copy.cached = kept;
+  copy.cached = std::min(copy.cached, kept);
   copy.version += 1'000'000;
 }
 
@@ -162,7 +163,7 @@ TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.Verify(false);
-    world.RunFor(seconds(40));
+    world.RunFor(seconds(60));
     ASSERT_TRUE(IsAllVerified(world));
     world.node(kC).queues[{kA, shard}] = {999};
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
@@ -199,7 +200,7 @@ void ExpectAComparisonToOverturnAVerdict(unsigned commands_to_lose) {
   InWorld([&](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);
     world.Verify(false);
-    world.RunFor(seconds(40));
+    world.RunFor(seconds(60));
     auto& points = world.node(kB).copies.at(shard).points;
     points.erase(points.begin());
     points.insert(999);  // The size and the version stay.
@@ -247,7 +248,7 @@ TEST(Verification, NamesEachIncompleteReplicaOfThree) {
     Hollow(world, kA, shard, 9);
     Hollow(world, kB, shard, 9);
     world.Verify(false);
-    world.RunFor(seconds(60));
+    world.RunFor(seconds(90));
     EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kA, kB));
   });
 }

@@ -20,7 +20,7 @@ using std::chrono::minutes;
 /// As the route gathers them, on a healthy leader.
 inline ClusterFacts FactsOf(World& world) {
   ClusterFacts facts;
-  facts.health.census = world.RefreshActivity(world.now());
+  facts.health.census = world.RefreshActivity(Instant::max());
   facts.instant = world.now();
   facts.watches_activity = true;
   facts.cluster = facts.health.census->cluster;

@@ -14,6 +14,8 @@ using FractionalSeconds = std::chrono::duration<double>;
 constexpr double kAssumedSeconds = 4;
 /// Measurements fade once they add up to more.
 constexpr double kRememberedSeconds = 3600;
+/// Up to this size, a comparison costs only its calls.
+constexpr std::uint64_t kSmallShardBytes = 1 << 20;
 /// A century, which a Duration can hold.
 constexpr double kSecondsLeftMax = 3e9;
 
@@ -24,22 +26,25 @@ ComparisonSpeed::ComparisonSpeed(std::uint64_t rate)
       seconds_(rate == 0 ? 0 : kAssumedSeconds) {}
 
 void ComparisonSpeed::Add(std::uint64_t bytes, Duration took) {
+  if (bytes <= kSmallShardBytes) {
+    const Duration earlier = shortest_.value_or(took);
+    shortest_ = earlier + (took - earlier) / 8;
+    return;
+  }
   if (seconds_ > kRememberedSeconds) {
     bytes_ /= 2;
     seconds_ /= 2;
   }
-  // A long comparison says nothing about the cost of an empty one.
-  shortest_ = std::min({took, shortest_.value_or(took), Duration(std::chrono::milliseconds(100))});
   bytes_ += static_cast<double>(bytes);
-  seconds_ += FractionalSeconds(took - *shortest_).count();
+  seconds_ += FractionalSeconds(took - std::min(took, shortest_.value_or(Duration()))).count();
 }
 
 std::optional<Duration> ComparisonSpeed::TimeFor(std::size_t shards, std::uint64_t bytes) const {
   if (shards == 0) return Duration::zero();
-  if (bytes_ == 0) return std::nullopt;
+  if (bytes_ == 0 && (!shortest_ || bytes / shards > kSmallShardBytes)) return std::nullopt;
   const double seconds = FractionalSeconds(shortest_.value_or(Duration::zero())).count() *
                              static_cast<double>(shards) +
-                         static_cast<double>(bytes) * seconds_ / bytes_;
+                         static_cast<double>(bytes) * seconds_ / std::max(bytes_, 1.0);
   return std::chrono::duration_cast<Duration>(
       FractionalSeconds(std::min(seconds, kSecondsLeftMax)));
 }

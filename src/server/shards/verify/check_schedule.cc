@@ -134,7 +134,6 @@ std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const ReplicaCheck& check, 
   const Duration wait = std::min<Duration>(tick_ * (1 << std::min(watch.setbacks, kDoublingsMax)),
                                            std::max(interval_.value_or(kUsualInterval), tick_));
   if (watch.was_compared && since < (watch.has_failed ? wait : tick_)) return std::nullopt;
-  if (IsHeldBack(check, verdict)) return std::nullopt;
   const bool has_finding = verdict != nullptr && !verdict->is_clean();
   if (watch.is_suspect || (has_finding && since >= wait)) return CheckUrgency::kSuspect;
   if (check.is_at_rest) return CheckUrgency::kResting;
@@ -160,7 +159,12 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
                        (verdict == nullptr && HasDroppedHandoff(cluster, report, shard));
     check.is_at_rest = IsAtRest(check, watch, wall);
     ++(check.is_at_rest ? due.at_rest : due.busy);
-    const auto urgency = UrgencyOf(check, watch, verdict, now);
+    auto urgency = UrgencyOf(check, watch, verdict, now);
+    if (urgency && IsHeldBack(check, verdict)) {
+      urgency.reset();
+      // The queue may be gone, and the census may not be asking.
+      due.needs_statistics = due.needs_statistics || statistics_at < now - tick_ * kTicksUntilQuiet;
+    }
     watch.due_since = urgency ? std::optional(watch.due_since.value_or(now)) : std::nullopt;
     if (!urgency) continue;
     check.urgency = *urgency;

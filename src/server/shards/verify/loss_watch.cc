@@ -23,15 +23,17 @@ std::uint64_t OtherFileBytes(const ReplicaCheck& check, const CheckedOwner& owne
   return bytes;
 }
 
-/// The node has flushed or compacted its copy before the others, or has logged the same points in
-/// fewer bytes, as it does with the batches of handoff.
+/// The node has flushed or compacted its copy at another time than the others, or has logged the
+/// same points in fewer bytes, as it does with the batches of handoff.
 bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
   if (!owner.file_bytes || !owner.cache_bytes || IsHollow(check, owner)) return false;
-  const std::uint64_t others = OtherFileBytes(check, owner);
-  if (*owner.file_bytes > others / 4) return true;
-  return others == 0 && std::ranges::all_of(check.owners, [&](const CheckedOwner& other) {
-           return other.cache_bytes && *owner.cache_bytes > *other.cache_bytes / 8 * 7;
-         });
+  const CheckedOwner& largest = *std::ranges::max_element(check.owners, {}, &CheckedOwner::bytes);
+  if (!largest.file_bytes || !largest.cache_bytes) return false;
+  // A file with few points in each series is larger than their log.
+  const std::uint64_t unflushed =
+      *owner.cache_bytes > *largest.cache_bytes ? *owner.cache_bytes : 0;
+  return *owner.file_bytes + unflushed > *largest.file_bytes / 4 ||
+         (*largest.file_bytes == 0 && *owner.cache_bytes > *largest.cache_bytes / 8 * 7);
 }
 
 }  // namespace

@@ -73,6 +73,10 @@ TEST_F(LossWatchTest, AFlushOrACompactionOfOneReplicaIsNoEvidence) {
   EXPECT_FALSE(Suspects({90, 1, 1}, {30, 1, 1}));
 }
 
+TEST_F(LossWatchTest, AFileThatIsLargerThanTheOthersLogIsNoEvidence) {
+  EXPECT_FALSE(Suspects({50, 1, 10}, {0, 10, 20}));
+}
+
 TEST_F(LossWatchTest, ARestartWhoseHandoffHasDrainedIsNoEvidence) {
   EXPECT_FALSE(Suspects({0, 4, 2}, {0, 4, 2}));
   RestartSecond();
