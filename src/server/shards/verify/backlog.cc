@@ -27,8 +27,8 @@ ComparisonSpeed::ComparisonSpeed(std::uint64_t rate)
 
 void ComparisonSpeed::Add(std::uint64_t bytes, Duration took) {
   if (bytes <= kSmallShardBytes) {
-    const Duration earlier = shortest_.value_or(took);
-    shortest_ = earlier + (took - earlier) / 8;
+    const Duration earlier = per_shard_.value_or(took);
+    per_shard_ = earlier + (took - earlier) / 8;
     return;
   }
   if (seconds_ > kRememberedSeconds) {
@@ -36,13 +36,13 @@ void ComparisonSpeed::Add(std::uint64_t bytes, Duration took) {
     seconds_ /= 2;
   }
   bytes_ += static_cast<double>(bytes);
-  seconds_ += FractionalSeconds(took - std::min(took, shortest_.value_or(Duration()))).count();
+  seconds_ += FractionalSeconds(took - std::min(took, per_shard_.value_or(Duration()))).count();
 }
 
 std::optional<Duration> ComparisonSpeed::TimeFor(std::size_t shards, std::uint64_t bytes) const {
   if (shards == 0) return Duration::zero();
-  if (bytes_ == 0 && (!shortest_ || bytes / shards > kSmallShardBytes)) return std::nullopt;
-  const double seconds = FractionalSeconds(shortest_.value_or(Duration::zero())).count() *
+  if (bytes_ == 0 && (!per_shard_ || bytes / shards > kSmallShardBytes)) return std::nullopt;
+  const double seconds = FractionalSeconds(per_shard_.value_or(Duration::zero())).count() *
                              static_cast<double>(shards) +
                          static_cast<double>(bytes) * seconds_ / std::max(bytes_, 1.0);
   return std::chrono::duration_cast<Duration>(

@@ -41,9 +41,9 @@ class ComparisonSpeed {
   [[nodiscard]] std::optional<Duration> TimeFor(std::size_t shards, std::uint64_t bytes) const;
 
  private:
-  std::optional<Duration> shortest_;
+  std::optional<Duration> per_shard_;  ///< A moving average over small shards.
   double bytes_ = 0;
-  double seconds_ = 0;  ///< Beyond `shortest_` for each shard.
+  double seconds_ = 0;  ///< Beyond `per_shard_` for each shard.
 };
 
 }  // namespace almanac::server
