@@ -93,9 +93,16 @@ std::string EncodeManifest(const Manifest& manifest) {
   }
   root["doubts"] = std::move(doubts);
   root["unseenQueues"] = json::array(manifest.unseen_queues.begin(), manifest.unseen_queues.end());
-  json::array& files = root["files"].emplace_array();
-  for (const ArchiveEntry& entry : manifest.files) files.push_back(EntryJson(entry));
-  return WithChecksum(json::serialize(root).substr(1) + "\n");
+  // The entries are serialized one by one, because a document takes several times its text.
+  std::string rest = json::serialize(root).substr(1);
+  rest.pop_back();
+  rest += R"(,"files":[)";
+  for (const ArchiveEntry& entry : manifest.files) {
+    if (&entry != manifest.files.data()) rest += ',';
+    rest += json::serialize(EntryJson(entry));
+  }
+  rest += "]}\n";
+  return WithChecksum(rest);
 }
 
 }  // namespace almanac::backup

@@ -302,10 +302,11 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::set<std::string> needed;
   std::set<std::string> unneeded;
   std::vector<std::string> leftovers;
-  std::optional<Manifest> newest;
+  // One manifest is in memory at a time, so these two are read again.
+  std::string newest;
+  std::string complete;
   std::size_t seen = 0;
-  std::optional<Manifest> complete;
-  std::map<std::string, ShardId> archives;
+  std::map<std::string, ShardId> archives;  // Of the pruned backups.
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
     const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
     if (!is_leftover && !std::ranges::binary_search(*names, entry->name)) continue;
@@ -320,22 +321,31 @@ Result<Pruned> Repository::Prune(std::size_t count) {
             ErrorCode::kPrecondition,
             PathOf(entry->name) + " was renamed or copied, so its age is unknown; move it away");
       }
-      if (!newest) newest = *manifest;
-      const bool is_first_complete = manifest->doubts.empty() && !complete;
-      if (is_first_complete) complete = *manifest;
-      for (const ArchiveEntry& archive : manifest->files)
-        archives[archive.file_name] = archive.shard;
+      if (newest.empty()) newest = entry->name;
+      const bool is_first_complete = manifest->doubts.empty() && complete.empty();
+      if (is_first_complete) complete = entry->name;
       is_kept = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
       if (!is_kept) pruned.manifests.push_back(entry->name);
+      for (const ArchiveEntry& archive : manifest->files) {
+        if (is_kept || needed.contains(archive.file_name)) continue;
+        archives[archive.file_name] = archive.shard;
+      }
     }
     AddNamesOf(*manifest, is_kept ? &needed : &unneeded);
   }
   KeepLinkTargets(directory_, *entries, unneeded, &needed);
-  Status status =
-      CheckReplacements(files_, directory_, complete.value_or(newest.value_or(Manifest())),
-                        archives, needed)
-          .and_then([this] { return ReadJournal(); });
-  if (status && newest) status = CloseJournal(*newest);
+  const auto read = [this](const std::string& name) {
+    return ReadManifest(files_, directory_, name);
+  };
+  Status status = ReadJournal();
+  if (status && !archives.empty()) {
+    status = read(complete.empty() ? newest : complete).and_then([&](const Manifest& kept) {
+      return CheckReplacements(files_, directory_, kept, archives, needed);
+    });
+  }
+  if (status && !newest.empty() && !records_.empty()) {
+    status = read(newest).and_then([this](const Manifest& kept) { return CloseJournal(kept); });
+  }
   for (const std::string& name : pruned.manifests) {
     leftovers.push_back(name + ".pruned");
     if (status) status = files_.Rename(PathOf(name), PathOf(leftovers.back()));

@@ -7,12 +7,49 @@
 #include "backup/verify.h"
 
 #include <map>
-#include <tuple>
 
 #include "backup/archive.h"
 #include "backup/directory.h"
 
 namespace almanac::backup {
+namespace {
+
+constexpr std::size_t kFaultsNamedMax = 1000;
+
+/// By the archive's name, SHA-256 and shard.
+using ArchiveVerdicts = std::map<std::string, Status>;
+
+Status VerifyArchives(const std::string& directory, const ShardFileOptions& options,
+                      const Manifest& manifest, ArchiveVerdicts* verdicts,
+                      std::vector<std::string>* faults) {
+  const auto ignore = [](const tsm::FileName&, std::uint64_t, tsm::Source&) { return Status(); };
+  std::uint64_t unnamed = 0;
+  for (const ArchiveEntry& entry : manifest.files) {
+    const std::string key = entry.file_name + "/" + entry.sha256 + "/" +
+                            ShardPath(entry.database, entry.policy, entry.shard);
+    const auto known = verdicts->find(key);
+    NewerArchives none;  // InfluxDB's archive may be an increment. It is never shared.
+    Status status = known != verdicts->end()
+                        ? known->second
+                        : ReadArchive(directory, entry, options, ignore,
+                                      manifest.is_almanacs() ? nullptr : &none);
+    if (manifest.is_almanacs() && (status || status.error().code != ErrorCode::kNotFound)) {
+      verdicts->emplace(key, status);
+    }
+    if (status) continue;
+    if (status.error().code == ErrorCode::kExhausted) return status;
+    if (faults->size() < kFaultsNamedMax) {
+      faults->push_back(status.error().message);
+    } else {
+      ++unnamed;
+    }
+  }
+  if (unnamed > 0)
+    faults->push_back(std::to_string(unnamed) + " more files are damaged or missing");
+  return {};
+}
+
+}  // namespace
 
 Result<std::vector<VerifiedBackup>> VerifyDirectory(
     const std::string& directory, ShardFileOptions options,
@@ -22,7 +59,7 @@ Result<std::vector<VerifiedBackup>> VerifyDirectory(
   if (!names) return tl::unexpected(names.error());
   if (names->empty()) return tl::unexpected(ExplainMissingManifests(options.files, directory));
   std::vector<VerifiedBackup> backups;
-  std::map<std::tuple<std::string, std::string, std::string>, Status> verdicts;
+  ArchiveVerdicts verdicts;
   for (const std::string& name : *names) {
     VerifiedBackup& backup = backups.emplace_back();
     backup.manifest = name;
@@ -39,21 +76,8 @@ Result<std::vector<VerifiedBackup>> VerifyDirectory(
     if (!manifest) continue;
     backup.shards = manifest->files.size();
     backup.doubts = manifest->doubts.size();
-    for (const ArchiveEntry& entry : manifest->files) {
-      const auto [verdict, is_new] = verdicts.try_emplace(
-          {entry.file_name, entry.sha256, ShardPath(entry.database, entry.policy, entry.shard)});
-      Status& status = verdict->second;
-      if (is_new) {
-        NewerArchives none;  // InfluxDB's archive may be an increment.
-        status = ReadArchive(
-            directory, entry, options,
-            [](const tsm::FileName&, std::uint64_t, tsm::Source&) { return Status(); },
-            manifest->is_almanacs() ? nullptr : &none);
-      }
-      if (status) continue;
-      if (status.error().code == ErrorCode::kExhausted) return tl::unexpected(status.error());
-      backup.faults.push_back(status.error().message);
-    }
+    const Status checked = VerifyArchives(directory, options, *manifest, &verdicts, &backup.faults);
+    if (!checked) return tl::unexpected(checked.error());
   }
   return backups;
 }

@@ -21,7 +21,7 @@ struct VerifiedBackup {
   std::string manifest;
   std::uint64_t shards = 0;
   std::uint64_t doubts = 0;
-  std::vector<std::string> faults;  ///< Each names a file.
+  std::vector<std::string> faults;  ///< Each names a file; after 1,000, one counts the others.
 };
 
 /// Checks checksums, and decodes every block. An archive that several backups share is read once.

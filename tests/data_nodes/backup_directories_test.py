@@ -161,11 +161,12 @@ class Directories(unittest.TestCase):
         with path.open("w") as file:
             file.write(head)
             file.writelines(f'{"," if n > 1 else ""}{{"database":"db","policy":"rp","shardID":{n},"fileName":'
-                            f'"20261224T081400Z.s{n}.tar.gz","size":1024,"lastModified":0}}' for n in range(1, 300_000))
+                            f'"20261224T081400Z.s{n}.tar.gz","size":1024,"lastModified":0}}' for n in range(1, 250_000))
             file.write("]}")
-        status, peak = peak_memory(tool, "restore", "-list", self.root)
-        self.assertEqual(status, 0)
-        self.assertLess(peak - base, 3 * path.stat().st_size)
+        for expected, words in ((0, ["restore", "-list"]), (1, ["backup", "-verify"])):
+            status, peak = peak_memory(tool, *words, self.root)
+            self.assertEqual(status, expected)
+            self.assertLess(peak - base, 3 * path.stat().st_size, words)
         with path.open("w") as file:
             file.writelines(["[", *["1," * 500_000] * 20, "1]"])
         status, peak = peak_memory(tool, "backup", "-verify", self.root)
