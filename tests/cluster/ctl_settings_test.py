@@ -4,6 +4,7 @@
 """Where influxd-ctl takes its connection from: flags, variables, profiles, a list of servers and a CA file."""
 import json
 import os
+import re
 import ssl
 import subprocess
 import tempfile
@@ -161,6 +162,30 @@ class Connections(WithProfiles):
             self.assertEqual(done.returncode, 1)
             for address in (dead, empty.http, member.http):
                 self.assertIn(address, done.stderr)
+
+
+class Manual(unittest.TestCase):
+    maxDiff = None
+
+    def test_the_list_of_commands_is_that_of_the_help(self):
+        groups, _, rest = run("help").stdout.partition("\n\nWhich repair")
+        lines = ["", "| task | command | effect |", "|---|---|---|"]
+        for group in groups.split("\n\n")[1:]:
+            title, *rows = group.splitlines()
+            for row in rows:
+                usage, summary = re.split(r"  +", row.strip())
+                lines.append(f"| {title.rstrip(':')} | `{usage.split()[0]}` | {summary} |".replace("|  |", "| |"))
+                title = ""
+        lines += ["", *(re.sub(r"Use (.+?) (when|to|after) ", r"- Use `\1` \2 ", line.strip(), count=1)
+                        for line in rest.split("\n\n")[0].splitlines()[1:])]
+        page = Path(__file__).resolve().parents[2] / "docs/tool.md"
+        head, marker, listed = page.read_text().rpartition("--rewrite -->\n")
+        self.assertTrue(marker)
+        generated = "\n".join(lines) + "\n"
+        if os.environ.get("ALMANAC_REWRITE"):
+            page.write_text(head + marker + generated)
+        else:
+            self.assertEqual(listed, generated, "run ./dev test ctl_settings --rewrite")
 
 
 if __name__ == "__main__":
