@@ -63,6 +63,16 @@ class Refills(Case):
                 self.assert_only_on([kept, emptied], shard=2)
                 self.assertEqual(self.readiness(emptied.tcp), "ok")
 
+    def test_the_shards_of_one_database_do_not_wait_for_each_other(self):
+        kept, emptied = self.begin(2, REFILLING)
+        kept.write(DATABASE, [line for day in range(1, 20) for line in lines(range(8), day)], consistency="all")
+        self.let_the_leader_see()
+        disk_kit.restart(emptied, emptied.wipe)
+        pc.wait_for("a job starts", lambda: self.cluster.leader().get_json("/jobs")["jobs"], 60, 0.2)
+        self.assert_ends(1, seconds=200)
+        self.assertEqual(len(self.cluster.owned_by(emptied)), 20)
+        self.assertNotIn("could hide series", self.cluster.leader().tail(10**6))
+
     def test_the_only_shard_is_refilled_although_a_write_has_created_it_again(self):
         kept, emptied = self.begin(2, REFILLING)
         self.let_the_leader_see()

@@ -12,6 +12,8 @@ namespace {
 
 /// A copy that still changes after this many proofs has to wait.
 constexpr int kProofsMax = 5;
+/// The write that creates a shard takes 6 bytes of its log; a point takes more than this.
+constexpr std::uint64_t kBytesWithoutAPointMax = 18;
 
 }  // namespace
 
@@ -133,7 +135,15 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
     GiveUp(TaskResult::kNodeFailed, Address(node) + " keeps its files: " + handoff->reason);
     return Spare::kInProgress;
   }
-  if (!TakeTurnToDelete(node)) return Spare::kInProgress;
+  // A copy without series can hide none. The many that a refill has created would otherwise each
+  // wait for the arrival of the one before.
+  bool is_empty = false;
+  if (IsRefillOfLostCopy(task_)) {
+    const ShardObservation* listed = List(node);
+    if (listed == nullptr) return Spare::kInProgress;
+    is_empty = listed->copy_bytes <= kBytesWithoutAPointMax;
+  }
+  if (!(is_empty ? TakeTurn(node) : TakeTurnToDelete(node))) return Spare::kInProgress;
   merge.purpose = Purpose::kProof;
   for (int proof = 0; proof < kProofsMax; ++proof) {
     if (const auto spare = MergeIntoOwners(owners, merge, version)) return *spare;
