@@ -239,6 +239,7 @@ MetaNode::~MetaNode() = default;
 
 Status MetaNode::Load() {
   if (Status loaded = member().Load(); !loaded) return loaded;
+  if (member().identity().state == server::NodeState::kMember) parts_->gossip.NoteRestart();
   const server::MemberOptions& self = member().options();
   if (self.single_server && self.bootstrap_delay != Duration::zero() &&
       member().identity().state == server::NodeState::kNew) {

@@ -45,11 +45,10 @@ void Gossip::Tick(bool has_leader) {
   const auto consensus = store_.consensus();
   const RaftId leader = consensus == nullptr ? RaftId() : consensus->leadership().leader;
   const bool is_due = now >= next_round_;
-  // A server that has restarted would be silent in the status until its first round.
-  if (!is_due && (leader == told_leader_ || leader == RaftId())) return;
+  if (!is_due && !(owes_leader_ && has_leader)) return;
   if (is_due) next_round_ = now + options_.frequency;
   if (is_running_.exchange(true)) return;  // The last round still tries.
-  told_leader_ = leader;
+  owes_leader_ = false;
   const bool submitted = pool_.Submit([this, leader, is_due] {
     Round(leader, !is_due);
     is_running_.store(false);

@@ -50,6 +50,9 @@ class Gossip {
   /// A few times a second, while a leader is known or not: a node that has seen a leader once goes
   /// on without one.
   void Tick(bool has_leader);
+  /// Tells the leader before the first round, until which the status would call a member that has
+  /// restarted silent. Before the first Tick().
+  void NoteRestart() { owes_leader_ = true; }
   /// When Tick() has one to begin; long ago until it has seen a leader. On the thread of Tick().
   [[nodiscard]] Instant next_round() const { return next_round_; }
 
@@ -73,7 +76,7 @@ class Gossip {
   std::atomic<bool> is_running_{false};
   // Confined to the thread of Tick().
   bool has_seen_leader_ = false;
-  RaftId told_leader_;
+  bool owes_leader_ = false;
   Instant next_round_{};
   Instant next_upkeep_{};
 };
