@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/gather.h"
 
+#include <utility>
+
 #include "model/events/event.h"
 #include "model/restores.h"
 #include "server/announcements/secret_marks.h"
@@ -69,8 +71,13 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.self_http = sources.member.options().http_address;
   facts.self_raft = sources.member.options().raft_address;
   facts.join_problem = sources.member.join_problem();
-  if (const auto consensus = sources.store.consensus()) facts.raft = consensus->status();
   facts.leader_http = sources.member.LeaderAddress().http;
+  if (const auto consensus = sources.store.consensus()) {
+    consensus::MemberStatus status = consensus->status();
+    // The status can still name a leader whose address is gone, which would hide a lost quorum.
+    status.leadership = consensus->leadership();
+    facts.raft = std::move(status);
+  }
   const consensus::Configuration configuration = sources.member.configuration();
   for (const model::Member& member : MembersOf(*view->cluster)) {
     if (facts.raft && member.raft_id == facts.raft->self) continue;
