@@ -209,6 +209,17 @@ TEST_F(ActivityWatchTest, ARestartOfTheSenderProvesNoDelivery) {
   EXPECT_FALSE(IsStalledAfter(1));
 }
 
+TEST_F(ActivityWatchTest, AQueueThatHasDroppedWritesIsDrainedWhenItsFileIsRead) {
+  queue() = {.failed = 9, .dropped = 5, .bytes_written = 700, .disk_bytes = 224};
+  EXPECT_TRUE(IsStalledAfter(1));
+  const auto deliver_one = [this] {
+    ++queue().succeeded;
+    queue().bytes_read += 100;
+  };
+  EXPECT_TRUE(IsStalledAfter(1, deliver_one));
+  EXPECT_FALSE(IsStalledAfter(1, deliver_one));
+}
+
 TEST_F(ActivityWatchTest, AnOutageOfTheTargetDoesNotCount) {
   const auto fail = [this] { ++queue().failed; };
   target().state = DataNodeState::kDown;

@@ -13,6 +13,8 @@ constexpr std::chrono::seconds kOverdueAfter{20};
 constexpr std::chrono::seconds kNextAttemptWithin{15};
 /// The back-off spreads this many failures over more than kOverdueAfter.
 constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
+/// In a queue's file: the length before each write, and the footer.
+constexpr std::uint64_t kFrameBytes = 8;
 
 }  // namespace
 
@@ -28,7 +30,10 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
   // The bytes of a dropped write count as written.
   const bool is_holding = (listed.bytes_written > listed.bytes_read && listed.dropped == 0) ||
                           (!delivered_at && listed.failed > 0);
-  const bool is_drained = (listed.bytes_read > 0 && listed.bytes_read == listed.bytes_written) ||
+  const bool is_read_to_its_end =
+      listed.bytes_read == listed.bytes_written ||
+      listed.bytes_read + kFrameBytes * (listed.succeeded + 1) == listed.disk_bytes;
+  const bool is_drained = (listed.bytes_read > 0 && is_read_to_its_end) ||
                           now - delivered_at.value_or(now) >= kNextAttemptWithin;
   if (is_holding) {
     pending_since = pending_since.value_or(now);
