@@ -6,6 +6,7 @@
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
+#include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
 
 namespace almanac::ctl {
@@ -14,6 +15,7 @@ namespace {
 constexpr std::chrono::minutes kStrayJobPatience{10};
 
 CommandResult ListStrays(JobClient& client) {
+  if (auto led = CheckIsLed(client.invocation()); !led) return led;
   JsonReply reply = client.Get("/strays");
   if (!reply) return tl::unexpected(reply.error());
   Invocation& invocation = client.invocation();
