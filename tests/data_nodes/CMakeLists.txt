@@ -38,6 +38,13 @@ almanac_data_node_test(merge_test 400 long)
 almanac_data_node_test(replica_health_test 180)
 almanac_data_node_test(status_test 240)
 almanac_data_node_test(advice_test 400 long)
+almanac_data_node_test(status_proof_test 240 long)
+almanac_data_node_test(status_faults_test 2400 long)
+# The fake computes no continuous queries.
+add_test(NAME real_nodes_ordinary_life_test
+         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/ordinary_life_test.py --nodes real
+                 --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
+set_tests_properties(real_nodes_ordinary_life_test PROPERTIES TIMEOUT 1500 SKIP_RETURN_CODE 77 LABELS "real-nodes;long")
 almanac_data_node_test(verification_test 900 long)
 almanac_data_node_test(busy_shards_test 600 long)
 almanac_data_node_test(lost_shards_test 400 long)

@@ -6,9 +6,12 @@ from collections.abc import Callable
 from typing import Any
 
 import scenario
-from scenario import pc
+from scenario import data_node, pc
 
 Status = dict[str, Any]
+#: A data node's own defaults, where the other scenarios are in a hurry.
+DEFAULTS = data_node.Settings(announce_interval="3s", continuous_query_interval="1s", extra={
+    "hinted-handoff": {"retry-max-interval": "10s"}, "monitor": {"store-enabled": True}})
 
 
 def status(cluster: scenario.Cluster, server: pc.Node | None = None) -> Status:
