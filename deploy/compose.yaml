@@ -12,6 +12,7 @@ x-environment: &environment
   # Set only while the secret is being changed; see docs/security.md.
   INFLUXDB_META_PREVIOUS_SHARED_SECRETS: ${ALMANAC_PREVIOUS_SECRETS:-}
   INFLUXDB_META_NEW_USER_RIGHTS: none
+  INFLUXDB_SHARDS_AUTO_REFILL: "true"
   # No TLS: the servers publish no port and are reachable only on this project's network.
   INFLUXDB_META_ALLOW_INSECURE: "true"
   # Docker may inject HTTP_PROXY. Requests between nodes must not use it.

@@ -29,7 +29,6 @@ meta:
 
 data:
   image: docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data
-  # Before you lower it, drain and remove the last data node.
   replicas: 2
   storage: 20Gi
   storageClass: ""
@@ -42,6 +41,16 @@ data:
   tolerations: []
   # Of the Service that takes writes and queries.
   serviceType: ClusterIP
+  # A pod that is told to stop leaves the Service, and then serves the other nodes for this long. In a rollout, they
+  # need that time to reach the previous pod again: keep it above the time that your DNS caches an address.
+  stopDelaySeconds: 40
+
+# What `helm upgrade` does when meta.replicas or data.replicas changes.
+scaling:
+  # The time to drain and remove nodes. Keep it 30 s below Helm's --timeout, which is 300 s by default.
+  timeoutSeconds: 270
+  # Moves existing shards to new data nodes.
+  rebalance: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. It turns on TLS on every port.

@@ -4,10 +4,11 @@
 #
 # The setup steps of the chart and of the Compose file. influxd-ctl reads its settings from INFLUXD_CTL_*.
 #
-#   users           creates the first admin, and the user for Prometheus if METRICS_USER is set
+#   release         creates the first admin, and the user for Prometheus if METRICS_USER is set; adds
+#                   NEW_META_NODES and NEW_DATA_NODES, and then starts a rebalance if REBALANCE is set
 #   zone            writes the label ZONE_LABEL of the Kubernetes node NODE_NAME to a file; needs curl
 #   join            adds the data node NODE_ADDRESS, whose volume is mounted here, and then idles
-#   joined          succeeds while that data node is in the cluster
+#   joined          succeeds while that data node is in the cluster, unless READY_URL responds with 409
 #   all ADDRESS...  for Compose: creates the first admin, adds the data nodes, and then idles
 set -euo pipefail
 
@@ -23,6 +24,12 @@ retry() { until "$@"; do sleep 2; done; }
 idle() { sleep infinity & wait; }
 has_admin() { [[ $(influxd-ctl user list -o json) == *'"admin":true'* ]]; }
 is_attached() { grep -qs ':8091' "$volume/meta/client.json"; }
+# Any other outcome counts as ready, so the data nodes keep their clients while the meta servers are down.
+is_refused() {
+  local response
+  response=$(curl --silent --max-time 3 --write-out ' %{http_code}' "$READY_URL") || return
+  [[ $response == *' 409' ]] && echo "$response"
+}
 
 create_admin() {
   local users
@@ -38,6 +45,19 @@ create_metrics_user() {
 # add-data also succeeds for a known node that it cannot reach, so the node's own file decides.
 attach() { influxd-ctl add-data "$NODE_ADDRESS" && is_attached; }
 
+is_up() { influxd-ctl show -v | grep -wF "$1" | grep -w up; }
+
+# A node with an empty volume joins by itself. One that was removed and has kept its volume does not.
+grow() {
+  local address
+  for address in ${NEW_META_NODES:-}; do retry influxd-ctl add-meta "$address"; done
+  for address in ${NEW_DATA_NODES:-}; do retry influxd-ctl add-data "$address"; done
+  if [ -n "${NEW_DATA_NODES:-}" ] && [ -n "${REBALANCE:-}" ]; then
+    for address in $NEW_DATA_NODES; do retry is_up "$address"; done
+    influxd-ctl rebalance -y
+  fi
+}
+
 join() {
   local zone=
   [ ! -f $zone_file ] || zone=$(<$zone_file)
@@ -48,6 +68,8 @@ join() {
     retry attach
     touch $added
   fi
+  # A removed node has lost its label, and needs it if it is added again.
+  is_attached || : >$added
   if [ -n "$zone" ] && [ "$zone" != "$(<$added)" ]; then
     retry influxd-ctl node-labels set -nodeid "$NODE_ADDRESS" -labels "{\"zone\":\"$zone\"}"
     echo "$zone" >$added
@@ -67,18 +89,19 @@ read_zone() {
 }
 
 case ${1:-} in
-  users)
+  release)
     retry create_admin
     [ -z "${METRICS_USER:-}" ] || retry create_metrics_user
+    grow
     ;;
   zone) read_zone ;;
   join) join ;;
-  joined) [ -f $added ] && is_attached ;;
+  joined) [ -f $added ] && is_attached && { [ -z "${READY_URL:-}" ] || ! is_refused; } ;;
   all)
     retry create_admin
     for address in "${@:2}"; do retry influxd-ctl add-data "$address"; done
     touch /tmp/done
     idle
     ;;
-  *) echo "usage: setup.sh users|zone|join|joined|all ADDRESS..." >&2; exit 2 ;;
+  *) echo "usage: setup.sh release|zone|join|joined|all ADDRESS..." >&2; exit 2 ;;
 esac

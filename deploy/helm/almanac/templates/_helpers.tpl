@@ -88,6 +88,7 @@ tolerations: {{ toJson . }}
 {{- define "almanac.statefulSet" -}}
 {{- $root := first . }}
 {{- $values := get $root.Values (last .) }}
+{{- include "almanac.checkClaims" . }}
 {{- $labels := include "almanac.labels" . -}}
 apiVersion: apps/v1
 kind: StatefulSet

@@ -19,8 +19,10 @@
   (print . "ENABLED") "true" (print . "CERTIFICATE") "/run/tls/tls.crt" (print . "PRIVATE_KEY") "/run/tls/tls.key") }}
 {{- end }}
 {{- end }}
+{{- /* `helm upgrade --reuse-values` does not supply the default. */}}
+{{- $delay := int (dig "stopDelaySeconds" 40 .Values.data) }}
 {{- include "almanac.statefulSet" (list . "data") }}
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ add $delay 60 }}
       {{- if .Values.zones.enabled }}
       serviceAccountName: {{ .Release.Name }}-data
       # Only this container gets a token for the Kubernetes API. The data node's image has curl.
@@ -57,21 +59,27 @@
             {{ include "almanac.httpGet" (list . "/ping") }}
             periodSeconds: 2
             timeoutSeconds: 5
+          lifecycle:
+            preStop:
+              exec: {command: [/bin/sleep, "{{ $delay }}"]}
           resources: {{ toJson .Values.data.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: tmp, mountPath: /tmp}
             {{- include "almanac.tlsMount" . | nindent 12 }}
-        # Adds the data node to the cluster. The pod is ready only while the node is a member.
+        # Adds the data node to the cluster. The pod is ready only while the node is a member and fit for clients.
         - name: join
           {{- include "almanac.toolContainer" . | nindent 10 }}
             {{- include "almanac.podNames" . | nindent 12 }}
             - {name: NODE_ADDRESS, value: "{{ $host }}:8088"}
+            - name: READY_URL
+              value: http{{ if .Values.tls.secretName }}s{{ end }}://$(INFLUXD_CTL_BIND)/data-ready?node=$(NODE_ADDRESS)
           command: [/bin/bash, /run/setup/setup.sh, join]
           readinessProbe:
             exec: {command: [/bin/bash, /run/setup/setup.sh, joined]}
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
+            failureThreshold: 2
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: setup, mountPath: /run/setup, readOnly: true}

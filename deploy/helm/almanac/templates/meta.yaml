@@ -5,6 +5,7 @@
   "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
   "INFLUXDB_META_AUTH_ENABLED" "true"
   "INFLUXDB_META_NEW_USER_RIGHTS" "none"
+  "INFLUXDB_SHARDS_AUTO_REFILL" "true"
   "INFLUXDB_META_ALLOW_INSECURE" (empty .Values.tls.secretName) }}
 {{- if .Values.tls.secretName }}
 {{- $env = merge $env (dict

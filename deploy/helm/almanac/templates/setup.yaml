@@ -32,17 +32,22 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-setup-{{ .Release.Revision }}
+  {{- $spec := include "almanac.setupJob" . }}
+  # A Job cannot be changed, and the revision is always 1 with `helm template`.
+  name: {{ .Release.Name }}-setup-{{ .Release.Revision }}-{{ sha256sum $spec | trunc 8 }}
   labels: {{ $labels }}
 spec:
+  {{- $spec }}
+
+{{- define "almanac.setupJob" }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "almanac.labels" (list . "setup") }}
     spec:
       {{- include "almanac.pod" (list . .Values.meta) | nindent 6 }}
       restartPolicy: OnFailure
       containers:
-        - name: users
+        - name: setup
           {{- include "almanac.toolContainer" . | nindent 10 }}
             - {name: ADMIN_USER, value: {{ .Values.adminUser | quote }}}
             {{- include "almanac.fromSecret" (list . "ADMIN_PASSWORD" "admin-password") | nindent 12 }}
@@ -50,7 +55,15 @@ spec:
             {{- include "almanac.fromSecret" (list . "METRICS_USER" "metrics-user") | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "METRICS_PASSWORD" "metrics-password") | nindent 12 }}
             {{- end }}
-          command: [/bin/bash, /run/setup/setup.sh, users]
+            {{- range $part := list "meta" "data" }}
+            {{- with include "almanac.addresses" (list $ $part (include "almanac.running" (list $ $part)) (get $.Values $part).replicas) }}
+            - {name: NEW_{{ upper $part }}_NODES, value: {{ quote . }}}
+            {{- end }}
+            {{- end }}
+            {{- if (.Values.scaling).rebalance }}
+            - {name: REBALANCE, value: "true"}
+            {{- end }}
+          command: [/bin/bash, /run/setup/setup.sh, release]
           volumeMounts:
             - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
@@ -64,3 +77,4 @@ spec:
         {{- if .Values.backup.enabled }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}
         {{- end }}
+{{- end }}

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Runs deploy/haproxy.cfg, with only its addresses changed, in front of three data nodes."""
+import csv
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+import operator_kit
+import scenario
+from scenario import DAY, START, data_node, pc
+
+HAPROXY = shutil.which("haproxy") or shutil.which("haproxy", path="/usr/sbin")
+
+
+class LoadBalancer(unittest.TestCase):
+    def start_proxy(self, cluster):
+        self.address, self.socket = f"{pc.LOOPBACK}:{pc.free_port()}", f"{cluster.root}/haproxy.socket"
+        addresses = {":8086": self.address, "18091": str(pc.free_port())}
+        for number, (data, meta) in enumerate(zip(cluster.data, cluster.nodes), 1):
+            addresses |= {f"data{number}:8088": data.tcp, f"data{number}:8086": data.http,
+                          f"meta{number}:8091": meta.http}
+        text = re.sub("|".join(addresses), lambda match: addresses[match[0]],
+                      Path(scenario.ROOT, "deploy/haproxy.cfg").read_text())
+        file = Path(cluster.root, "haproxy.cfg")
+        file.write_text(f"global\n  maxconn 100\n  stats socket {self.socket}\n{text}")
+        process = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-f", file]))
+        self.addCleanup(process.kill)
+
+    def states(self, proxy):
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(self.socket)
+            connection.sendall(b"show stat\n")
+            with connection.makefile() as lines:
+                return {row["svname"]: row["status"] for row in csv.DictReader(lines)
+                        if row["# pxname"] == proxy and row["type"] == "2"}
+
+    def wait_in_service(self, *nodes):
+        """For longer than the two checks that change a state."""
+        expected, since = {node.tcp for node in nodes}, time.monotonic()
+
+        def is_steady():
+            nonlocal since
+            states = self.states("data")
+            if {name for name, state in states.items() if state != "DOWN"} != expected:
+                since = time.monotonic()
+                raise ValueError(states)
+            return time.monotonic() - since > 3 and all(states[name] == "UP" for name in expected)
+        pc.wait_for(f"only {expected} get clients", is_steady, 90, 0.2)
+
+    def assert_counts(self):
+        for _ in range(6):
+            status, _, body = pc.request(self.address, "GET", "/query?db=db&epoch=s&q=SELECT+count(v)+FROM+m")
+            self.assertEqual(status, 200, body)
+            self.assertIn(b"[[0,12]]", body)
+
+    def test_clients_reach_only_fit_nodes_and_need_no_meta_server(self):
+        with operator_kit.Cluster() as cluster:
+            first, second, third = cluster.begin(3)
+            first.write("db", data_node.points(12, START, DAY // 4), consistency="all")
+            self.start_proxy(cluster)
+            self.wait_in_service(first, second, third)
+            self.assert_counts()
+
+            cluster.must("show", "-v")   # The leader has seen the copies.
+            second.stop()
+            self.wait_in_service(first, third)
+            second.wipe()
+            second.start()
+            pc.wait_for("the leader finds the loss", lambda: b"incomplete" in pc.request(
+                cluster.nodes[0].http, "GET", "/data-ready?node=" + second.tcp)[2], 60, 0.2)
+            self.wait_in_service(first, third)
+            cluster.must("heal", "-y", "-wait", "2m")
+            self.wait_in_service(first, second, third)
+            self.assert_counts()
+
+            cluster.must("drain", "-y", "-wait", "2m", third.tcp)
+            self.wait_in_service(first, second)
+            cluster.must("remove-data", third.tcp)
+            self.wait_in_service(first, second)
+            self.assert_counts()
+            third.stop()
+
+            for server in cluster.nodes:
+                server.kill()
+            pc.wait_for("no meta server is left", lambda: set(self.states("meta").values()) == {"DOWN"}, 30, 0.2)
+            self.wait_in_service(first, second)
+            self.assert_counts()
+
+
+if __name__ == "__main__":
+    if not HAPROXY:
+        print("skipped: haproxy not found; run scripts/setup test-all")
+        sys.exit(scenario.SKIPPED)
+    scenario.main()
