@@ -1,19 +1,17 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the containers of deploy/ from the image, with Podman: each has its own command, environment, probe and user,
-and a read-only root. A restarted container gets a new IP address. No orchestrator takes part.
+"""Checks that the files of deploy/ fit together, and restarts the Compose file's meta containers with Podman.
+
+Each container has its own command, environment and probe, a read-only root, and a new IP address after a restart.
 """
 import contextlib
 import os
-import shutil
-import ssl
 import subprocess
 import sys
 import tempfile
 import unittest
-import urllib.error
-import urllib.request
+from pathlib import Path
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [os.path.join(TESTS, folder) for folder in ("cluster", "chaos", "image", "mission")]
@@ -24,17 +22,15 @@ import network  # noqa: E402
 import podman  # noqa: E402
 import process_cluster as pc  # noqa: E402
 from network_test import private_hosts  # noqa: E402
-from tls_test import Authority  # noqa: E402
 
 SECRET = "0123456789abcdef0123456789abcdef"
-SECRETS = {"meta": {"internal-shared-secret": SECRET}}
 
 
 class Orchestrator:
     """Runs containers as the nodes of a harness.Cluster."""
 
-    def __init__(self, containers, stack, secret_files=None):
-        self.containers, self.secret_files = containers, secret_files or {}
+    def __init__(self, containers, stack):
+        self.containers = containers
         self.network = stack.enter_context(network.Network(len(containers) + 1))
         self.publish = stack.enter_context(private_hosts())
         self.root = stack.enter_context(tempfile.TemporaryDirectory(prefix="almanac-deploy-", dir="/tmp"))
@@ -43,36 +39,20 @@ class Orchestrator:
         self.places = {}
         self.nodes = {}
         for container in containers:
-            own = container.dns_names[0]
-            self.nodes[container.name] = self.cluster.add_node(container.name, http=own + ":8091", raft=own + ":8089")
-            self.replace_volume(container)
-
-    def volume(self, container):
-        return os.path.join(self.root, container.name)
-
-    def replace_volume(self, container):
-        path = self.volume(container)
-        shutil.rmtree(path, ignore_errors=True)
-        os.makedirs(os.path.join(path, "lost+found"))
-        user, group, mode = container.volume_owner
-        os.chown(path, user, group)
-        os.chmod(path, mode)
+            name = container.name
+            self.nodes[name] = self.cluster.add_node(name, http=name + ":8091", raft=name + ":8089")
+            # A new named volume takes the owner and mode of the image's directory.
+            os.mkdir(os.path.join(self.root, name), 0o700)
+            os.chown(os.path.join(self.root, name), podman.USER, podman.USER)
 
     def run_command(self, container):
-        options = ["--user=%d:%d" % (container.user, container.user), "--entrypoint=" + container.command[0],
-                   "--volume=%s:%s" % (self.volume(container), container.volume_path)]
-        for path, secret in container.secret_mounts.items():
-            folder = tempfile.mkdtemp(dir=self.root)
-            os.chmod(folder, 0o755)
-            for key, source in self.secret_files[secret].items():
-                network.run("install", "-m", "0440", "-g", str(container.user), source, os.path.join(folder, key))
-            options.append("--volume=%s:%s:ro" % (folder, path))
+        options = ["--entrypoint=" + container.command[0],
+                   "--volume=%s/%s:%s" % (self.root, container.name, container.volume_path)]
         return self.podman.run_command(container.name, container.command[1:], environment=container.environment,
                                        namespace=self.network.namespace(self.places[container.name]), options=options)
 
     def update_dns(self):
-        self.publish([(self.network.address(self.places[c.name]), name)
-                      for c in self.containers if c.name in self.places for name in c.dns_names])
+        self.publish([(self.network.address(place), name) for name, place in self.places.items()])
 
     def start(self, container):
         self.places[container.name] = min(set(range(self.network.size)) - set(self.places.values()))
@@ -84,28 +64,13 @@ class Orchestrator:
     def execute(self, container, command):
         return self.podman.execute(container.name, *command)
 
-    def passes(self, container, probe):
+    def passes(self, container):
         if not self.nodes[container.name].alive():
             raise pc.ClusterError("%s has exited" % container.name)
-        if isinstance(probe, list):
-            return self.execute(container, probe).returncode == 0
-        scheme, port, path = probe
-        url = "%s://%s:%d%s" % (scheme, self.network.address(self.places[container.name]), port, path)
-        # As the kubelet does: by address, without credentials, accepting any certificate.
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
-                                             urllib.request.HTTPSHandler(context=context))
-        try:
-            with opener.open(url, timeout=2):
-                return True
-        except urllib.error.HTTPError as refusal:
-            refusal.close()
-            return False
+        return self.execute(container, container.probe).returncode == 0
 
     def wait_ready(self, container):
-        for probe in container.probes:
-            pc.wait_for("%s passes %s" % (container.name, probe), lambda p=probe: self.passes(container, p), 60, 0.1)
+        pc.wait_for("%s is healthy" % container.name, lambda: self.passes(container), 60, 0.1)
 
     def up(self):
         for container in self.containers:
@@ -121,7 +86,7 @@ class Orchestrator:
         for node in self.cluster.nodes:
             node.headers = {"Authorization": "Bearer " + token}
 
-    def roll(self, writers, keep_volumes):
+    def roll(self, writers):
         """Replaces one container after the other, waiting only for its probes."""
         for container in reversed(self.containers):
             self.authenticate()
@@ -129,49 +94,38 @@ class Orchestrator:
             node.stop()
             if node.process.returncode != 0:
                 raise pc.ClusterError("%s did not stop cleanly" % container.name)
-            if not keep_volumes:
-                self.replace_volume(container)
             self.start(container)
             self.wait_ready(container)
         writers.wait_progress()
 
 
 class Replay(unittest.TestCase):
-    def replay(self, containers, rollouts, tool_flags=(), secret_files=None):
+    def test_compose(self):
+        containers = manifests.compose_containers({"ALMANAC_SECRET": SECRET})
         with contextlib.ExitStack() as stack:
-            orchestrator = Orchestrator(containers, stack, secret_files)
+            orchestrator = Orchestrator(containers, stack)
             orchestrator.up()
             cluster = orchestrator.cluster
             self.assertEqual(pc.request(cluster.nodes[0].http, "GET", "/show-cluster")[0], 400, "no credentials")
             with harness.Writers(cluster.nodes, 1) as writers:
                 writers.wait_progress()
-                for keep_volumes in rollouts:
-                    orchestrator.roll(writers, keep_volumes)
+                orchestrator.roll(writers)
             orchestrator.authenticate()
             cluster.check_whole(acknowledged=writers.acknowledged())
-            shown = orchestrator.execute(containers[0],
-                                         ["/usr/bin/influxd-ctl", *tool_flags, "-auth-type", "jwt", "show"])
+            shown = orchestrator.execute(containers[0], ["/usr/bin/influxd-ctl", "-auth-type", "jwt", "show"])
             for node in cluster.nodes:
                 self.assertEqual(shown.stdout.count(node.http), 1, shown)
 
-    def test_compose(self):
-        self.replay(manifests.compose_containers({"ALMANAC_SECRET": SECRET}), rollouts=[True])
-
-    def test_stateful_set_on_kept_and_on_empty_volumes(self):
-        self.replay(manifests.pod_containers(manifests.kustomize("base"), "db", SECRETS), rollouts=[True, False])
-
-    def test_stateful_set_with_tls(self):
-        with tempfile.TemporaryDirectory() as root:
-            authority = Authority(root, "ca")
-            certificate, key = authority.issue("meta", "DNS:*.meta.db.svc,DNS:meta.db.svc,DNS:localhost")
-            pc.TLS_CONTEXT = authority.context()
-            self.addCleanup(setattr, pc, "TLS_CONTEXT", None)
-            self.replay(manifests.pod_containers(manifests.kustomize("tls"), "db", SECRETS), [False], ["-bind-tls"],
-                        {"meta-tls": {"tls.crt": certificate, "tls.key": key, "ca.crt": authority.file}})
-
 
 class Objects(unittest.TestCase):
-    def test_they_fit_together_as_the_replay_assumes(self):
+    def test_each_folder_can_be_copied_alone(self):
+        deploy = Path(manifests.DEPLOY)
+        self.assertEqual([path for path in deploy.rglob("*") if path.is_symlink()], [])
+        self.assertEqual((deploy / "helm/almanac/files/alerts.yml").read_text(),
+                         (deploy / "monitoring/alerts.yml").read_text(),
+                         "run: cp deploy/monitoring/alerts.yml deploy/helm/almanac/files/")
+
+    def test_the_manifests_fit_together(self):
         objects = manifests.kustomize("base")
         spec = objects["StatefulSet", "meta"]["spec"]
         labels = spec["template"]["metadata"]["labels"]

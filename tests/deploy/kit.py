@@ -12,7 +12,7 @@ import urllib.parse
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / folder) for folder in ("cluster", "chaos", "image", "mission")]
+sys.path[:0] = [str(TESTS / folder) for folder in ("cluster", "chaos", "docs", "image", "mission")]
 
 import harness  # noqa: E402,F401
 import data_node  # noqa: E402
@@ -22,18 +22,19 @@ from auth_test import basic  # noqa: E402
 
 DEPLOY = TESTS.parent / "deploy"
 #: Where scripts/setup installs the tools that Debian 12 lacks.
-TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "almanac-kubernetes/bin"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+PATH = f"{CACHE}/almanac-kubernetes/bin:{CACHE}/almanac-containerd:{os.environ['PATH']}"
 
 
 def tool(name):
-    path = shutil.which(name, path=f"{TOOLS}:{os.environ['PATH']}")
+    path = shutil.which(name, path=PATH)
     if not path:
         raise unittest.SkipTest(f"needs {name}: install micromamba and run scripts/setup test-all, or put it on PATH")
     return path
 
 
-def run(*command, **options):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False, **options)
+def run(*command, timeout=300, **options):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False, **options)
     if done.returncode != 0:
         raise pc.ClusterError(f"{command} exited with {done.returncode}: {done.stdout}{done.stderr}")
     return done.stdout
@@ -46,10 +47,9 @@ def wrap_data_node(engine, tag):
         raise unittest.SkipTest(f"needs {data_node.VARIABLE}")
     with tempfile.TemporaryDirectory() as context:
         shutil.copy(program.path, context + "/influxd")
-        shutil.copy(tool("curl"), context)
         Path(context, "Containerfile").write_text(f"""FROM scratch
             COPY --from={podman.IMAGE} / /
-            COPY influxd curl /usr/bin/
+            COPY influxd /usr/bin/
             RUN rm -r /var/lib/influxdb /usr/bin/influxd-* /etc/influxdb/*
             VOLUME /var/lib/influxdb
             """)
@@ -77,5 +77,6 @@ class Client:
         lines = "\n".join(f"m v={n} {n}" for n in range(100))
         pc.wait_for("the write succeeds", lambda: self.post("/write", lines, db="db", consistency="all")[0] == 204, 60)
 
-    def count(self):
-        return self.query("SELECT count(v) FROM m")["series"][0]["values"][0][1]
+    def count(self, source="m"):
+        series = self.query("SELECT count(v) FROM " + source).get("series")
+        return series[0]["values"][0][1] if series else 0

@@ -1,297 +1,225 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A Kubernetes cluster for the chart's tests: a real API server and controllers, and a stand-in for the rest.
+"""A Kubernetes cluster of one node in the sandbox, with containerd, a kubelet, kube-proxy, CoreDNS and local volumes.
 
-`Kubelet` plays the scheduler, the kubelet, the volume provisioner and DNS. It enforces no NetworkPolicy.
+The test's process is on the node, so it resolves and reaches Services. Nothing enforces NetworkPolicies.
 """
 import base64
-import contextlib
 import json
 import os
-import re
 import secrets
-import ssl
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.error
-import urllib.request
+import unittest
 from pathlib import Path
 
-from kit import pc, podman, run, tool
-from network_test import network, private_hosts
+import images
+import kit
+import sandbox
+import shell_blocks
+from kit import pc, run
 from tls_test import Authority
 
-NAMESPACE = "db"
-PORT = 6443
-ZONES = {"node-0": "east", "node-1": "west", "node-2": "north"}
-CONTROLLERS = "statefulset,job,serviceaccount,root-ca-cert-publisher,garbagecollector"
+NODE, ZONE, ADDRESS = "node", "east", "10.99.0.1"
+PODS, SERVICES = "10.99.0.0/24", "10.96.0.0/24"
+NAMESPACE = "default"
+VOLUMES = 24
+CONTROLLERS = ("statefulset,job,serviceaccount,root-ca-cert-publisher,garbagecollector,endpointslice,nodelifecycle,"
+               "persistentvolume-binder,pvc-protection,disruption")
+SOCKET = "/run/containerd/containerd.sock"
+
+CONTAINERD = """version = 2
+disabled_plugins = ["io.containerd.internal.v1.opt"]
+[plugins."io.containerd.grpc.v1.cri"]
+sandbox_image = "{pause}"
+restrict_oom_score_adj = true
+disable_apparmor = true
+disable_hugetlb_controller = true
+cni = {{bin_dir = "/usr/lib/cni", conf_dir = "{root}/cni"}}
+"""
+NETWORK = {"cniVersion": "1.0.0", "name": "pods", "plugins": [{
+    "type": "bridge", "bridge": "pods", "isGateway": True, "hairpinMode": True,
+    "ipam": {"type": "host-local", "subnet": PODS, "routes": [{"dst": SERVICES}]}}]}
+#: The times are those that kubeadm configures.
+COREDNS = """. {{
+    bind {address}
+    kubernetes cluster.local {{
+        kubeconfig {config}
+        ttl 30
+    }}
+    cache 30
+}}
+"""
 
 
-def fetch(url, context, method="GET", body=None, headers=None, timeout=30):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
-    try:
-        with opener.open(urllib.request.Request(url, body, headers or {}, method=method), timeout=timeout) as response:
-            return response.read()
-    except urllib.error.HTTPError as refusal:
-        with refusal:
-            raise OSError(f"{method} {url}: {refusal.code} {refusal.read()[:500]}") from None
+class Cluster:
+    """Runs until the sandbox ends."""
 
+    def __init__(self):
+        self.root, self.processes = Path(os.environ[sandbox.FOLDER]), []
+        self.config = self.root / "kubeconfig"
+        self.environment = {"KUBECONFIG": str(self.config), "HOME": str(self.root), "PATH": kit.PATH}
+        self.make_network()
+        self.start_runtime()
+        self.start_control_plane()
+        self.start_node()
+        self.make_volumes()
+        self.until("the node is ready", lambda: self.kubectl("wait", "--for=condition=Ready", "node/" + NODE))
+        self.until("pods can be created", lambda: self.get("serviceaccount", "default"))
+        self.kubectl("label", "namespace", NAMESPACE,
+                     *(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ("enforce", "warn")))
 
-class ControlPlane:
-    """Listens on the bridge of this process's network namespace."""
-
-    def __init__(self, stack, root):
-        self.stack, self.root, self.processes = stack, root, []
-        programs = [tool(name) for name in ("etcd", "kube-apiserver", "kube-controller-manager")]
-        authority = Authority(str(root), "kubernetes")
-        certificate, key = authority.issue("api", "IP:" + network.BRIDGE_ADDRESS)
-        self.context, self.token = authority.context(), secrets.token_hex(16)
-        self.url = f"https://{network.BRIDGE_ADDRESS}:{PORT}"
-        (root / "tokens").write_text(f"{self.token},admin,admin,system:masters\n")
-        self.config = root / "kubeconfig"
-        self.config.touch(0o600)
-        self.config.write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "clusters": [{"name": "test", "cluster": {"server": self.url, "certificate-authority": authority.file}}],
-            "users": [{"name": "test", "user": {"token": self.token}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": NAMESPACE}}]}))
-        self.environment = {"KUBECONFIG": str(self.config), "HOME": str(root), "PATH": os.environ["PATH"]}
-        self.start(programs[0], f"--data-dir={root}/etcd", "--unsafe-no-fsync")
-        self.start(programs[1], "--etcd-servers=http://127.0.0.1:2379", f"--secure-port={PORT}",
-                   *(f"--{name}-address={network.BRIDGE_ADDRESS}" for name in ("bind", "advertise")),
-                   f"--tls-cert-file={certificate}", f"--tls-private-key-file={key}",
-                   f"--service-account-key-file={certificate}", f"--service-account-signing-key-file={key}",
-                   f"--service-account-issuer={self.url}", "--service-cluster-ip-range=10.96.0.0/24",
-                   f"--token-auth-file={root}/tokens", "--authorization-mode=RBAC")
-        pc.wait_for("the API server is ready", lambda: self.raw("GET", "/readyz"), 180, 0.5)
-        self.start(programs[2], f"--kubeconfig={self.config}", "--leader-elect=false", "--secure-port=0",
-                   f"--controllers={CONTROLLERS}", f"--root-ca-file={authority.file}")
-        self.call("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
-        for name, zone in ZONES.items():
-            self.call("POST", "/api/v1/nodes",
-                      {"metadata": {"name": name, "labels": {"topology.kubernetes.io/zone": zone}}})
-
-    def start(self, *command):
-        with open(self.root / (Path(command[0]).name + ".log"), "wb") as log:
-            process = self.stack.enter_context(subprocess.Popen(command, stdout=log, stderr=log, env=self.environment))
-        self.stack.callback(process.kill)
-        self.processes.append(process)
-
-    def raw(self, method, path, body=None):
-        if ended := [process.args[0] for process in self.processes if process.poll() is not None]:
-            raise pc.ClusterError(f"{ended} exited")
-        kind = "merge-patch+json" if method == "PATCH" else "json"
-        return fetch(self.url + path, self.context, method, body,
-                     {"Authorization": "Bearer " + self.token, "Content-Type": "application/" + kind})
-
-    def call(self, method, path, body=None):
-        """A relative path is one of the namespace."""
-        path = path if path.startswith("/") else f"/api/v1/namespaces/{NAMESPACE}/{path}"
-        return json.loads(self.raw(method, path, body and json.dumps(body).encode()))
-
-    def secret(self, name):
-        data = self.call("GET", "secrets/" + name)["data"]
-        return {key: base64.b64decode(value).decode() for key, value in data.items()}
-
-
-class Pod:
-    """A pod that runs, at an address that no other pod had."""
-
-    def __init__(self, kubelet, pod, place):
-        self.kubelet, self.api, self.place = kubelet, kubelet.api, place
-        self.metadata, self.spec = pod["metadata"], pod["spec"]
-        self.name, self.address = self.metadata["name"], network.Network.address(place)
-        self.security = self.spec.get("securityContext", {})
-        self.volumes = {volume["name"]: self.make_volume(volume) for volume in self.spec["volumes"]}
-        self.processes, self.probes, self.status = {}, {}, None
-        for container in self.spec.get("initContainers", []):
-            if self.start(container).wait(60) != 0:
-                raise pc.ClusterError(f"the init container of {self.name} failed")
-        for container in self.spec["containers"]:
-            self.start(container)
-
-    def files_of(self, source):
-        if "secret" in source:
-            return self.api.secret(source["secret"]["secretName"])
-        if "configMap" in source:
-            return self.api.call("GET", "configmaps/" + source["configMap"]["name"])["data"]
-        if "serviceAccountToken" in source:
-            answer = self.api.call("POST", f"serviceaccounts/{self.spec['serviceAccountName']}/token", {"spec": {}})
-            return {source["serviceAccountToken"]["path"]: answer["status"]["token"]}
-        return {name: text for part in source.get("projected", {}).get("sources", [])
-                for name, text in self.files_of(part).items()}
-
-    def make_volume(self, volume):
-        claim = volume.get("persistentVolumeClaim", {}).get("claimName")
-        path = self.kubelet.root / (claim or f"{self.metadata['uid']}-{volume['name']}")
-        if not path.exists():
-            path.mkdir()
-            os.chown(path, 0, self.security.get("fsGroup", 0))
-            path.chmod(0o2777 if "emptyDir" in volume else 0o2775)
-        if claim:   # As a class that binds at the first use.
-            self.api.call("PATCH", f"persistentvolumeclaims/{claim}/status", {"status": {"phase": "Bound"}})
-        for name, text in self.files_of(volume).items():
-            (path / name).write_text(text)
-            (path / name).chmod(volume.get("secret", {}).get("defaultMode", 0o644))
+    def file(self, name, content):
+        path = self.root / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(content if isinstance(content, str) else json.dumps(content))
         return path
 
-    def environment_of(self, container):
-        environment = {"KUBERNETES_SERVICE_HOST": network.BRIDGE_ADDRESS, "KUBERNETES_SERVICE_PORT": str(PORT)}
-        for variable in container.get("env", []):
-            source = variable.get("valueFrom", {})
-            if "fieldRef" in source:
-                part, field = source["fieldRef"]["fieldPath"].split(".")
-                value = getattr(self, part)[field]
-            elif reference := source.get("secretKeyRef"):
-                secret = self.api.secret(reference["name"])
-                value = secret.get(reference["key"], "") if reference.get("optional") else secret[reference["key"]]
-            else:
-                value = re.sub(r"\$\((\w+)\)", lambda match: environment[match.group(1)], variable["value"])
-            environment[variable["name"]] = value
-        return environment
+    def start(self, program, *arguments):
+        with open(self.root / f"{program}.log", "wb") as log:
+            self.processes.append(subprocess.Popen([kit.tool(program), *arguments], stdin=subprocess.DEVNULL,
+                                                   stdout=log, stderr=log, env=self.environment))
 
-    def id_of(self, container):
-        return f"{self.name}-{container}-{self.place}"
+    def make_network(self):
+        # Without an address of its own, a bridge takes that of a port, and changes it as pods come and go.
+        for command in ("link set lo up", "link add pods address 02:00:00:00:00:01 type bridge", "link set pods up",
+                        f"address add {ADDRESS}/24 dev pods", f"route add {SERVICES} dev pods"):
+            run("ip", *command.split())
+        for name in ("ipv4/ip_forward", "bridge/bridge-nf-call-iptables"):
+            Path("/proc/sys/net", name).write_text("1")
+        sandbox.cover("/etc/resolv.conf", f"nameserver {ADDRESS}\noptions ndots:5\n"
+                      f"search {NAMESPACE}.svc.cluster.local svc.cluster.local cluster.local\n")
 
-    def start(self, container):
-        name, (program, *arguments) = container["name"], container["command"] + container.get("args", [])
-        options = ["--entrypoint=" + program, "--replace"]
-        options += [f"--volume={self.volumes[mount['name']]}:{mount['mountPath']}" +
-                    (":ro" if mount.get("readOnly") else "") for mount in container["volumeMounts"]]
-        if "runAsUser" in self.security:
-            options.append(f"--user={self.security['runAsUser']}:{self.security['runAsGroup']}")
-        command = self.kubelet.engine.run_command(
-            self.id_of(name), arguments, namespace=self.kubelet.network.namespace(self.place), image=container["image"],
-            environment=self.environment_of(container), options=options)
-        with open(self.kubelet.root / f"{self.id_of(name)}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        for kind in ("readinessProbe", "livenessProbe"):
-            if probe := container.get(kind):
-                self.probes[name, kind] = {"due": time.monotonic() + probe.get("initialDelaySeconds", 0) + 1,
-                                           "failures": 0, "passed": False}
-        return self.processes[name]
+    def start_runtime(self):
+        self.file("cni/pods.conflist", NETWORK)
+        settings = self.file("containerd.toml", CONTAINERD.format(pause=images.PAUSE, root=self.root))
+        self.start("containerd", f"--config={settings}")
+        images.write(self.root / "images.tar")
+        self.until("containerd listens", Path(SOCKET).exists)
+        run(kit.tool("ctr"), "--namespace=k8s.io", "images", "import", self.root / "images.tar")
 
-    def passes(self, container, probe):
-        if "exec" in probe:
-            return self.kubelet.engine.execute(self.id_of(container["name"]), *probe["exec"]["command"]).returncode == 0
-        get = probe["httpGet"]
-        port = next(port["containerPort"] for port in container["ports"] if port["name"] == get["port"])
-        with contextlib.suppress(OSError):   # As the kubelet does: by address, and accepting any certificate.
-            fetch(f"{get['scheme'].lower()}://{self.address}:{port}{get['path']}", ssl._create_unverified_context(),
-                  timeout=probe["timeoutSeconds"])
-            return True
-        return False
+    def start_control_plane(self):
+        authority = Authority(str(self.root), "kubernetes")
+        certificate, key = authority.issue("api", f"IP:{ADDRESS},IP:10.96.0.1")
+        token, url = secrets.token_hex(16), f"https://{ADDRESS}:6443"
+        self.file(self.config.name, {
+            "apiVersion": "v1", "kind": "Config", "current-context": "test",
+            "clusters": [{"name": "test", "cluster": {"server": url, "certificate-authority": authority.file}}],
+            "users": [{"name": "test", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}).chmod(0o600)
+        self.start("etcd", f"--data-dir={self.root}/etcd", "--unsafe-no-fsync")
+        self.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--advertise-address={ADDRESS}",
+                   f"--tls-cert-file={certificate}", f"--tls-private-key-file={key}",
+                   f"--service-account-key-file={certificate}", f"--service-account-signing-key-file={key}",
+                   f"--service-account-issuer={url}", f"--service-cluster-ip-range={SERVICES}",
+                   f"--token-auth-file={self.file('tokens', f'{token},admin,admin,system:masters')}",
+                   "--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP")
+        self.until("the API server is ready", lambda: self.kubectl("get", "--raw=/readyz"))
+        common = f"--kubeconfig={self.config}", "--leader-elect=false", "--secure-port=0"
+        self.start("kube-controller-manager", *common, f"--root-ca-file={authority.file}",
+                   "--controllers=" + CONTROLLERS, f"--flex-volume-plugin-dir={self.root}/plugins")
+        self.start("kube-scheduler", *common)
 
-    def probe(self, container, kind):
-        """True once it has passed, False after too many failures, None before either."""
-        probe, state = container.get(kind), self.probes.get((container["name"], kind))
-        if not probe:
-            return True
-        if time.monotonic() >= state["due"]:
-            passes = self.passes(container, probe)
-            state.update(due=time.monotonic() + probe["periodSeconds"], failures=0 if passes else state["failures"] + 1,
-                         passed=state["passed"] or passes)
-        return False if state["failures"] >= probe["failureThreshold"] else state["passed"] or None
+    def start_node(self):
+        settings = self.file("kubelet.json", {
+            "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
+            "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
+            "authorization": {"mode": "AlwaysAllow"}, "containerRuntimeEndpoint": "unix://" + SOCKET,
+            "cgroupDriver": "cgroupfs", "protectKernelDefaults": True, "oomScoreAdj": 0, "maxOpenFiles": 20000,
+            "failSwapOn": False, "makeIPTablesUtilChains": False, "volumePluginDir": f"{self.root}/plugins",
+            "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "resolvConf": "",
+            "evictionHard": {"nodefs.available": "100Mi"}, "imageGCHighThresholdPercent": 100})
+        common = f"--kubeconfig={self.config}", f"--hostname-override={NODE}"
+        self.start("kubelet", *common, f"--config={settings}", f"--node-ip={ADDRESS}",
+                   f"--node-labels=topology.kubernetes.io/zone={ZONE}")
+        self.start("kube-proxy", *common, "--proxy-mode=nftables", "--conntrack-max-per-core=0", "--oom-score-adj=0",
+                   "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0")
+        self.start("coredns", "-conf", self.file("Corefile", COREDNS.format(address=ADDRESS, config=self.config)))
 
-    def step(self):
-        phase, is_ready = "Running", True
-        for container in self.spec["containers"]:
-            process = self.processes[container["name"]]
-            if process.poll() is not None:
-                if process.returncode != 0 or self.spec["restartPolicy"] == "Always":
-                    raise pc.ClusterError(f"{container['name']} of {self.name} exited with {process.returncode}")
-                phase, is_ready = "Succeeded", False
-            elif "startupProbe" not in container and self.probe(container, "livenessProbe") is False:
-                process.terminate()
-                process.wait(60)
-                self.start(container)
-                is_ready = False
-            elif not self.probe(container, "readinessProbe"):
-                is_ready = False
-        if self.status != (phase, is_ready):
-            self.status = phase, is_ready
-            since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-            self.api.call("PATCH", f"pods/{self.name}/status", {"status": {"phase": phase, "conditions": [
-                {"type": "Ready", "status": str(is_ready), "lastTransitionTime": since}]}})
+    def make_volumes(self):
+        """Unlike hostPath, a local volume gets the pod's fsGroup. No volume is used twice."""
+        on_node = {"nodeSelectorTerms": [{"matchExpressions": [
+            {"key": "kubernetes.io/hostname", "operator": "In", "values": [NODE]}]}]}
+        objects = [{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+                    "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer",
+                    "allowVolumeExpansion": True, "metadata": {
+                        "name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}]
+        for name in (f"volume-{number}" for number in range(VOLUMES)):
+            (self.root / name).mkdir()
+            objects.append({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
+                "storageClassName": "local", "capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"],
+                "local": {"path": str(self.root / name)}, "nodeAffinity": {"required": on_node}}})
+        self.create(*objects)
 
-    def stop(self):
-        """Each container must end by itself within its grace period."""
-        for process in self.processes.values():
-            process.terminate()
-        for process in self.processes.values():
-            process.wait(self.spec["terminationGracePeriodSeconds"])
-        network.run(*self.kubelet.network.prefix(self.place), "ip", "link", "set", "eth0", "down")
-
-
-class Kubelet:
-    """Works only within `until` and `command`."""
-
-    def __init__(self, stack):
-        self.root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="almanac-chart-", dir="/tmp")))
-        stack.push(self.show_logs)
-        self.network = stack.enter_context(network.Network(32))
-        self.publish = stack.enter_context(private_hosts())
-        self.api = ControlPlane(stack, self.root)
-        self.pods, self.places = {}, iter(range(self.network.size))
-        stack.callback(lambda: [process.wait(60) for pod in self.pods.values() for process in pod.processes.values()])
-        self.engine = stack.enter_context(podman.with_image())
-        self.dns_seconds, self.dns_due = 0, 0
-
-    def show_logs(self, failure, *_):
-        for log in sorted(self.root.glob("*.log")) if failure is not None else []:
-            print(f"--- {log.name}\n{log.read_text(errors='replace')[-1500:]}", file=sys.stderr)
-
-    def update_dns(self):
-        records = []
-        for service in self.api.call("GET", "services")["items"]:
-            name, spec = service["metadata"]["name"], service["spec"]
-            for pod in self.pods.values():
-                is_listed = spec.get("publishNotReadyAddresses") or pod.status == ("Running", True)
-                if is_listed and spec["selector"].items() <= pod.metadata["labels"].items():
-                    hosts = [name, *([f"{pod.name}.{name}"] if pod.spec.get("subdomain") == name else [])]
-                    records += [(pod.address, f"{host}.{NAMESPACE}.svc {host}") for host in hosts]
-        self.publish(records)
-
-    def step(self):
-        listed = {pod["metadata"]["name"]: pod for pod in self.api.call("GET", "pods")["items"]}
-        for name in self.pods.keys() - listed.keys():   # A pod that has ended is deleted at once.
-            del self.pods[name]
-        for name, pod in listed.items():
-            if "deletionTimestamp" in pod["metadata"]:
-                if name in self.pods:
-                    self.pods.pop(name).stop()
-                self.api.call("DELETE", f"pods/{name}?gracePeriodSeconds=0")
-            elif "nodeName" not in pod["spec"]:
-                ordinal = int(pod["metadata"]["labels"].get("apps.kubernetes.io/pod-index", 0))
-                self.api.call("POST", f"pods/{name}/binding",
-                              {"metadata": {"name": name}, "target": {"name": list(ZONES)[ordinal % len(ZONES)]}})
-            elif name not in self.pods:
-                self.pods[name] = Pod(self, pod, next(self.places))
-            else:
-                self.pods[name].step()
-        if time.monotonic() >= self.dns_due:
-            self.update_dns()
-            self.dns_due = time.monotonic() + self.dns_seconds
-
-    def until(self, what, condition, seconds=300):
-        return pc.wait_for(what, lambda: self.step() or condition(), seconds, 0.3)
-
-    def command(self, program, *arguments):
-        """Runs helm or kubectl while pods come and go, and returns what it printed."""
-        with tempfile.TemporaryFile("w+") as output, subprocess.Popen(
-                [tool(program), *arguments], stdout=output, stderr=output, env=self.api.environment) as process:
+    def until(self, what, condition, seconds=300, interval=2):
+        """As pc.wait_for. A command that fails counts as not yet."""
+        def attempt():
+            if ended := [process.args[0] for process in self.processes if process.poll() is not None]:
+                raise AssertionError(f"{ended} exited")
             try:
-                self.until(f"{program} {arguments} ends", lambda: process.poll() is not None, 600)
-            finally:
-                process.kill()
-            output.seek(0)
-            if process.returncode != 0:
-                raise pc.ClusterError(f"{program} {arguments}: {output.read()}")
-            return output.read()
+                return condition()
+            except pc.ClusterError as error:
+                raise ValueError(error) from None
+        return pc.wait_for(what, attempt, seconds, interval)
 
-    def execute(self, name, *command):
-        """In the pod's first container."""
-        pod = self.pods[name]
-        return run(*self.engine.command, "exec", pod.id_of(pod.spec["containers"][0]["name"]), *command)
+    def command(self, program, *arguments, **options):
+        return run(kit.tool(program), *arguments, env=self.environment, timeout=900, **options)
+
+    def kubectl(self, *arguments, **options):
+        return self.command("kubectl", *arguments, **options)
+
+    def create(self, *objects):
+        self.kubectl("create", "--filename=-", input=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+
+    def get(self, *names):
+        return json.loads(self.kubectl("get", *names, "--output=json"))
+
+    def secret(self, name):
+        return {key: base64.b64decode(value).decode() for key, value in self.get("secret", name)["data"].items()}
+
+    def volume(self, claim):
+        return self.root / self.get("pvc", claim)["spec"]["volumeName"]
+
+    def pods(self, name):
+        """The pods of a StatefulSet by name."""
+        return {pod["metadata"]["name"]: pod for pod in self.get("pods")["items"]
+                if pod["metadata"].get("generateName") == name + "-"}
+
+    def ready(self, name):
+        """The names of a StatefulSet's pods that get clients."""
+        return sorted(key for key, pod in self.pods(name).items() if "deletionTimestamp" not in pod["metadata"] and
+                      any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", [])))
+
+    def shell(self, script, files=None):
+        """Runs commands of the manual, in a folder that has `deploy` and copies of the given files."""
+        with shell_blocks.shell({}) as shell:
+            run("cp", "-r", kit.DEPLOY, shell.directory)
+            for name, source in (files or {}).items():
+                run("cp", source, shell.directory / name)
+            return shell.run([shell_blocks.Block(script)], self.environment, 900)[0]
+
+    def show_logs(self):
+        print(subprocess.run([kit.tool("kubectl"), "get", "pods,events"], env=self.environment, capture_output=True,
+                             text=True, check=False).stdout[-6000:], file=sys.stderr)
+        for log in [*self.root.glob("kube[l-][ep]*.log"), *sorted(Path("/var/log/pods").glob("*/*/*.log"))]:
+            print(f"--- {log}\n{log.read_text(errors='replace')[-1500:]}", file=sys.stderr)
+
+
+class Case(unittest.TestCase):
+    """A sandbox has room for one cluster, so run one test at a time."""
+
+    def setUp(self):
+        self.began = time.monotonic()
+        self.cluster = Cluster()
+        self.kubectl, self.until = self.cluster.kubectl, self.cluster.until
+        self.note("the node is ready")
+
+    def note(self, text):
+        print(f"{time.monotonic() - self.began:5.0f} s: {text}", flush=True)
+
+    def run(self, result=None):
+        result = super().run(result)
+        if not result.wasSuccessful() and hasattr(self, "cluster"):
+            self.cluster.show_logs()
+        return result

@@ -1,0 +1,53 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The images of the Kubernetes node. All share the layers of Almanac's image, so that one import is enough."""
+import hashlib
+import io
+import json
+import os
+import shutil
+import tarfile
+
+from kit import data_node
+
+META = "docker.io/library/almanac-meta"
+#: The chart's, a newer one, the manifests', and that of the reference's chart.
+META_TAGS = ("0.2.0", "next", "latest", "1.8.11-c1.2.0-meta")
+DATA = "docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data"
+PAUSE = "localhost/pause:latest"
+
+
+def add(archive, content):
+    """Returns the new file's name, which is its digest."""
+    member = tarfile.TarInfo(hashlib.sha256(content).hexdigest())
+    member.size = len(content)
+    archive.addfile(member, io.BytesIO(content))
+    return member.name
+
+
+def data_layer():
+    layer = io.BytesIO()
+    with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
+        files.add(data_node.real_program().path, "usr/bin/influxd")
+    return layer.getvalue()
+
+
+def write(path):
+    """Writes an archive in the format of `docker save`. DATA stands in for the reference's public image."""
+    shutil.copy(os.environ["ALMANAC_TEST_IMAGE"], path)
+    with tarfile.open(path) as archive:
+        meta, = json.load(archive.extractfile("manifest.json"))
+        base = json.load(archive.extractfile(meta["Config"]))
+    with tarfile.open(path, "a") as archive:
+        def derive(tag, layers, **settings):
+            digests = base["rootfs"]["diff_ids"] + ["sha256:" + layer for layer in layers]
+            config = {**base, "history": [], "rootfs": {"type": "layers", "diff_ids": digests},
+                      "config": {"Env": base["config"]["Env"], **settings}}
+            return {"Config": add(archive, json.dumps(config).encode()), "RepoTags": [tag],
+                    "Layers": meta["Layers"] + layers}
+        manifest = json.dumps([{**meta, "RepoTags": [f"{META}:{tag}" for tag in META_TAGS]},
+                               derive(DATA, [add(archive, data_layer())], Volumes={"/var/lib/influxdb": {}}),
+                               derive(PAUSE, [], Entrypoint=["/bin/sleep", "infinity"])]).encode()
+        member = tarfile.TarInfo("manifest.json")   # The last file of a name counts.
+        member.size = len(manifest)
+        archive.addfile(member, io.BytesIO(manifest))

@@ -1,0 +1,71 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The chart's release `db`, as docs/kubernetes.md names it, in a test's cluster."""
+import json
+
+import images
+import kit
+import kubernetes
+from secured_cluster import manual
+
+CHART = kit.DEPLOY / "helm/almanac"
+#: The node has as few as two cores.
+SMALL = "data.resources.requests.cpu=50m"
+#: For the tests in which no client runs.
+HASTY = ("data.stopDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s")
+
+
+def steps(heading):
+    """The manual's blocks of commands under a heading."""
+    return manual("kubernetes.md", heading)
+
+
+def host(part, number):
+    return f"db-{part}-{number}.db-{part}.{kubernetes.NAMESPACE}.svc"
+
+
+def flags(*settings):
+    return [f"--set={setting}" for setting in (SMALL, *settings)]
+
+
+class Case(kubernetes.Case):
+    def helm(self, verb, *settings):
+        """An upgrade keeps the earlier values. Returns when all pods are new and ready."""
+        reuse = ["--reuse-values"] if verb == "upgrade" else []
+        self.cluster.command("helm", verb, "db", CHART, "--wait", "--timeout=12m", *reuse, *flags(*settings))
+        self.wait_rolled_out()
+        self.note(f"helm {verb} {' '.join(settings)}")
+
+    def wait_rolled_out(self):
+        for name in ("db-meta", "db-data"):
+            self.kubectl("rollout", "status", "statefulset/" + name)
+            count = self.cluster.get("statefulset", name)["spec"]["replicas"]
+            self.until(f"{name} has {count} pods", lambda: len(self.cluster.pods(name)) == count)
+
+    def ctl(self, *arguments):
+        return self.kubectl("exec", "db-meta-0", "--", "influxd-ctl", *arguments)
+
+    def members(self):
+        """How many meta servers and data nodes the cluster lists."""
+        shown = json.loads(self.ctl("show", "-o", "json"))
+        return len(shown["meta"]), len(shown["data"])
+
+    def pod_ids(self):
+        return {name: pod["metadata"]["uid"] for part in ("meta", "data")
+                for name, pod in self.cluster.pods("db-" + part).items()}
+
+    def client(self, number=None):
+        """Of one data node, or of the Service."""
+        name = f"db-data-api.{kubernetes.NAMESPACE}.svc" if number is None else host("data", number)
+        return kit.Client(name + ":8086", "admin", self.cluster.secret("db-secrets")["admin-password"])
+
+    def assert_count(self, number, expected=100):
+        """DNS can still have the pod's previous address."""
+        client = self.client(number)
+        self.assertEqual(self.until("the node responds", lambda: [client.count()], 90), [expected])
+
+    def follow(self, commands):
+        """Runs a block of the manual with the image that the node has."""
+        printed = self.cluster.shell(commands.replace("registry.example.com/almanac-meta", images.META))
+        self.note(commands.splitlines()[-1])
+        return printed

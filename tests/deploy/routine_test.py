@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Routine operations on the chart's release under a real kubelet, while a client uses the Service."""
+import contextlib
+import datetime
+import json
+import secrets
+import time
+
+import images
+import release
+import sandbox
+from release import CHART, host, steps
+from traffic import SERIES, Traffic
+
+
+class Routine(release.Case):
+    def start_traffic(self):
+        client = self.client()
+        self.until("the database is created", lambda: client.query("CREATE DATABASE db WITH REPLICATION 2"))
+        # No other points: a data node can count nothing if it asks a peer only for shards that lack the measurement.
+        self.traffic = self.enterContext(Traffic(client))
+        self.until("there are settled points", lambda: len(self.traffic.settled()) > 10)
+
+    @contextlib.contextmanager
+    def unnoticed(self, name):
+        with self.traffic.step() as step:
+            yield
+        self.note(f"{name}: {step}")
+        with self.subTest(name):
+            self.assertTrue(step.writes and step.counts)
+            self.assertEqual([step.failed_writes[:9], step.failed_counts[:9], step.low_counts[:9]], [[], [], []])
+
+    def wait_jobs(self, kind):
+        def are_done():
+            jobs = json.loads(self.ctl("jobs", "-o", "json"))["jobs"]
+            return any(job["kind"] == kind for job in jobs) and all(job["state"] == "done" for job in jobs)
+        self.until(f"the {kind} is done", are_done, 600, 5)
+
+    def shards_of(self, number):
+        return json.loads(self.ctl("show-shards", "-o", "json", "-db", "db", "-node", host("data", number) + ":8088"))
+
+    def assert_nothing_lost(self, nodes):
+        self.traffic.__exit__()
+        for number in range(nodes):
+            client = self.client(number)
+            self.until(f"node {number} has all points",
+                       lambda: client.count("load") >= len(self.traffic.acknowledged) * SERIES, 90)
+
+    def test_with_helm(self):
+        """With the default waits."""
+        self.helm("install", "meta.replicas=5", "data.replicas=4")
+        self.start_traffic()
+        with self.unnoticed("rollout"):
+            pods = self.pod_ids()
+            self.helm("upgrade", f"meta.image={images.META}:next")
+            self.assertFalse(pods.items() & self.pod_ids().items())
+        with self.unnoticed("four data nodes to three"):
+            volume = self.cluster.volume("data-db-data-3")
+            self.helm("upgrade", "data.replicas=3")
+            self.assertEqual(self.members(), (5, 3))
+        with self.unnoticed("three data nodes to four"):
+            self.helm("upgrade", "data.replicas=4", "scaling.rebalance=true")
+            self.wait_jobs("rebalance")
+            self.assertEqual((self.members(), self.cluster.volume("data-db-data-3")), ((5, 4), volume))
+            self.assertTrue(self.shards_of(3))
+        with self.unnoticed("five meta servers to three"):
+            self.helm("upgrade", "meta.replicas=3")
+            self.assertEqual(self.members(), (3, 4))
+        with self.unnoticed("three meta servers to five"):
+            self.helm("upgrade", "meta.replicas=5")
+            self.assertEqual(self.members(), (5, 4))
+        self.assert_nothing_lost(4)
+
+    def test_lost_volume_and_lost_meta_servers(self):
+        self.helm("install", "data.replicas=3", "data.stopDelaySeconds=5", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")
+        self.start_traffic()
+        self.replace_a_volume()
+        with self.unnoticed("no meta server"):
+            self.kubectl("scale", "statefulset/db-meta", "--replicas=0")
+            self.until("the meta servers are gone", lambda: not self.cluster.pods("db-meta"))
+            self.assert_stays("the data pods are ready", lambda: len(self.cluster.ready("db-data")) == 3, 20)
+        self.assert_nothing_lost(3)
+
+    def replace_a_volume(self):
+        with self.traffic.step() as step:
+            volume = self.cluster.volume("data-db-data-1")
+            self.follow(*steps("Replace a volume"))
+            self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 3, 600)
+            self.assertNotEqual(self.cluster.volume("data-db-data-1"), volume)
+            self.wait_jobs("heal")
+            self.until("no replica is missing", lambda: all(len(shard["owners"]) == 2 for shard in json.loads(
+                self.ctl("show-shards", "-o", "json", "-db", "db"))), 600, 5)
+        started, = (datetime.datetime.fromisoformat(container["state"]["running"]["startedAt"]).timestamp()
+                    for container in self.cluster.get("pod", "db-data-1")["status"]["containerStatuses"]
+                    if container["name"] == "data")
+        low = [round(at - started, 1) for at, _ in step.low_counts]
+        self.note(f"a replaced volume: {step}, at {low[:1]} to {low[-1:]} s after the node's start")
+        with self.subTest("a replaced volume"):
+            early = [at for at in low if at < 0]
+            self.assertEqual([step.failed_writes[:9], step.failed_counts[:9], early], [[], [], []])
+            self.assertLess(step.low_seconds(), 10)
+
+    def apply(self, *settings):
+        manifests = self.cluster.command("helm", "template", "db", CHART, *release.flags(
+            "existingSecret=db-secrets", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", "data.stopDelaySeconds=5",
+            *settings))
+        self.kubectl("apply", "--filename=-", input=manifests)
+        self.wait_rolled_out()
+        self.note("kubectl apply " + " ".join(settings))
+
+    def test_with_rendered_manifests(self):
+        self.cluster.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db-secrets"}, "stringData": {
+            key: secrets.token_hex(32) for key in ("internal-shared-secret", "admin-password")}})
+        image = f"meta.image={images.META}:next"
+        self.apply("data.replicas=1")
+        self.apply("data.replicas=1", image)
+        self.apply("data.replicas=3", "meta.replicas=5", image)
+        self.assertEqual(self.members(), (5, 3))
+        self.start_traffic()
+        with self.unnoticed("removal by hand"):
+            self.assertTrue(self.shards_of(2))
+            for commands in steps("Scale without the hook"):
+                self.follow(commands)
+            self.kubectl("delete", "pod", "db-data-2")
+            self.until("the pod runs again", lambda: self.cluster.pods("db-data").get("db-data-2", {})
+                       .get("status", {}).get("phase") == "Running")
+            self.assert_stays("the removed node is out", lambda: len(self.cluster.ready("db-data")) == 2, 40)
+            self.assertEqual(self.members(), (3, 2))
+            self.apply(image)
+        self.assert_nothing_lost(2)
+
+    def assert_stays(self, what, condition, seconds):
+        deadline = time.monotonic() + seconds
+        self.until(what, lambda: self.assertTrue(condition(), what) or time.monotonic() > deadline, seconds + 60)
+
+
+if __name__ == "__main__":
+    sandbox.main()
