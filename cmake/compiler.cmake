@@ -33,6 +33,9 @@ if(ALMANAC_SANITIZE STREQUAL "address")
   add_link_options(-fsanitize=address,undefined)
   if(ALMANAC_LIBFUZZER)
     add_compile_options(-fsanitize=fuzzer-no-link)
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # With these sanitizers, g++ takes twice as long at -O1. It also spends much time collecting its garbage.
+    string(APPEND CMAKE_CXX_FLAGS_DEBUG " -Og --param=ggc-min-heapsize=1000000")
   endif()
 elseif(ALMANAC_SANITIZE STREQUAL "thread")
   # g++ warns that it does not model atomic_thread_fence; nothing of ours uses a fence.
