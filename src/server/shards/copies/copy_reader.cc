@@ -47,14 +47,13 @@ CopyReader::CopyReader(const Operation& operation, std::string node)
 std::optional<HeldShard> CopyReader::Listing() const {
   if (!last_.is_worth_listing) return std::nullopt;
   const std::chrono::seconds pass(TotalBytes(last_.files) / kStreamedBytesPerSecond);
-  std::optional<HeldShard> listed =
-      operation_.shared.listings
-          .Find(operation_.client, node(), operation_.shard.id,
-                std::clamp(pass, kListingPatienceMin, kListingPatienceMax))
-          .value_or(std::nullopt);
-  if (!listed || !listed->error.empty()) return std::nullopt;
-  listed->state.clear();  // It changes with time alone.
-  return listed;
+  auto shards = operation_.client.ListShards(
+      node(), std::clamp(pass, kListingPatienceMin, kListingPatienceMax));
+  if (!shards) return std::nullopt;
+  const auto listed = shards->find(key_.second);
+  if (listed == shards->end() || !listed->second.error.empty()) return std::nullopt;
+  listed->second.state.clear();  // It changes with time alone.
+  return listed->second;
 }
 
 Result<std::optional<KnownFiles>> CopyReader::Walk(Omission& omission, const Relay& relay,

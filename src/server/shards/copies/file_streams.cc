@@ -27,11 +27,6 @@ Result<std::unique_ptr<FileStream>> FileStream::Open(const Operation& operation,
                                                      const std::string& node,
                                                      datanode::StreamOptions options) {
   options.flush_patience = operation.shared.tuning.flush_patience;
-  options.is_listed = [&operation, node] {
-    return operation.shared.listings
-        .Find(operation.client, node, operation.shard.id, datanode::kSilenceMax)
-        .map([](const std::optional<HeldShard>& listed) { return listed.has_value(); });
-  };
   auto stream = datanode::ShardStream::Open(operation.client, node, operation.path(), options);
   if (!stream) return tl::unexpected(stream.error());
   return std::make_unique<FileStream>(operation, std::move(*stream), options.since);

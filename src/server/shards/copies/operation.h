@@ -20,7 +20,6 @@
 #include "server/shards/copies/copy_notes.h"
 #include "server/shards/copies/memory_budget.h"
 #include "server/shards/copies/shard_copies.h"
-#include "server/shards/copies/shared_listings.h"
 #include "server/shards/copies/task_memory.h"
 
 namespace almanac::server::copies {
@@ -67,7 +66,6 @@ struct SharedState {
   IdleTasks idle_tasks;
   MemoryBudget memory;
   CopyNotes notes;
-  SharedListings listings;
 };
 
 struct Operation {
