@@ -226,6 +226,21 @@ TEST(Verification, AnOverturnedVerdictIsForgottenAfterFailedCommits) {
   ExpectAComparisonToOverturnAVerdict(3);
 }
 
+TEST(Verification, AComparisonOnRequestIsEvidenceAgainstAShardThatTakesWrites) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    world.Verify(false);
+    WriteFor(world, shard, minutes(1));
+    world.node(kB).copies.at(shard).points.erase(1);
+    WriteFor(world, shard, minutes(2));
+    ASSERT_EQ(TallyOf(world).incomplete, 0U);
+    world.Commit(
+        model::StartJob{.kind = model::JobKind::kCompare, .tasks = {{shard, TaskKind::kCompare}}});
+    WriteFor(world, shard, seconds(50));
+    EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
 TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

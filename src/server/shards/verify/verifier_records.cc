@@ -98,7 +98,8 @@ void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
   if (!command.verdicts.empty()) Commit(command);
 }
 
-// Damage can leave a listing unchanged. Then only a comparison on request finds it.
+// Only a comparison on request finds damage that leaves a listing unchanged, or a small loss in a
+// shard that takes writes.
 std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
                                          const CensusReport& report) {
   std::set<ShardId> shards;
@@ -113,9 +114,9 @@ std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
       const model::ShardVerdict* verdict =
           model::ObservationsOf(cluster).verdicts.Find(task->shard);
       const model::ShardView shard = model::FindShard(cluster, task->shard);
-      if (shard && verdict != nullptr && verdict->is_clean() &&
-          verdict->compared_at < job->advanced_at &&
-          report.ListingsOf({task->shard, shard.owners->list(), {}}) == verdict->listings) {
+      const bool is_news =
+          verdict == nullptr || (verdict->is_clean() && verdict->compared_at < job->advanced_at);
+      if (shard && is_news && report.ListingsOf({task->shard, shard.owners->list(), {}})) {
         shards.insert(task->shard);
       }
     });
