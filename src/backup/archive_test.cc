@@ -140,6 +140,24 @@ TEST_F(ArchiveTest, AnIncrementDeletesFromOlderArchivesButNotFromLaterWrites) {
                                                        {"000000004-000000001.tsm", file}}));
 }
 
+TEST_F(ArchiveTest, AFieldKeepsTheTypeThatItHasInTheNewestArchive) {
+  const auto file_of = [](const std::vector<std::pair<std::string, tsm::ValueType>>& keys) {
+    std::string file;
+    tsm::FileWriter writer(tsm::AppendTo(&file));
+    for (const auto& [key, type] : keys) CHECK(writer.Add(key, {type, {1}, {1}, ""}).has_value());
+    CHECK(writer.Finish().has_value());
+    return file;
+  };
+  using enum tsm::ValueType;
+  const std::string retyped = file_of({{"m,h=new#!~#f", kInteger}});
+  NewerArchives newer;
+  ASSERT_TRUE(Untar(TarMember("db/rp/3/2-1.tsm", retyped), &newer));
+  const std::string old = file_of({{"m,h=old#!~#f", kFloat}, {"n#!~#f", kFloat}});
+  ASSERT_TRUE(Untar(TarMember("db/rp/3/1-1.tsm", old), &newer));
+  EXPECT_EQ(seen_.at("000000001-000000001.tsm"), file_of({{"n#!~#f", kFloat}}));
+  EXPECT_EQ(seen_.at("000000002-000000001.tsm"), retyped);
+}
+
 TEST_F(ArchiveTest, AFileWhoseNameWasUsedAgainIsNotCutByTheOldTombstone) {
   tsm::Tombstones all;
   all.Add("k", {});

@@ -11,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "datanode/point_encoder.h"
 #include "tsm/file_writer.h"
 
 namespace almanac::backup {
@@ -48,6 +49,34 @@ Result<std::optional<tsm::FileName>> NameInShard(const tsm::TarEntry& entry,
   return name;
 }
 
+Result<tsm::FileSummary> HoldChecked(const tsm::FileName& name, std::uint64_t size,
+                                     tsm::Source& content, const ShardFileOptions& options,
+                                     HeldFile* held) {
+  const std::string label = tsm::FormatFileName(name);
+  if (size > kTsmFileBytesMax) return Fail(ErrorCode::kCorrupt, label + " exceeds 8 GiB");
+  Result<tsm::FileSummary> summary =
+      held->Begin(size)
+          .and_then([&] { return tsm::Copy(content, size, held->sink()); })
+          .and_then([&] { return held->OpenAsTsm(); })
+          .and_then([&](tsm::FileReader reader) { return tsm::Check(reader, options.depth); });
+  if (!summary) return Annotate(summary.error(), label);
+  return summary;
+}
+
+Status VisitRemainder(const tsm::FileName& name, const HeldFile& original,
+                      const tsm::FileSummary& summary, const tsm::Tombstones& deleted,
+                      const ShardFileOptions& options, const FileVisitor& visit) {
+  if (summary.blocks == 0 || !options.keep.Overlaps(summary.times)) return {};
+  if (deleted.empty() && options.keep.Contains(summary.times)) {
+    return visit(name, original.size(), *original.ReadFrom(0));
+  }
+  HeldFile cut(options);
+  if (Status done = Cut(original, deleted, options, &cut); !done) {
+    return Annotate(done.error(), tsm::FormatFileName(name));
+  }
+  return cut.size() == 0 ? Status() : visit(name, cut.size(), *cut.ReadFrom(0));
+}
+
 }  // namespace
 
 std::string ShardPath(std::string_view database, std::string_view policy, ShardId shard) {
@@ -58,24 +87,29 @@ std::string ShardPath(std::string_view database, std::string_view policy, ShardI
 Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
                  const tsm::Tombstones& deleted, const ShardFileOptions& options,
                  const FileVisitor& visit) {
-  const std::string label = tsm::FormatFileName(name);
-  if (size > kTsmFileBytesMax) return Fail(ErrorCode::kCorrupt, label + " exceeds 8 GiB");
   HeldFile original(options);
-  const Result<tsm::FileSummary> summary =
-      original.Begin(size)
-          .and_then([&] { return tsm::Copy(content, size, original.sink()); })
-          .and_then([&] { return original.OpenAsTsm(); })
-          .and_then([&](tsm::FileReader reader) { return tsm::Check(reader, options.depth); });
-  if (!summary) return Annotate(summary.error(), label);
-  if (summary->blocks == 0 || !options.keep.Overlaps(summary->times)) return {};
-  if (deleted.empty() && options.keep.Contains(summary->times)) {
-    return visit(name, size, *original.ReadFrom(0));
+  return HoldChecked(name, size, content, options, &original).and_then([&](const auto& summary) {
+    return VisitRemainder(name, original, summary, deleted, options, visit);
+  });
+}
+
+Status NewerArchives::AddRetypedKeys(tsm::FileReader& file, tsm::Tombstones* deleted) {
+  for (bool is_key_known = false;;) {
+    const Result<const tsm::Block*> next = file.Next();
+    if (!next) return tl::unexpected(next.error());
+    if (*next == nullptr) return {};
+    const tsm::Block& block = **next;
+    is_key_known = is_key_known && !block.starts_key;
+    if (is_key_known || deleted->Covers(block.key, block.times)) continue;
+    is_key_known = true;
+    const auto parts = datanode::KeyParts::Of(block.key);
+    FieldTypes::key_type field(parts.Measurement(), parts.field);
+    if (const auto newer = types_.find(field); newer == types_.end()) {
+      current_types_[std::move(field)] = block.type;
+    } else if (newer->second != block.type) {
+      deleted->Add(block.key, {});
+    }
   }
-  HeldFile cut(options);
-  if (Status done = Cut(original, deleted, options, &cut); !done) {
-    return Annotate(done.error(), label);
-  }
-  return cut.size() == 0 ? Status() : visit(name, cut.size(), *cut.ReadFrom(0));
 }
 
 void NewerArchives::AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const {
@@ -93,6 +127,7 @@ std::optional<tsm::FileName> NewerArchives::FindMissing() const {
 
 void NewerArchives::Add(std::set<tsm::FileName> files,
                         std::map<tsm::FileName, tsm::Tombstones> tombstones) {
+  types_.merge(std::exchange(current_types_, {}));
   files_.merge(files);
   tombstones_.merge(tombstones);
   for (const auto& [file, deleted] : tombstones) tombstones_[file].Add(deleted);
@@ -132,12 +167,17 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
     files.insert(file);
     if (newer != nullptr && newer->Has(file)) continue;
     tsm::Tombstones deleted = follows_tombstone ? tombstones[file] : tsm::Tombstones();
+    if (newer == nullptr) tombstones.clear();
+    HeldFile original(options);
+    const auto summary = HoldChecked(file, entry->size, reader, options, &original);
+    if (!summary) return tl::unexpected(summary.error());
+    Status cleaned;
     if (newer != nullptr) {
       newer->AddDeletes(file, &deleted);
-    } else {
-      tombstones.clear();
+      cleaned = original.OpenAsTsm().and_then(
+          [&](tsm::FileReader blocks) { return newer->AddRetypedKeys(blocks, &deleted); });
     }
-    Status cleaned = CleanFile(file, entry->size, reader, deleted, options, visit);
+    if (cleaned) cleaned = VisitRemainder(file, original, *summary, deleted, options, visit);
     if (!cleaned) return cleaned;
   }
   if (newer != nullptr) {

@@ -15,6 +15,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "backup/held_file.h"
 #include "base/error.h"
@@ -49,6 +50,10 @@ class NewerArchives {
   /// Adds to `*deleted` what they delete from `file`. The tombstone of a greater name counts too,
   /// because that file may be a compaction of this one, and no later write has a lesser name.
   void AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const;
+  /// Adds to `*deleted` the keys of `file` whose field has another type in a newer archive. A
+  /// field changes its type only after all its values were deleted, and a node would hide the new
+  /// ones behind the old.
+  [[nodiscard]] Status AddRetypedKeys(tsm::FileReader& file, tsm::Tombstones* deleted);
   /// The first file that has a tombstone and is in none of the archives.
   [[nodiscard]] std::optional<tsm::FileName> FindMissing() const;
 
@@ -56,6 +61,11 @@ class NewerArchives {
   void Add(std::set<tsm::FileName> files, std::map<tsm::FileName, tsm::Tombstones> tombstones);
 
  private:
+  /// By measurement and field.
+  using FieldTypes = std::map<std::pair<std::string, std::string>, tsm::ValueType>;
+
+  FieldTypes types_;
+  FieldTypes current_types_;  ///< Of the archive that is being read.
   std::set<tsm::FileName> files_;
   std::map<tsm::FileName, tsm::Tombstones> tombstones_;  ///< By the name of the TSM file.
 };

@@ -48,6 +48,18 @@ void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Ma
       "; an unlisted archive is not restored, so check whether the manifest was edited");
 }
 
+/// InfluxDB writes a run's metadata first and its manifest last.
+void WarnOfRunsWithoutManifest(const std::vector<DirectoryEntry>& entries, SavedBackup* saved) {
+  for (const DirectoryEntry& entry : entries) {
+    if (!entry.name.ends_with(".meta") || entry.name.starts_with('.')) continue;
+    const std::string manifest = entry.name.substr(0, entry.name.rfind('.')) + ".manifest";
+    if (std::ranges::find(entries, manifest, &DirectoryEntry::name) != entries.end()) continue;
+    saved->warnings.push_back(manifest +
+                              " is missing, so the archives of that backup are left out; " +
+                              "points are missing unless the next backup's -since covers them");
+  }
+}
+
 /// The shards and databases of which one run of InfluxDB's backup has archives.
 struct RunCoverage {
   explicit RunCoverage(const Manifest& manifest) : name(manifest.name) {
@@ -88,7 +100,10 @@ Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices, Repet
   WarnOfUnlistedArchives(*entries, saved->manifest, saved);
   const bool unites = repetition == Repetition::kUnited;
   std::vector<RunCoverage> later;
-  if (unites) later.emplace_back(saved->manifest);
+  if (unites) {
+    later.emplace_back(saved->manifest);
+    WarnOfRunsWithoutManifest(*entries, saved);
+  }
   bool has_repeated_shard = false;
   for (const std::string& name : choices.manifests | std::views::reverse | std::views::drop(1)) {
     const auto earlier = ReadManifest(files, choices.directory, name);
