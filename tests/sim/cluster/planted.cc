@@ -52,7 +52,7 @@ constexpr Bug kBugs[] = {
     {"RemovedKeepsFiles", "a removed server keeps its Raft files", 1},
     {"RemovedStartsAgain", "a removed server acts as a member after a restart", 1},
     {"RemovedStaysListed", "a removed server stays in the metadata", 1},
-    {"RemovalLeftHalfDone", "a new leader does not resume a removal", 1},
+    {"RemovalLeftHalfDone", "a new leader does not resume a removal", 25},
     {"AloneMeansRemoved", "an isolated member concludes that it was removed", 1},
     {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 4},
     {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
