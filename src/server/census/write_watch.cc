@@ -26,7 +26,9 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
   std::map<StreakKey, Evidence> found;
   bool is_shard_reached = false;
   std::uint64_t internal_points = 0;
-  for (const auto& [id, shard] : statistics.shards) {
+  for (const auto& entry : statistics.shards) {
+    const ShardId id = entry.first;
+    const ShardCounters& shard = entry.second;
     const auto known = before.shards.find(id);
     const ShardCounters old = known == before.shards.end() ? ShardCounters() : known->second;
     const auto rise = [&](auto counter) { return CounterRise(old.*counter, shard.*counter); };
