@@ -11,7 +11,8 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LINTER = ["scripts/lint", "scripts/lib/lint_cpp.py", "scripts/lib/lint_files.py", "scripts/lib/lint_tools.py"]
+LINTER = ["scripts/lint", "scripts/lib/lint_cpp.py", "scripts/lib/lint_files.py", "scripts/lib/lint_released.py",
+          "scripts/lib/lint_tools.py"]
 
 CLEAN = {
     ".gitignore": "/build/\n",
@@ -92,6 +93,18 @@ class LintTest(unittest.TestCase):
                               ("#include <cstddef>\n#include <cstddef>\n", "readability-duplicate-include")]:
             self.write("src/bad.cc", text)
             self.assertRegex(self.lint("src/user.cc", "src/bad.cc", status=1), rf"src/bad.cc:\d+.*{finding}")
+
+    def test_the_last_release_vouches_only_for_what_is_unchanged(self):
+        def git(*words):
+            return subprocess.check_output(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words],
+                                           cwd=self.root, text=True).strip()
+        self.addCleanup(git, "tag", "-d", "b94cc4c")
+        git("add", "-A")
+        git("tag", "b94cc4c", git("commit-tree", "-m", "release", git("write-tree")))
+        exempt = [path for path in FAULTY if not path.startswith("src/")]
+        self.lint(exempt=exempt, status=0)
+        self.write("src/shared.h", FAULTY["src/shared.h"][0] + "\n")
+        self.assertIn("src/shared.h:1", self.lint(exempt=exempt, status=1))
 
     def test_a_file_that_cannot_be_checked_fails(self):
         self.write("src/user.cc", '#include "absent.h"\n')

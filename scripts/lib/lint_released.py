@@ -1,0 +1,27 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the C++ files that clang-tidy has already passed, exactly as they are now, in the last release."""
+import lint_cpp
+from lint_files import output_of, run_tool
+
+#: Its CI ran the linters on every file.
+LAST_RELEASE = "b94cc4c"
+
+
+def passed_files(paths: list[str]) -> set[str]:
+    """Those whose unit reads only files that are the same as in the release. None without the release's commit."""
+    if run_tool("git", "cat-file", "-e", f"{LAST_RELEASE}^{{commit}}").returncode != 0:
+        return set()
+    changed = set(output_of("git", "diff", "-z", "--name-only", "--no-renames", LAST_RELEASE).split("\0"))
+    changed |= set(output_of("git", "ls-files", "-z", "--others", "--exclude-standard").split("\0"))
+    if any(path.endswith(".clang-tidy") for path in changed):
+        return set()
+    known, units = lint_cpp.configured_sources()
+    inputs = lint_cpp.scan_includes({path: lint_cpp.flags_for(path, known) for path in paths})
+
+    def is_changed(path: str) -> bool:
+        # Generated headers are not in git.
+        return path not in inputs or any(file in changed or file.startswith("build/") for file in inputs[path])
+
+    changed_units = {units.get(path, path) for path in paths if is_changed(path)}
+    return {path for path in paths if units.get(path, path) not in changed_units}
