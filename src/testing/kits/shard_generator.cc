@@ -131,6 +131,7 @@ Result<std::uint64_t> GenerateShard(const ShardContent& content, const ShardLayo
                                     const std::function<tsm::Sink(const tsm::FileName&)>& create) {
   std::uint64_t weights = 0;
   for (const ShardLayout::Generation& generation : layout.generations) weights += generation.weight;
+  if (weights == 0) return 0;
   std::uint64_t passed = 0;
   std::uint64_t values = 0;
   for (const ShardLayout::Generation& generation : layout.generations) {
