@@ -100,7 +100,7 @@ boost::json::value SecondsLeft(const model::ShardJob& job, WallTime now) {
 
 /// A job of `strays merge` or `strays delete`.
 bool ClearsStrays(const model::ShardJob& job) {
-  if (job.tasks.size() == 0) return false;
+  if (job.tasks.empty()) return false;
   const model::TaskKind kind = job.tasks.at(0)->kind;
   return kind == model::TaskKind::kErase ||
          (kind == model::TaskKind::kRetire && job.kind == model::JobKind::kRepair);
