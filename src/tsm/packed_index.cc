@@ -24,11 +24,11 @@ std::size_t FindFirstIndexEntry(std::string_view bytes, TimeRange times) {
   constexpr auto kOffset = static_cast<char>(kFileHeader.size());
   for (std::size_t at = bytes.find(kOffset, kMark); at != std::string_view::npos;
        at = bytes.find(kOffset, at + 1)) {
-    const std::string_view entry = bytes.substr(at - kMark, kIndexEntryBytes);
-    if (entry.size() < kIndexEntryBytes) break;
-    if (Load<std::uint64_t>(entry.data() + 16) != kFileHeader.size()) continue;
-    const TimeRange block{LoadTime(entry.data()), LoadTime(entry.data() + 8)};
-    const std::uint32_t size = Load<std::uint32_t>(entry.data() + 24);
+    if (at - kMark + kIndexEntryBytes > bytes.size()) break;
+    const char* const entry = &bytes[at - kMark];
+    if (Load<std::uint64_t>(entry + 16) != kFileHeader.size()) continue;
+    const TimeRange block{LoadTime(entry), LoadTime(entry + 8)};
+    const std::uint32_t size = Load<std::uint32_t>(entry + 24);
     if (block.first <= block.last && times.Contains(block) && size > 4 && size <= kBlockBytesMax) {
       return at - kMark;
     }
