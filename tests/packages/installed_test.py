@@ -72,6 +72,7 @@ class Installed(unittest.TestCase):
                      "share/doc/libalmanac-dev/main.cc", "share/doc/almanac-meta/copyright",
                      "share/doc/almanac-meta/migrate.md", "share/doc/almanac-meta/THIRD_PARTY_CRATES.txt",
                      "share/almanac/proto/almanac/command.proto", "share/almanac/openapi.yaml",
+                     "share/almanac/examples/influxdb.conf", "share/almanac/examples/influxdb.service",
                      "share/almanac/monitoring/alerts.yml", "share/almanac/monitoring/dashboard.json"):
             self.assertTrue(os.path.getsize(self.path(path)) > 0, path)
         configuration = self.path("etc/influxdb/influxdb-meta.conf")
