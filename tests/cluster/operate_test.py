@@ -17,8 +17,8 @@ except ImportError:
     text_string_to_metric_families = None
 
 AUTH = {"auth-enabled": True, "internal-shared-secret": "secret"}
-#: Every family that docs/monitoring.md names.
-DOCUMENT = os.path.join(harness.ROOT, "docs", "monitoring.md")
+#: Every family that docs/metrics.md names.
+DOCUMENT = os.path.join(harness.ROOT, "docs", "metrics.md")
 
 
 def get(node, path):
