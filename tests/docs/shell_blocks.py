@@ -72,17 +72,19 @@ class Shell:
             (root / "bin" / name).symlink_to(Path(path).resolve(strict=True))
 
     def run(self, blocks: Sequence[Block], variables: Mapping[str, str] | None = None,
-            timeout: float = 120) -> list[str]:
+            timeout: float = 120, prefix: Sequence[str] = ()) -> list[str]:
         """Runs the blocks in one bash, and returns each block's output. Background processes continue until `close()`.
 
+        `prefix` comes before bash on the command line, for example to enter another host.
         Raises AssertionError if a command fails, an expected line is missing or the timeout expires.
         """
         script = "".join(f"{block.commands}\necho; echo '{_SEPARATOR}'\n" for block in blocks)
         environment = {"PATH": f"{self._root / 'bin'}:{os.defpath}", "HOME": str(self.directory), **(variables or {})}
         # A file, because background processes would keep a pipe open.
         with tempfile.NamedTemporaryFile(dir=self._root) as output:
-            process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", script], cwd=self.directory, env=environment,
-                                       stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+            process = subprocess.Popen([*prefix, "bash", "-euo", "pipefail", "-c", script], cwd=self.directory,
+                                       env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                       start_new_session=True)
             self._groups.append(process.pid)
             try:
                 ending = f"exited with {process.wait(timeout)}"

@@ -8,3 +8,4 @@ endif()
 
 almanac_package_test(image_test "cluster;long" 900 image_test.py)
 almanac_package_test(systemd_test "cluster;long" 900 systemd_test.py)
+almanac_package_test(production_test "real-nodes;long" 1200 production_test.py)

@@ -1,6 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Hosts that boot a real systemd in systemd-nspawn, from an empty Debian with this build's packages."""
+"""Hosts that boot a real systemd in systemd-nspawn, from an empty Debian with this build's packages.
+
+ALMANAC_PACKAGES names a folder with other packages to use, such as a release's.
+"""
 import contextlib
 import os
 import signal
@@ -23,6 +26,7 @@ from scratch_root import run  # noqa: E402
 #: This machine need not run systemd.
 NSPAWN = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--link-journal=no", "--timezone=off"]
 PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
+INSTALL = "apt-get -q install -y --no-install-recommends"
 
 
 def own_cgroups() -> list[Path]:
@@ -55,18 +59,21 @@ def in_new_cgroup() -> Iterator[list[str]]:
             pc.wait_for(f"{group} is empty", lambda g=group: remove_cgroup(g), 30, 0.1)
 
 
-def make_root(root: Path, bin_dir: str) -> None:
-    """Installs systemd and the packages, with nothing that they merely recommend. Uses the package sources."""
+def make_root(root: Path, bin_dir: str, setup: str) -> None:
+    """Installs systemd, puts the packages into /packages, and runs the script `setup`. Uses the package sources."""
     root.mkdir()
     run("tar", "-C", root, "-xf", scratch_root.base_archive())
-    packages = [f"/packages/{package.name}"
-                for package in scratch_root.build_almanac(bin_dir, root / "packages", with_dependencies=True)]
+    if release := os.environ.get("ALMANAC_PACKAGES"):
+        (root / "packages").mkdir()
+        run("cp", *Path(release).glob("almanac-*.deb"), root / "packages")
+    else:
+        scratch_root.build_almanac(bin_dir, root / "packages", with_dependencies=True)
     (root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
     proxies = [f"--setenv={name}" for name in ("http_proxy", "https_proxy", "no_proxy") if name in os.environ]
     with in_new_cgroup() as prefix:
         run(*prefix, *NSPAWN, "--console=pipe", f"--directory={root}", "--resolv-conf=copy-host", *proxies,
             "--setenv=DEBIAN_FRONTEND=noninteractive", "sh", "-ec",
-            'apt-get -q update; apt-get -q install -y --no-install-recommends systemd dbus "$@"', "sh", *packages)
+            f"apt-get -q update; {INSTALL} systemd dbus; {setup}")
     (root / "etc/machine-id").write_text("")
     (root / "etc/hostname").unlink(missing_ok=True)
 
@@ -84,6 +91,7 @@ class Host:
         (self.root / "etc/hosts").write_text(Path("/etc/hosts").read_text())
         command = [*stack.enter_context(in_new_cgroup()), *NSPAWN, "--console=pipe", f"--directory={self.root}",
                    f"--machine=almanac-{os.getpid()}-{name}", f"--hostname={name}", "--resolv-conf=off",
+                   "--system-call-filter=@memlock",  # Telegraf hangs if it cannot lock its secrets in memory.
                    f"--network-namespace-path={namespace}" if namespace else "--private-network", "--boot"]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -100,17 +108,20 @@ class Host:
         pc.wait_for("systemd has booted", is_booted, 120, 0.2)
         return self
 
+    def prefix(self) -> list[str]:
+        """The start of a command line that runs on this host, as root."""
+        return ["nsenter", "--all", "--root", "--wd", f"--target={self.init}", "env", "-i", PATH, "HOME=/root"]
+
     def attempt(self, script: str, variables: Mapping[str, str] | None = None) -> "subprocess.CompletedProcess[str]":
         """Runs a script as root."""
         settings = [f"{key}={value}" for key, value in (variables or {}).items()]
-        return subprocess.run(["nsenter", "--all", "--root", "--wd", f"--target={self.init}", "env", "-i", PATH,
-                               *settings, "bash", "-euc", script], stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, timeout=180, check=False)
+        return subprocess.run([*self.prefix(), *settings, "bash", "-euc", script], stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=180, check=False)
 
     def shell(self, script: str, variables: Mapping[str, str] | None = None) -> str:
         done = self.attempt(script, variables)
         if done.returncode != 0:
-            journal = self.attempt("journalctl --unit 'influxd-*' --lines 30").stdout
+            journal = self.attempt("journalctl --unit 'influx*' --lines 30").stdout
             raise AssertionError(f"{script}\nexited with {done.returncode}:\n{done.stdout}{done.stderr}\n{journal}")
         return done.stdout
 
@@ -131,7 +142,7 @@ class Host:
         self.process.wait(60)
 
 
-def main() -> None:
+def main(setup: str = f"{INSTALL} /packages/*.deb") -> None:
     """In place of harness.main(). Makes the root, and then runs the test again without a route out."""
     if os.environ.get(network.INSIDE):
         harness.main()
@@ -142,7 +153,7 @@ def main() -> None:
         print("skipped: " + reason)
         sys.exit(77)
     with tempfile.TemporaryDirectory(prefix="almanac-systemd-", dir="/tmp") as folder:
-        make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]))
+        make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]), setup)
         status = subprocess.call(["unshare", "--net", "--mount", sys.executable, "-B", *sys.argv],
                                  env={**os.environ, network.INSIDE: "1", "ALMANAC_TEST_ROOT": f"{folder}/root"})
     sys.exit(status)

@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Runs docs/production.md as written, on hosts with systemd and SSH, and then checks the cluster that it leaves.
+
+ALMANAC_DATA_NODE must name influxd. ALMANAC_TELEGRAF may name Telegraf; otherwise a script stands in for it.
+"""
+import contextlib
+import json
+import os
+import shutil
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import nspawn
+from nspawn import network, pc
+from secured_cluster import data_node, private_hosts, shell_blocks
+
+METAS, DATAS = ("meta1", "meta2", "meta3"), ("data1", "data2")
+EXAMPLES = "/usr/share/almanac/examples"
+CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
+
+#: What the page requires of its hosts. They have no route out, so the packages' dependencies are installed too.
+SETUP = f"""
+{nspawn.INSTALL} openssh-server openssl curl
+for package in /packages/*.deb; do
+  apt-get -q satisfy -y --no-install-recommends "$(dpkg-deb --field "$package" Depends)"
+done
+ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
+cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
+echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts
+"""
+
+#: What Telegraf's package would create.
+TELEGRAF_SETUP = """
+useradd --system telegraf
+mkdir /etc/telegraf
+printf '%s\\n' '[Service]' User=telegraf LimitMEMLOCK=8M \\
+  'ExecStart=/usr/bin/telegraf --config /etc/telegraf/telegraf.conf' >/etc/systemd/system/telegraf.service
+"""
+
+
+def boot(stack, names):
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="almanac-site-", dir="/tmp")))
+    places = stack.enter_context(network.Network(len(names)))
+    stack.enter_context(private_hosts())([(places.address(at), name) for at, name in enumerate(names)])
+    hosts = {name: nspawn.Host(stack, name, folder, places.namespace(at)) for at, name in enumerate(names)}
+    for host in hosts.values():
+        host.wait_booted()
+    return hosts
+
+
+def supply_downloads(admin):
+    telegraf = os.environ.get("ALMANAC_TELEGRAF") or Path(__file__).with_name("telegraf_stand_in.sh")
+    print(f"telegraf: {telegraf}", file=sys.stderr)
+    shutil.copy(telegraf, admin.root / "usr/bin/telegraf")
+    admin.shell(f"{TELEGRAF_SETUP}\nmkdir /root/cluster; cp /packages/*.deb /root/cluster")
+    shutil.copy(data_node.real_program().path, admin.root / "root/cluster/influxd")
+
+
+class Production(unittest.TestCase):
+    ADMIN = "admin"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), sorted({cls.ADMIN, *METAS, *DATAS}))
+        cls.admin = cls.hosts[cls.ADMIN]
+        supply_downloads(cls.admin)
+        blocks = shell_blocks.extract((shell_blocks.ROOT / "docs/production.md").read_text(), "Steps")
+        with shell_blocks.shell({}) as shell:
+            try:
+                cls.outputs = shell.run(blocks, timeout=600, prefix=cls.admin.prefix())
+            except AssertionError:
+                for host in cls.hosts.values():
+                    print(host.attempt("journalctl --unit 'influx*' --lines 15").stdout, file=sys.stderr)
+                raise
+        print(cls.outputs[-1], file=sys.stderr)
+
+    def query(self, node, statement):
+        response = self.admin.shell(f'{CURL} --fail --user "admin:$(cat admin.secret)" https://{node}:8086/query '
+                                    '--data-urlencode "q=$STATEMENT"', {"STATEMENT": statement})
+        return json.loads(response)["results"][0]
+
+    def count(self, node, database="telegraf"):
+        series = self.query(node, f"SELECT count(used) FROM {database}..mem").get("series")
+        return series[0]["values"][0][1] if series else 0
+
+    def http_status(self, request):
+        return int(self.admin.shell(f"{CURL} -o /dev/null -w '%{{http_code}}' {request}"))
+
+    def wait_for_ok(self):
+        pc.wait_for("the status is ok", lambda: not self.admin.attempt("influxd-ctl status").returncode, 120, 1)
+
+    def test_the_last_step_reports_ok_and_omits_no_check(self):
+        self.assertRegex(self.outputs[-1], r"^OK")
+        self.assertNotIn("Not checked", self.outputs[-1])
+
+    def test_requests_need_credentials_and_telegraf_may_only_write(self):
+        for request in ("https://meta1:8091/show-cluster", "https://data1:8086/debug/vars",
+                        "https://data1:8086/debug/pprof/cmdline", "https://data2:8086/query -d 'q=SHOW DATABASES'",
+                        "https://data2:8086/write?db=telegraf -d 'mem used=1i'"):
+            with self.subTest(request):
+                self.assertEqual(self.http_status(request), 401)
+        self.assertEqual(self.http_status('--user "telegraf:$(cat telegraf.secret)" https://data1:8086/query '
+                                          "-d 'q=SELECT * FROM telegraf..mem'"), 403)
+
+    def test_no_secret_is_printed_logged_or_readable_by_other_users(self):
+        secrets = self.admin.shell("cat /root/cluster/*.secret").split()
+        self.assertEqual(len(set(secrets)), 4)
+        for name, host in self.hosts.items():
+            with self.subTest(name):
+                seen = host.shell("journalctl; setpriv --reuid nobody --regid nogroup --clear-groups "
+                                  "grep -rshI '' /etc/influxdb /etc/telegraf /etc/default /root || true")
+                self.assertIn("Startup finished", seen)
+                for secret in (*secrets, "PRIVATE KEY"):
+                    self.assertFalse(secret in seen + "".join(self.outputs))
+
+    def test_an_example_with_its_placeholders_is_refused(self):
+        for command, name in (("influxd-ctl check-config", "influxdb-meta.conf"),
+                              ("/root/cluster/influxd config -config", "influxdb.conf")):
+            with self.subTest(name):
+                line = self.admin.shell(f"grep -n @HOST@ {EXAMPLES}/{name}").split(":")[0]
+                checked = self.admin.attempt(f"{command} {EXAMPLES}/{name}")
+                self.assertEqual(checked.returncode, 1, checked)
+                self.assertIn(f"line {line}", checked.stdout + checked.stderr)
+
+    def test_the_scheduled_backup_sees_the_queues_and_restores(self):
+        self.admin.shell("systemctl is-active influxd-backup.timer; systemctl is-enabled influxd-backup.timer")
+        self.assertEqual(self.admin.shell("journalctl --quiet --unit influxd-backup --priority warning"), "")
+        self.admin.shell("influxd-ctl restore -y -data-tls -db telegraf -newdb restored /var/backups/influxdb")
+        for node in DATAS:
+            pc.wait_for("the restored points are read", lambda n=node: self.count(n, "restored") > 0, 30, 0.5)
+
+    def test_telegraf_continues_without_a_server_and_a_data_node(self):
+        units = (("meta1", "influxd-meta"), ("data1", "influxdb"))
+        try:
+            for name, unit in units:
+                self.hosts[name].shell(f"systemctl is-enabled {unit}; systemctl stop {unit}")
+            before = self.count("data2")
+            self.assertGreater(before, 0)
+            pc.wait_for("Telegraf writes", lambda: self.count("data2") > before, 90, 1)
+        finally:
+            print(self.admin.shell("journalctl --unit telegraf --lines 20"), file=sys.stderr)
+            for name, unit in units:
+                self.hosts[name].shell(f"systemctl start {unit}")
+        self.wait_for_ok()
+        pc.wait_for("handoff reaches data1", lambda: self.count("data1") > before, 90, 1)
+
+
+class WithoutAnAdminHost(Production):
+    ADMIN = "meta1"
+
+
+if __name__ == "__main__":
+    if not data_node.real_program():
+        print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
+        sys.exit(77)
+    nspawn.main(SETUP)
