@@ -21,6 +21,7 @@ TIDY = "clang-tidy-19"
 SCAN = "clang-scan-deps-19"
 HEADER_SUFFIXES = (".h", ".hpp")
 DIAGNOSTIC = re.compile(r"^(?=\S+:\d+:\d+: (?:warning|error): )", re.M)
+PLAIN_COMMENT = re.compile(rb"^ *//(?!.*(?:NOLINT|TODO))[ -[\]-~]*$", re.M)
 
 
 def relative(path: str) -> str:
@@ -77,9 +78,14 @@ def scan_includes(flags: dict[str, list[str]]) -> dict[str, list[str]]:
             for words in map(str.split, rules.splitlines()) if words}
 
 
+def code_of(text: bytes) -> bytes:
+    """The text with its plain comment lines emptied. No enabled check reads those."""
+    return PLAIN_COMMENT.sub(b"", text)
+
+
 @functools.cache
 def digest_of(path: str) -> str:
-    return hashlib.sha256((ROOT / path).read_bytes()).hexdigest()
+    return hashlib.sha256(code_of((ROOT / path).read_bytes())).hexdigest()
 
 
 def cache_file(path: str, flags: list[str], inputs: list[str], version: str) -> Path:

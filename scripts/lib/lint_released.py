@@ -1,11 +1,17 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the C++ files that clang-tidy has already passed, exactly as they are now, in the last release."""
+"""Finds the C++ files that clang-tidy has already passed, with the same code, in the last release."""
 import lint_cpp
-from lint_files import output_of, run_tool
+from lint_files import ROOT, output_of, run_tool
 
 #: Its CI ran the linters on every file.
 LAST_RELEASE = "b94cc4c"
+
+
+def has_same_code(path: str) -> bool:
+    released = run_tool("git", "show", f"{LAST_RELEASE}:{path}")
+    return (released.returncode == 0 and (ROOT / path).is_file()
+            and lint_cpp.code_of(released.stdout.encode()) == lint_cpp.code_of((ROOT / path).read_bytes()))
 
 
 def passed_files(paths: list[str]) -> set[str]:
@@ -16,6 +22,7 @@ def passed_files(paths: list[str]) -> set[str]:
     changed |= set(output_of("git", "ls-files", "-z", "--others", "--exclude-standard").split("\0"))
     if any(path.endswith(".clang-tidy") for path in changed):
         return set()
+    changed = {path for path in changed if path.endswith((".cc", ".h")) and not has_same_code(path)}
     known, units = lint_cpp.configured_sources()
     inputs = lint_cpp.scan_includes({path: lint_cpp.flags_for(path, known) for path in paths})
 
