@@ -89,15 +89,22 @@ class Rules(unittest.TestCase):
             rollout.roll([victim])
             cluster.check_whole()
 
-    def test_a_restart_before_the_state_arrives_does_not_stall_it(self):
+    def restart_before_the_state_arrives(self, until):
         with harness.Cluster(settings=rollout.SETTINGS) as cluster:
-            _, victim = follower_of(cluster.form())
+            leader, victim = follower_of(cluster.form())
             rollout.restart_empty(victim)
             pc.wait_for("it is enlisted", lambda: os.path.exists(os.path.join(victim.dir, "node.json")), 20, 0.001)
             victim.kill()
+            pc.wait_for("it may start", lambda: until(leader), 20)
             victim.start()
             pc.wait_for("it is re-admitted", lambda: rollout.ping(victim) == 200, 20)
             cluster.check_whole()
+
+    def test_a_restart_before_the_state_arrives_does_not_stall_it(self):
+        self.restart_before_the_state_arrives(until=lambda leader: True)
+
+    def test_nor_does_a_restart_after_the_leader_has_discarded_the_successor(self):
+        self.restart_before_the_state_arrives(until=lambda leader: len(rollout.members(leader)) == 3)
 
     def test_a_removed_server_is_not_readmitted(self):
         with harness.Cluster(settings=rollout.SETTINGS) as cluster:

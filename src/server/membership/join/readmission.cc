@@ -96,10 +96,20 @@ void Readmission::Recall(const std::vector<MemberAddress>& absent) {
   for (const MemberAddress& member : absent) {
     const Deadline deadline = env_.clock.Now() + std::min<Duration>(delay / 3, kProbeTimeout);
     const auto status = env_.peers.GetStatus(member.http, deadline);
-    if (!status || status->node_type != "meta" || status->group != GroupId{}) continue;
-    // The call itself is the message; it is refused until a Raft handshake succeeds.
-    static_cast<void>(env_.peers.Enlist(
-        member.http, {env_.member.identity().group, member.id, {}, EnlistStep::kRecall}, deadline));
+    if (!status || status->node_type != "meta") continue;
+    const GroupId group = env_.member.identity().group;
+    if (status->group == GroupId{}) {
+      // The call itself is the message; it is refused until a Raft handshake succeeds.
+      static_cast<void>(
+          env_.peers.Enlist(member.http, {group, member.id, {}, EnlistStep::kRecall}, deadline));
+    } else if (status->group == group && status->leader.empty()) {
+      // A successor that was discarded while it was down, before any state arrived, knows no
+      // member. With their addresses it learns that it is out, and starts again as an empty server.
+      const auto id = env_.peers.WhoIsAt(member.http, deadline);
+      if (id && *id != member.id) {
+        static_cast<void>(Tell({member.http, member.raft}, EnlistStep::kRecall, *id));
+      }
+    }
   }
   const std::lock_guard lock(mutex_);
   recall_.EndUntil(began + delay / kRecallsPerDelay);
