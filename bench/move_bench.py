@@ -3,15 +3,13 @@
 """Moves shards between two real data nodes, beside a bare CopyShard of the same shard."""
 import argparse
 import base64
-import contextlib
 import os
 import random
 import statistics
 import sys
-import threading
 import time
-from collections.abc import Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterable
+from contextlib import AbstractContextManager
 
 import move_rig
 from move_rig import DATABASE, Move, Rig
@@ -54,24 +52,16 @@ def fill_gauges(node: data_node.DataNode, values: int) -> int:
     return series_count * FIELDS * TIMES
 
 
-@contextlib.contextmanager
-def late_writes(node: data_node.DataNode, acknowledged: set[tuple[int, int]]) -> Iterator[None]:
+def late_writes(node: data_node.DataNode, acknowledged: set[tuple[int, int]]) -> AbstractContextManager[None]:
     """Writes lines at random times of the shard's day, and adds the series and time of each to `acknowledged`."""
-    has_ended, generator, rows = threading.Event(), random.Random(3), gauge_rows(WRITTEN_LINES)
+    generator, rows = random.Random(3), gauge_rows(WRITTEN_LINES)
 
     def write() -> None:
-        while not has_ended.wait(0.1):
-            places = [(series, START + generator.randrange(DAY) | 1) for series in range(WRITTEN_LINES)]
-            node.write(DATABASE, [f"cpu,host=h{series} {rows[series]} {when}" for series, when in places])
-            acknowledged.update(places)
+        places = [(series, START + generator.randrange(DAY) | 1) for series in range(WRITTEN_LINES)]
+        node.write(DATABASE, [f"cpu,host=h{series} {rows[series]} {when}" for series, when in places])
+        acknowledged.update(places)
 
-    with ThreadPoolExecutor(1) as pool:
-        writer = pool.submit(write)
-        try:
-            yield
-        finally:
-            has_ended.set()
-        writer.result()
+    return move_rig.ten_times_a_second(write)
 
 
 def compare_with_copy(rig: Rig, shard: int, name: str, goal: int) -> None:

@@ -9,8 +9,10 @@ import os
 import re
 import subprocess
 import sys
+import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "scripts", "lib"))
 
@@ -141,3 +143,21 @@ def started_rig(bin_dir: str, program: data_node.Program, uses_tls: bool = False
         finally:
             for node in nodes:
                 node.kill()
+
+
+@contextlib.contextmanager
+def ten_times_a_second(work: Callable[[], None]) -> Iterator[None]:
+    """Repeats `work` in the background, and raises its error at the end."""
+    has_ended = threading.Event()
+
+    def repeat() -> None:
+        while not has_ended.wait(0.1):
+            work()
+
+    with ThreadPoolExecutor(1) as pool:
+        repeater = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            has_ended.set()
+        repeater.result()

@@ -10,13 +10,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 
 from move_bench import verdict
-from move_rig import DATABASE, GRACE_SECONDS, cpu_seconds, make_certificate, process_number
+from move_rig import DATABASE, GRACE_SECONDS, cpu_seconds, make_certificate, process_number, ten_times_a_second
 from verify_bench import metric
 
 import data_node  # isort: skip
@@ -153,25 +151,15 @@ def install(node: data_node.DataNode, shard: int, directory: str) -> None:
     node.start()
 
 
-@contextlib.contextmanager
-def late_writes(node: data_node.DataNode, times: list[int]) -> Iterator[None]:
+def late_writes(node: data_node.DataNode, times: list[int]) -> contextlib.AbstractContextManager[None]:
     """Writes 1,000 values per second, all over the shard's week, and adds each acknowledged time to `times`."""
-    has_ended = threading.Event()
-
     def write() -> None:
-        while not has_ended.wait(0.1):
-            when = START + len(times) * 37 % TIMES * INTERVAL + len(times) + 1
-            node.write(DATABASE, [f"cpu,host=server-{10**8 + n},region=west load={n} {when}"
-                                  for n in range(WRITTEN_SERIES)])
-            times.append(when)
+        when = START + len(times) * 37 % TIMES * INTERVAL + len(times) + 1
+        node.write(DATABASE, [f"cpu,host=server-{10**8 + n},region=west load={n} {when}"
+                              for n in range(WRITTEN_SERIES)])
+        times.append(when)
 
-    with ThreadPoolExecutor(1) as pool:
-        writer = pool.submit(write)
-        try:
-            yield
-        finally:
-            has_ended.set()
-        writer.result()
+    return ten_times_a_second(write)
 
 
 def expect_complete(site: Site, values: int) -> None:
