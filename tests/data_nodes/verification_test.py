@@ -31,11 +31,10 @@ class WithDefaults(unittest.TestCase):
                 emptied.kill()
                 emptied.wipe()
                 emptied.start()
-                pc.wait_for("the queue is gone", lambda: not whole.handoff_queues(), 150, 0.5)
                 began = time.monotonic()
                 # Only the log is read, because a request for the status would refresh the listings.
                 pc.wait_for("the finding", lambda: "A replica is incomplete" in cluster.nodes[0].tail(10**6), 60, 0.5)
-                print(f"found {time.monotonic() - began:.0f} s after the queue had gone", flush=True)
+                print(f"found {time.monotonic() - began:.0f} s after the start", flush=True)
                 pc.wait_for("the repair", lambda: re.search("automatic repair +done", cluster.must("jobs")), 120, 1)
             self.assertEqual(status(cluster)["verdict"], "ok")
             self.assertEqual(emptied.count(DATABASE, "load"), whole.count(DATABASE, "load"))

@@ -184,6 +184,11 @@ std::set<std::pair<ShardId, NodeId>> CensusReport::QueuedCopies() const {
   for (const DataNodeReport& node : nodes) {
     if (node.state == DataNodeState::kDown || !node.activity) continue;
     for (const auto& [queue, deliveries] : node.activity->statistics.handoff.queues) {
+      // A node lists a delivered queue for up to a minute. One with no attempt yet may be full.
+      const bool is_delivered = deliveries.bytes_read > 0 &&
+                                deliveries.bytes_read == deliveries.bytes_written &&
+                                !node.activity->pending.contains(queue);
+      if (is_delivered) continue;
       const model::ShardView shard = model::FindShard(*cluster, queue.second);
       if (shard && shard.owners->Contains(queue.first)) queued.emplace(queue.second, queue.first);
     }

@@ -172,7 +172,7 @@ struct CensusReport {
   /// when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> dropped_handoff{};
 
-  /// The owners' copies for which a running node lists a handoff queue, even an empty one.
+  /// The owners' copies for which a running node lists a handoff queue that may hold points.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
   /// What the node's clock shows when this server's shows `now`, as far as is known.
   [[nodiscard]] WallTime TimeOn(NodeId node, WallTime now) const;
