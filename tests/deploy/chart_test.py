@@ -59,8 +59,8 @@ class Rendered(unittest.TestCase):
         self.assertLessEqual(len(jobs[0][0]), 60, "room for a revision of four digits")
 
     def test_reused_values_lack_the_newer_keys(self):
-        self.assertEqual(render("existingSecret=s", "scaling=null", "data.stopDelaySeconds=null"),
-                         render("existingSecret=s"))
+        self.assertEqual(render("existingSecret=s", "scaling=null", "data.startDelaySeconds=null",
+                                "data.stopDelaySeconds=null"), render("existingSecret=s"))
 
     def test_only_the_releases_pods_reach_the_ports_without_a_password(self):
         objects = render("backup.enabled=true")
@@ -75,7 +75,7 @@ class Rendered(unittest.TestCase):
     def test_bad_values_are_refused(self):
         for setting in ("meta.replicas=2", "data.replicas=0", "meta.replica=3", "backup.keep=0", "data.storage=big",
                         "zones.nodeLabel=a|b", "adminUser=-x", "backup.schedule=daily", "existingSecret=My_Secret",
-                        "scaling.timeoutSeconds=0", "data.stopDelaySeconds=-1"):
+                        "scaling.timeoutSeconds=0", "data.startDelaySeconds=-1", "data.stopDelaySeconds=-1"):
             with self.assertRaisesRegex(pc.ClusterError, "schema", msg=setting):
                 render(setting)
         with self.assertRaisesRegex(pc.ClusterError, "host names"):

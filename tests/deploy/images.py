@@ -25,15 +25,20 @@ def add(archive, content):
     return member.name
 
 
-def data_layer():
+def layer_of(programs):
+    """`programs` maps names in /usr/bin to paths."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
-        files.add(data_node.real_program().path, "usr/bin/influxd")
+        for name, path in programs.items():
+            files.add(path, "usr/bin/" + name)
     return layer.getvalue()
 
 
-def write(path):
-    """Writes an archive in the format of `docker save`. DATA stands in for the reference's public image."""
+def write(path, others):
+    """Writes an archive in the format of `docker save`. DATA stands in for the reference's public image.
+
+    `others` maps the tags of further images to their programs.
+    """
     shutil.copy(os.environ["ALMANAC_TEST_IMAGE"], path)
     with tarfile.open(path) as archive:
         meta, = json.load(archive.extractfile("manifest.json"))
@@ -45,9 +50,11 @@ def write(path):
                       "config": {"Env": base["config"]["Env"], **settings}}
             return {"Config": add(archive, json.dumps(config).encode()), "RepoTags": [tag],
                     "Layers": meta["Layers"] + layers}
+        with_programs = {DATA: {"influxd": data_node.real_program().path}, **others}
         manifest = json.dumps([{**meta, "RepoTags": [f"{META}:{tag}" for tag in META_TAGS]},
-                               derive(DATA, [add(archive, data_layer())], Volumes={"/var/lib/influxdb": {}}),
-                               derive(PAUSE, [], Entrypoint=["/bin/sleep", "infinity"])]).encode()
+                               derive(PAUSE, [], Entrypoint=["/bin/sleep", "infinity"]),
+                               *(derive(tag, [add(archive, layer_of(programs))], Volumes={"/var/lib/influxdb": {}})
+                                 for tag, programs in with_programs.items())]).encode()
         member = tarfile.TarInfo("manifest.json")   # The last file of a name counts.
         member.size = len(manifest)
         archive.addfile(member, io.BytesIO(manifest))

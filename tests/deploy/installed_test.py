@@ -11,9 +11,11 @@ import re
 import types
 import unittest
 
+import images
 import kit
 import kubernetes
 import release
+import released
 import sandbox
 from kit import harness, pc
 from release import HASTY, steps
@@ -122,6 +124,30 @@ class Chart(release.Case):
         self.follow(restore.replace('"restore", ', '"restore", "-data-tls", ').replace('"metrics"', '"db"'))
         self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/restore")
         self.assertEqual(self.client(1).count("restored..m"), 100)
+
+
+class Released(release.Case):
+    def other_images(self):
+        programs = released.programs(released.LEVEL_5)
+        return {images.META + ":0.2.0": {name: f"{programs}/{name}" for name in ("influxd-meta", "influxd-ctl")}}
+
+    def test_upgrade_from_the_released_chart(self):
+        """The kept values name the old image, so the chart must first work with the old programs."""
+        root = self.cluster.root
+        kit.run("git", "-C", harness.ROOT, "archive", f"--output={root}/chart.tar", released.LEVEL_5, "deploy")
+        kit.run("tar", "-C", root, "-xf", root / "chart.tar")
+        self.helm("install", "data.replicas=3", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s",
+                  chart=root / "deploy/helm/almanac")
+        self.client().write_points()
+        secrets = self.cluster.secret("db-secrets")
+        self.helm("upgrade", *HASTY)
+        self.assert_count(0)
+        self.helm("upgrade", f"meta.image={images.META}:next")
+        self.assertEqual((self.members(), self.cluster.secret("db-secrets")), ((3, 3), secrets))
+        self.helm("upgrade", "data.replicas=2")
+        self.assertEqual(self.members(), (3, 2))
+        for number in range(2):
+            self.assert_count(number)
 
 
 class Others(kubernetes.Case):

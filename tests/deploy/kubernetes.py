@@ -56,12 +56,14 @@ COREDNS = """. {{
 class Cluster:
     """Runs until the sandbox ends."""
 
-    def __init__(self):
-        self.root, self.processes = Path(os.environ[sandbox.FOLDER]), []
+    processes = []   # They outlive the object.
+
+    def __init__(self, other_images):
+        self.root = Path(os.environ[sandbox.FOLDER])
         self.config = self.root / "kubeconfig"
         self.environment = {"KUBECONFIG": str(self.config), "HOME": str(self.root), "PATH": kit.PATH}
         self.make_network()
-        self.start_runtime()
+        self.start_runtime(other_images)
         self.start_control_plane()
         self.start_node()
         self.make_volumes()
@@ -91,11 +93,11 @@ class Cluster:
         sandbox.cover("/etc/resolv.conf", f"nameserver {ADDRESS}\noptions ndots:5\n"
                       f"search {NAMESPACE}.svc.cluster.local svc.cluster.local cluster.local\n")
 
-    def start_runtime(self):
+    def start_runtime(self, other_images):
         self.file("cni/pods.conflist", NETWORK)
         settings = self.file("containerd.toml", CONTAINERD.format(pause=images.PAUSE, root=self.root))
         self.start("containerd", f"--config={settings}")
-        images.write(self.root / "images.tar")
+        images.write(self.root / "images.tar", other_images)
         self.until("containerd listens", Path(SOCKET).exists)
         run(kit.tool("ctr"), "--namespace=k8s.io", "images", "import", self.root / "images.tar")
 
@@ -211,9 +213,13 @@ class Case(unittest.TestCase):
 
     def setUp(self):
         self.began = time.monotonic()
-        self.cluster = Cluster()
+        self.cluster = Cluster(self.other_images())
         self.kubectl, self.until = self.cluster.kubectl, self.cluster.until
         self.note("the node is ready")
+
+    def other_images(self):
+        """For images.write."""
+        return {}
 
     def note(self, text):
         print(f"{time.monotonic() - self.began:5.0f} s: {text}", flush=True)

@@ -12,7 +12,7 @@ CHART = kit.DEPLOY / "helm/almanac"
 #: The node has as few as two cores.
 SMALL = "data.resources.requests.cpu=50m"
 #: For the tests in which no client runs.
-HASTY = ("data.stopDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s")
+HASTY = ("data.startDelaySeconds=0", "data.stopDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s")
 
 
 def steps(heading):
@@ -29,10 +29,10 @@ def flags(*settings):
 
 
 class Case(kubernetes.Case):
-    def helm(self, verb, *settings):
+    def helm(self, verb, *settings, chart=CHART):
         """An upgrade keeps the earlier values. Returns when all pods are new and ready."""
         reuse = ["--reuse-values"] if verb == "upgrade" else []
-        self.cluster.command("helm", verb, "db", CHART, "--wait", "--timeout=12m", *reuse, *flags(*settings))
+        self.cluster.command("helm", verb, "db", chart, "--wait", "--timeout=12m", *reuse, *flags(*settings))
         self.wait_rolled_out()
         self.note(f"helm {verb} {' '.join(settings)}")
 

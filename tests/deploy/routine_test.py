@@ -15,6 +15,10 @@ from release import CHART, host, steps
 from traffic import SERIES, Traffic
 
 
+def seconds_of(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
 class Routine(release.Case):
     def start_traffic(self):
         client = self.client()
@@ -74,7 +78,8 @@ class Routine(release.Case):
         self.assert_nothing_lost(4)
 
     def test_lost_volume_and_lost_meta_servers(self):
-        self.helm("install", "data.replicas=3", "data.stopDelaySeconds=5", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")
+        """Without a start delay, only the leader's decision keeps clients from the empty node."""
+        self.helm("install", "data.replicas=3", "data.startDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")
         self.start_traffic()
         self.replace_a_volume()
         with self.unnoticed("no meta server"):
@@ -92,20 +97,22 @@ class Routine(release.Case):
             self.wait_jobs("heal")
             self.until("no replica is missing", lambda: all(len(shard["owners"]) == 2 for shard in json.loads(
                 self.ctl("show-shards", "-o", "json", "-db", "db"))), 600, 5)
-        started, = (datetime.datetime.fromisoformat(container["state"]["running"]["startedAt"]).timestamp()
+        started, = (seconds_of(container["state"]["running"]["startedAt"])
                     for container in self.cluster.get("pod", "db-data-1")["status"]["containerStatuses"]
                     if container["name"] == "data")
+        look = min(seconds_of(job["created"]) for job in json.loads(self.ctl("jobs", "-o", "json"))["jobs"]) - started
         low = [round(at - started, 1) for at, _ in step.low_counts]
-        self.note(f"a replaced volume: {step}, at {low[:1]} to {low[-1:]} s after the node's start")
+        self.note(f"a replaced volume: {step}, at {low[:1]} to {low[-1:]} s after the node's start; "
+                  f"the refill began at {look:.0f} s")
         with self.subTest("a replaced volume"):
             early = [at for at in low if at < 0]
             self.assertEqual([step.failed_writes[:9], step.failed_counts[:9], early], [[], [], []])
-            self.assertLess(step.low_seconds(), 10)
+            # While DNS caches the old address, neither the leader nor a query reaches the empty node.
+            self.assertLess(max([look, *low]) - min([look, *low]), 10)
 
     def apply(self, *settings):
         manifests = self.cluster.command("helm", "template", "db", CHART, *release.flags(
-            "existingSecret=db-secrets", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", "data.stopDelaySeconds=5",
-            *settings))
+            "existingSecret=db-secrets", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", *settings))
         self.kubectl("apply", "--filename=-", input=manifests)
         self.wait_rolled_out()
         self.note("kubectl apply " + " ".join(settings))

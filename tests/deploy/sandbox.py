@@ -23,6 +23,8 @@ FOLDER = "ALMANAC_SANDBOX"
 CGROUPS = Path("/sys/fs/cgroup")
 PROGRAMS = ("helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
             "kube-proxy", "coredns", "containerd", "nft")
+#: By default a group weighs as one process, and a busy machine would starve the cluster.
+CPU_SHARES = "4096"
 #: The kubelet would write these settings of the whole machine. It finds plain files with its values instead.
 KERNEL_SETTINGS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
                    "kernel/keys/root_maxkeys": 1000000, "kernel/keys/root_maxbytes": 25000000}
@@ -57,6 +59,8 @@ def run_inside(stack):
         for name in ("cpuset.cpus", "cpuset.mems"):
             if (group / name).exists():
                 (group / name).write_text((group.parent / name).read_text())
+        if (group / "cpu.shares").exists():
+            (group / "cpu.shares").write_text(CPU_SHARES)
     enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in groups) + 'exec "$@"'
     # The first process is a shell, which reaps the processes that containerd detaches.
     process = stack.enter_context(subprocess.Popen(

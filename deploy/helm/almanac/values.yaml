@@ -41,9 +41,11 @@ data:
   tolerations: []
   # Of the Service that takes writes and queries.
   serviceType: ClusterIP
-  # A pod that is told to stop leaves the Service, and then serves the other nodes for this long. In a rollout, they
-  # need that time to reach the previous pod again: keep it above the time that your DNS caches an address.
-  stopDelaySeconds: 40
+  # A new pod has a new address, and is not ready for this long. A rollout must not stop the next pod before all nodes
+  # can reach this one, so set it to the time that your DNS caches an address.
+  startDelaySeconds: 30
+  # A pod that is told to stop leaves the Service, and then serves its last requests for this long.
+  stopDelaySeconds: 10
 
 # What `helm upgrade` does when meta.replicas or data.replicas changes.
 scaling:

@@ -19,8 +19,8 @@
   (print . "ENABLED") "true" (print . "CERTIFICATE") "/run/tls/tls.crt" (print . "PRIVATE_KEY") "/run/tls/tls.key") }}
 {{- end }}
 {{- end }}
-{{- /* `helm upgrade --reuse-values` does not supply the default. */}}
-{{- $delay := int (dig "stopDelaySeconds" 40 .Values.data) }}
+{{- /* `helm upgrade --reuse-values` does not supply the defaults of the delays. */}}
+{{- $delay := int (dig "stopDelaySeconds" 10 .Values.data) }}
 {{- include "almanac.statefulSet" (list . "data") }}
       terminationGracePeriodSeconds: {{ add $delay 60 }}
       {{- if .Values.zones.enabled }}
@@ -77,6 +77,7 @@
           command: [/bin/bash, /run/setup/setup.sh, join]
           readinessProbe:
             exec: {command: [/bin/bash, /run/setup/setup.sh, joined]}
+            initialDelaySeconds: {{ int (dig "startDelaySeconds" 30 .Values.data) }}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 2
