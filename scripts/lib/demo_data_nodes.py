@@ -1,12 +1,13 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The demo's act with data nodes (fake ones, see fake_data_node.py): they join and write, the leader dies and they go on,
+"""The demo's act with data nodes (fake ones, see data_node.py): they join and write, the leader dies and they go on,
 one is replaced and one leaves."""
+import http.client
 import os
 
 import process_cluster as pc
 import wire
-from fake_data_node import FakeDataNode, Failure
+from data_node import FakeDataNode, RequestError, Settings
 
 DAY = 86400 * 10**9
 HOSTS = "127.0.2."
@@ -16,7 +17,7 @@ AT = 1_700_000_000 * 10**9
 def data_node(cluster, number):
     host = "%s%d" % (HOSTS, number)   # of its own: machines tell nodes apart by that
     return FakeDataNode(cluster.bin_dir, os.path.join(cluster.root, "data%d" % number),
-                        "%s:%d" % (host, pc.free_port()), "%s:%d" % (host, pc.free_port()), announce_seconds=0.3).start()
+                        Settings(host=host, announce_interval="300ms")).start()
 
 
 def operate(cluster, story, *words):
@@ -34,9 +35,9 @@ def show(cluster):
 
 def write(story, node, day, text):
     try:
-        group = node.write("live", "rp", AT + day * DAY)
+        group = node.fill_group("live", "rp", AT + day * DAY)
         story.check(bool(group["Shards"]), "%s: shard group %d for its write" % (text, group["ID"]))
-    except Failure as e:
+    except (RequestError, OSError, http.client.HTTPException) as e:
         story.check(False, "%s: %s" % (text, e))
 
 
@@ -50,7 +51,7 @@ def create_database(cluster):
 
 def replace(cluster, story, old, heir):
     known = old.node_id()
-    old.stop()
+    old.kill()
     heir.take_files(old.data_dir)
     operate(cluster, story, "update-data", old.tcp, heir.tcp)
     story.check(heir.node_id() == known, "%s has its disk and its id, %d" % (heir.tcp, known))
@@ -61,8 +62,9 @@ def leave(cluster, story, node):
     pc.wait_for("it has left", node.has_left)
     # Every open poll ends by this; the one that it left outstanding must not end well.
     pc.Writer(cluster.nodes).write(wire.encode_command(wire.command("CreateDatabase", Name="after-it-left")))
-    pc.wait_for("no poll of it is open", lambda: not node.is_polling())
-    story.check(node.saved_metas() is None and not node.shards(), "%s has wiped itself, and is no ghost" % node.tcp)
+    pc.wait_for("no poll of it is open", lambda: not node.state()["is_polling"])
+    story.check(not node.saved_meta_servers() and not node.stored_shards(),
+                "%s has wiped itself, and is no ghost" % node.tcp)
 
 
 def act(cluster, story, nodes):
@@ -96,4 +98,4 @@ def tell(cluster, story):
         act(cluster, story, nodes)
     finally:
         for node in nodes:
-            node.stop()
+            node.kill()

@@ -45,7 +45,7 @@ class DryRun(unittest.TestCase):
                 cluster.add_data(node)
             ask = cluster.nodes[1]
             cluster.create("one", 1)
-            group = first.write("one", "rp", AT)
+            group = first.fill_group("one", "rp", AT)
             owner, other = (first, second) if group["Shards"][0]["Owners"] == [first.node_id()] else (second, first)
             shard = str(group["Shards"][0]["ID"])
             before = cluster.wait_equal()

@@ -15,7 +15,7 @@ import unittest
 import harness
 import process_cluster as pc
 import wire
-from fake_data_node import FakeDataNode
+from data_node import FakeDataNode, Settings
 
 DAY = 86400 * 10**9
 AT = 1_700_000_000 * 10**9
@@ -28,10 +28,10 @@ class World(harness.Cluster):
         super().__init__(size=size, settings=harness.QUICK)
         self.data = []
 
-    def new_data(self, host=None, **settings):
+    def new_data(self, host=None, announce="3s", flags=()):
         host = host or "127.0.2.%d" % (len(self.data) + 1)
         node = FakeDataNode(harness.BIN, os.path.join(self.root, "data%d" % (len(self.data) + 1)),
-                            "%s:%d" % (host, pc.free_port()), "%s:%d" % (host, pc.free_port()), **settings).start()
+                            Settings(host=host, announce_interval=announce), flags=flags).start()
         self.data.append(node)
         return node
 
@@ -58,7 +58,7 @@ class World(harness.Cluster):
         index = self.run_command("CreateRetentionPolicy", Database=database, RetentionPolicy={
             "Name": "rp", "Duration": 0, "ShardGroupDuration": DAY, "ReplicaN": copies})
         for node in self.data:
-            if node.saved_metas():
+            if node.saved_meta_servers():
                 pc.wait_for("%s sees %s" % (node.tcp, database), lambda n=node: n.index() >= index)
 
     def form_with_two(self, copies):
@@ -75,7 +75,7 @@ class World(harness.Cluster):
 
     def __exit__(self, kind, *rest):
         for node in self.data:
-            node.stop()
+            node.kill()
         super().__exit__(kind, *rest)
 
 
@@ -145,27 +145,27 @@ class DataNodes(unittest.TestCase):
     def test_two_join_write_and_outlive_the_leader(self):
         with World() as cluster:
             cluster.form()
-            first, second = cluster.new_data(announce_seconds=0.3, lease=True), cluster.new_data(announce_seconds=0.3)
+            first, second = cluster.new_data(announce="300ms", flags=["-lease"]), cluster.new_data(announce="300ms")
             self.assertEqual(first.status()["nodeStatus"], "disjoined")
             for node in (first, second):
                 cluster.add_data(node)
                 self.assertEqual(node.status()["nodeStatus"], "joined")
-                self.assertEqual(sorted(node.saved_metas()), sorted(n.http for n in cluster.nodes))
+                self.assertEqual(sorted(node.saved_meta_servers()), sorted(n.http for n in cluster.nodes))
             cluster.create("db", 2)
-            group = first.write("db", "rp", AT)
+            group = first.fill_group("db", "rp", AT)
             self.assertEqual(sorted(owners(group)[0]), sorted([first.node_id(), second.node_id()]))
-            pc.wait_for("the lease is granted", lambda: any(status == 200 for status, _ in first.leases()))
+            pc.wait_for("the lease is granted", lambda: any(status == 200 for status, _ in first.state()["leases"]))
             pc.wait_for("both are announced", lambda: all(
                 n["version"] for n in cluster.nodes[0].get_json("/show-cluster")["data"]))
             leader = cluster.leader()
             leader.kill()
             for i, node in enumerate((first, second)):
-                self.assertTrue(node.write("db", "rp", AT + (i + 1) * DAY)["Shards"])
+                self.assertTrue(node.fill_group("db", "rp", AT + (i + 1) * DAY)["Shards"])
             pc.wait_for("each sees the other's group", lambda: first.find_group("db", "rp", AT + 2 * DAY)
                         and second.find_group("db", "rp", AT + DAY))
             leader.start()   # Leases are asked of the first server only, which may be this one.
-            leases = len(first.leases())
-            pc.wait_for("leases go on", lambda: 200 in [status for status, _ in first.leases()[leases:]], 40)
+            leases = len(first.state()["leases"])
+            pc.wait_for("leases go on", lambda: 200 in [status for status, _ in first.state()["leases"][leases:]], 40)
 
     def test_who_leaves_is_no_ghost(self):
         self.leave_one_of_two(None)
@@ -180,18 +180,18 @@ class DataNodes(unittest.TestCase):
             for node in (stays, leaves):
                 cluster.add_data(node)
             cluster.create("db", 2)
-            stays.write("db", "rp", AT)
-            leaves.write("db", "rp", AT)
-            self.assertTrue(leaves.shards())
+            stays.fill_group("db", "rp", AT)
+            leaves.fill_group("db", "rp", AT)
+            self.assertTrue(leaves.stored_shards())
             cluster.must("remove-data", leaves.tcp)
             pc.wait_for("it has left", leaves.has_left)
-            self.assertEqual(leaves.shards(), [])
+            self.assertEqual(leaves.stored_shards(), [])
             self.assertEqual(list(cluster.listed()), [stays.tcp])
             # A change ends every poll; the one that it left outstanding must not end well.
             index = cluster.run_command("CreateDatabase", Name="later")
             pc.wait_for("the other sees it", lambda: stays.index() >= index)
-            pc.wait_for("no poll of it is open", lambda: not leaves.is_polling())
-            self.assertIsNone(leaves.saved_metas())
+            pc.wait_for("no poll of it is open", lambda: not leaves.state()["is_polling"])
+            self.assertEqual(leaves.saved_meta_servers(), [])
             self.assertEqual(leaves.status()["metaAddrs"], None)
 
     def test_what_is_no_request_ends_the_connection(self):
@@ -221,8 +221,8 @@ class DataNodes(unittest.TestCase):
         """The fake does what real ones do, so that the test above proves something."""
         with World(size=0) as cluster, StandIn() as server:
             host = "127.0.2.1"
-            os.makedirs(os.path.join(cluster.root, "data1"))
-            with open(os.path.join(cluster.root, "data1", "client.json"), "w", encoding="utf-8") as f:
+            os.makedirs(os.path.join(cluster.root, "data1", "meta"))
+            with open(os.path.join(cluster.root, "data1", "meta", "client.json"), "w", encoding="utf-8") as f:
                 json.dump({"MetaServers": [server.address]}, f)
             node = cluster.new_data(host)
             self.assertTrue(server.asked.wait(10))
@@ -230,9 +230,9 @@ class DataNodes(unittest.TestCase):
                 sock.sendall(b"\x02\x29")
                 self.assertEqual(sock.recv(1), b"\x2a")
                 pc.wait_for("it has left", node.has_left)
-            self.assertIsNone(node.saved_metas())
+            self.assertEqual(node.saved_meta_servers(), [])
             server.answer_now.set()
-            pc.wait_for("it is back", lambda: node.saved_metas() == [server.address])
+            pc.wait_for("it is back", lambda: node.saved_meta_servers() == [server.address])
             self.assertEqual(node.node_id(), 0)
 
     def test_lost_list_and_replacement(self):
@@ -241,25 +241,25 @@ class DataNodes(unittest.TestCase):
             node = cluster.new_data()
             cluster.add_data(node)
             known = node.node_id()
-            node.stop()
-            os.remove(os.path.join(node.dir, "client.json"))
+            node.kill()
+            os.remove(node.client_file)
             node.start()
             self.assertEqual(node.status()["nodeStatus"], "disjoined")
             cluster.add_data(node)
             self.assertEqual(node.node_id(), known)
             self.assertEqual(node.status()["nodeStatus"], "joined")
-            node.stop()
+            node.kill()
             node.start()   # with its list it needs nobody
             pc.wait_for("it is back", lambda: node.status()["nodeStatus"] == "joined")
             cluster.create("db", 1)
-            node.write("db", "rp", AT)
+            node.fill_group("db", "rp", AT)
             heir = cluster.new_data()
-            node.stop()
+            node.kill()
             heir.take_files(node.data_dir)
             cluster.must("update-data", node.tcp, heir.tcp)
             self.assertEqual(heir.node_id(), known)
             self.assertEqual(cluster.listed(), {heir.tcp: known})
-            self.assertTrue(heir.write("db", "rp", AT)["Shards"])
+            self.assertTrue(heir.fill_group("db", "rp", AT)["Shards"])
 
     def test_added_again_right_after_it_was_removed_by_force(self):
         with World() as cluster:
@@ -276,8 +276,8 @@ class DataNodes(unittest.TestCase):
         with World() as cluster:
             source, target = cluster.form_with_two(copies=1)
             for node in (source, target):
-                node.write("db", "rp", AT)
-            (shard,), (other,) = source.shards(), target.shards()
+                node.fill_group("db", "rp", AT)
+            (shard,), (other,) = source.stored_shards(), target.stored_shards()
             bind = cluster.nodes[0].http
             refused = pc.request(cluster.leader().http, "POST", "/remove-data", "addr=" + source.tcp,
                                  {"Content-Type": "application/x-www-form-urlencoded"}, 30)
@@ -291,7 +291,7 @@ class DataNodes(unittest.TestCase):
             self.assertEqual(self.owners_of(cluster, shard), [source.node_id()])
             source.take_files(saved)
             cluster.must("copy-shard", source.tcp, target.tcp, str(shard))
-            self.assertEqual(target.shards(), sorted([shard, other]))
+            self.assertEqual(target.stored_shards(), sorted([shard, other]))
             self.assertEqual(sorted(self.owners_of(cluster, shard)), sorted([source.node_id(), target.node_id()]))
             cluster.must("remove-data", source.tcp)
             self.assertEqual(self.owners_of(cluster, shard), [target.node_id()])
@@ -301,12 +301,12 @@ class DataNodes(unittest.TestCase):
             refused = cluster.ctl("remove-data", target.tcp, bind=bind)
             self.assertEqual(refused.returncode, 1)
             self.assertIn("the only copy of shards %d, %d" % tuple(sorted([shard, other])), refused.stderr)
-            self.assertEqual(target.shards(), sorted([shard, other]))
+            self.assertEqual(target.stored_shards(), sorted([shard, other]))
 
     def test_a_node_that_lost_its_files_takes_no_second_place(self):
         with World() as cluster:
             first, second = cluster.form_with_two(copies=1)
-            second.stop()
+            second.kill()
             shutil.rmtree(second.data_dir)
             os.makedirs(second.data_dir)
             second.start()
@@ -318,17 +318,17 @@ class DataNodes(unittest.TestCase):
     def test_only_copies_that_are_there_count(self):
         with World() as cluster:
             holders = cluster.form_with_two(copies=2)
-            holders[0].write("db", "rp", AT)
-            (shard,) = holders[0].shards()
-            self.assertEqual(holders[1].shards(), [shard])
+            holders[0].fill_group("db", "rp", AT)
+            (shard,) = holders[0].stored_shards()
+            self.assertEqual(holders[1].stored_shards(), [shard])
             bind = cluster.nodes[0].http
-            holders[1].stop()
+            holders[1].kill()
             for command in (["remove-data", holders[0].tcp], ["remove-shard", holders[0].tcp, str(shard)]):
                 refused = cluster.ctl(*command, bind=bind)
                 self.assertEqual(refused.returncode, 1, command)
                 self.assertRegex(refused.stderr, "(only|last) copy of shard %d" % shard)
                 self.assertEqual(cluster.ctl(command[0], "-dry-run", *command[1:], bind=bind).returncode, 1, command)
-            self.assertEqual(holders[0].shards(), [shard])
+            self.assertEqual(holders[0].stored_shards(), [shard])
             holders[1].start()
             cluster.must("remove-data", holders[0].tcp)
 

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
-from fake_data_node import FakeDataNode  # noqa: E402
+from data_node import FakeDataNode, Settings  # noqa: E402
 
 REFERENCE_TEXT = b"Client sent an HTTP request to an HTTPS server.\n"
 
@@ -204,13 +204,13 @@ class M25(unittest.TestCase):
             for authority in (self.foreign, self.authority):
                 certificate, key = authority.issue("data")
                 data = FakeDataNode(harness.BIN, os.path.join(cluster.root, authority.name),
-                                    "%s:%d" % (pc.LOOPBACK, pc.free_port()), "%s:%d" % (pc.LOOPBACK, pc.free_port()),
-                                    args=["-certificate", certificate, "-key", key, "-meta-https", "-ca", self.authority.file])
+                                    Settings(meta_tls=True, tcp_tls=(certificate, key)),
+                                    flags=["-insecure=false", "-ca", self.authority.file])
                 data.start()
                 try:
                     done = cluster.ctl("add-data", data.tcp)
                 finally:
-                    data.stop()
+                    data.kill()
                 if authority is self.foreign:
                     self.assertEqual(done.returncode, 1)
                     self.assertIn("unknown authority", done.stderr)

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "cluster"))
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 from document import Document, Problem  # noqa: E402
-from fake_data_node import FakeDataNode  # noqa: E402
+from data_node import FakeDataNode, Settings  # noqa: E402
 
 INTERNAL, SHARED = "the internal secret", "the users' secret"
 GUARDED = {"auth-enabled": True, "internal-shared-secret": INTERNAL, "shared-secret": SHARED}
@@ -134,13 +134,12 @@ class Answers(unittest.TestCase):
                 node.admin = "%s:%d" % (pc.LOOPBACK, pc.free_port())
             cluster.form()
             leader = cluster.leader()
-            data = FakeDataNode(harness.BIN, os.path.join(cluster.root, "data"), "127.0.2.1:%d" % pc.free_port(),
-                                "127.0.2.1:%d" % pc.free_port()).start()
+            data = FakeDataNode(harness.BIN, os.path.join(cluster.root, "data"), Settings(host="127.0.2.1")).start()
             try:
                 self.fill(cluster, data)
                 self.ask_everything(cluster, leader)
             finally:
-                data.stop()
+                data.kill()
 
     def fill(self, cluster, data):
         done = cluster.ctl("add-data", data.tcp, bind=cluster.leader().http)

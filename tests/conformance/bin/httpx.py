@@ -30,7 +30,7 @@ import serverctl
 import wire
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "lib"))
-from fake_data_node import FakeDataNode  # noqa: E402
+from data_node import FakeDataNode, Settings  # noqa: E402
 
 PATTERNS = {
     "uuid": r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}",
@@ -124,7 +124,8 @@ class FakeData:
         self.name = name
         self.directory = tempfile.TemporaryDirectory(prefix="data-", dir=serverctl.scratch_root())
         self.tcp, self.http = ["%s:%d" % (serverctl.LOOPBACK, serverctl.free_port()) for _ in range(2)]
-        self.node = FakeDataNode(os.path.dirname(program), self.directory.name, self.tcp, self.http, announce_seconds=0).start()
+        self.node = FakeDataNode(os.path.dirname(program), self.directory.name, Settings(announce_interval="0s"),
+                                 (self.tcp, self.http)).start()
         self.node.set_script(is_obliging=True)
         self.update(settings or {})
 
@@ -135,12 +136,12 @@ class FakeData:
         self.node.set_script(**script)
 
     def close(self):
-        self.node.stop()
+        self.node.kill()
         self.directory.cleanup()
 
     def take_calls(self):
         return [{"to": self.name, "type": kind, "name": RPC[kind], "body": decode_rpc(RPC[kind], message)}
-                for kind, message in self.node.requests()]
+                for kind, message in self.node.take_requests()]
 
 
 # ---------------------------------------------------------------- topology
