@@ -43,6 +43,12 @@ set_tests_properties(conformance_sequences conformance_must_not_crash conformanc
                      LABELS conformance TIMEOUT 900)
 set_tests_properties(conformance_sequences PROPERTIES PROCESSORS 2)
 
+# The replayers must notice each of a list of wrong expectations.
+add_test(NAME conformance_replayers_can_fail
+         COMMAND ${python} ${bin}/selftest.py --start "${start}" --fake-data $<TARGET_FILE:almanac-fake-data-node>
+                 ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(conformance_replayers_can_fail PROPERTIES LABELS "conformance;long" TIMEOUT 600)
+
 # With fake data nodes. They listen on the protocol's own ports, in a network namespace of their own, which takes root.
 if(TARGET influxd-ctl)
   file(GLOB ctl_cases CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.json)

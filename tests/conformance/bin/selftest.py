@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Do the replayers notice a wrong expectation?  Every mutation must make them fail.
+"""Do the replayers notice a wrong expectation?  Each recording must pass unchanged, and fail with its mutation.
 
-  selftest.py --start 'influxd-meta run -config {conf} {single}' CONFORMANCE_DIR
+  selftest.py --start 'influxd-meta run -config {conf} {single}' --fake-data almanac-fake-data-node CONFORMANCE_DIR
 """
 import argparse
 import copy
@@ -143,34 +143,44 @@ def http_mutations(base):
         e["response"]["headers"]["Influxdb-Metaindex"] = "{{index+2}}"
 
     def rpc(d):
-        first(d, lambda e: e["response"].get("rpc"))["response"]["rpc"][0]["body"]["ShardID"] = 77
+        first(d, lambda e: e["response"].get("rpc"))["response"]["rpc"][0]["body"]["Update"] = False
 
     def blocked(d):
         e = first(d, lambda e: "during" in e)
         e["response"]["blocked"] = False
     f = lambda n: os.path.join(base, "http", n + ".json")
     return [("status", f("lease"), status), ("header value", f("lease"), header), ("header not recorded", f("user"), lost_header), ("header expected", f("role"), extra_header),
-            ("JSON key", f("lease"), body), ("error body", f("add_data"), errtext), ("state", f("snapshot"), state), ("index", f("snapshot"), index), ("RPC", f("copy_shard"), rpc),
+            ("JSON key", f("lease"), body), ("error body", f("add_data"), errtext), ("state", f("snapshot"), state), ("index", f("snapshot"), index), ("RPC", f("update_data"), rpc),
             ("blocking", f("snapshot_long_poll"), blocked)]
 
 
 def main():
     ap = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     ap.add_argument("--start", required=True)
+    ap.add_argument("--fake-data", required=True)
     ap.add_argument("base")
     args = ap.parse_args()
+
+    def replay(tool, *paths):
+        more = ["--fake-data", args.fake_data, "--cluster"] if tool == "http_replay.py" else []
+        return subprocess.run([sys.executable, "-B", os.path.join(HERE, tool), "--start", args.start, *more,
+                               "--deviations", os.path.join(args.base, "deviations.json"), *paths], capture_output=True, text=True)
     good = bad = 0
     with tempfile.TemporaryDirectory() as tmp:
         for tool, muts in (("replay.py", seq_mutations(args.base)), ("http_replay.py", http_mutations(args.base))):
-            for i, (name, path, fn) in enumerate(muts):
+            originals = sorted({path for _, path, _ in muts})
+            control = replay(tool, *originals)
+            if "%d passed, 0 failed" % len(originals) not in control.stdout:
+                sys.exit("%s fails without a mutation:\n%s%s" % (tool, control.stdout, control.stderr))
+            for name, path, fn in muts:
                 doc = jsonl(path) if path.endswith("l") else json.load(open(path, encoding="utf-8"))
                 before = copy.deepcopy(doc)
                 fn(doc)
                 assert doc != before, name
-                out = os.path.join(tmp, "%s-%d%s" % (tool[:4], i, ".jsonl" if path.endswith("l") else ".json"))
+                out = os.path.join(tmp, os.path.basename(path))
                 with open(out, "w", encoding="utf-8") as f:
                     f.write("\n".join(json.dumps(x) for x in doc) if path.endswith("l") else json.dumps(doc))
-                p = subprocess.run([sys.executable, os.path.join(HERE, tool), "--start", args.start, out], capture_output=True, text=True)
+                p = replay(tool, out)
                 noticed = p.returncode == 1 and "0 passed, 1 failed" in p.stdout
                 good += noticed
                 bad += not noticed
