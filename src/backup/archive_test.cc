@@ -11,8 +11,8 @@
 #include <gmock/gmock.h>
 #include <libdeflate.h>
 
-#include "backup/backup_test_kit.h"
 #include "testing/faulty_file_system.h"
+#include "testing/kits/backup_test_kit.h"
 
 namespace almanac::backup {
 namespace {

@@ -13,6 +13,7 @@
 #include "base/go/go_time.h"
 #include "base/os/waiting.h"
 #include "datanode/fan_out.h"
+#include "datanode/fixed_texts.h"
 
 namespace almanac::backup {
 namespace {
@@ -95,22 +96,22 @@ std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const datanode::Hand
   return found;
 }
 
-QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<ShardId> shards,
-                                Duration patience,
-                                const std::function<void(std::set<ShardId>*)>& on_wait) {
+QueueDoubts Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<ShardId> shards,
+                               Duration patience,
+                               const std::function<void(std::set<ShardId>*)>& on_wait) {
   using State = datanode::HandoffQueues::State;
-  QueueVerdict verdict;
-  if (shards.empty()) return verdict;
+  QueueDoubts result;
+  if (shards.empty()) return result;
   std::set<NodeId> asked;
   for (const auto& [id, node] : nodes_) asked.insert(id);
   std::map<NodeId, datanode::QueueList> pending;
   for (auto& [id, found] : ListQueues(probe, asked)) {
-    if (found.state != State::kListed) verdict.unseen[AddressOf(id)] = found.reason;
+    if (found.state != State::kListed) result.unseen[AddressOf(id)] = found.reason;
     std::erase_if(found.queues,
                   [&](const auto& queue) { return !shards.contains(queue.first.second); });
     if (!found.queues.empty()) pending[id] = std::move(found.queues);
   }
-  if (pending.empty()) return verdict;
+  if (pending.empty()) return result;
   const Listings listings = List();
   const auto can_drain = [&](const auto& queue) {
     const auto& [target, shard] = queue.first;
@@ -136,11 +137,11 @@ QueueVerdict Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<Sh
   }
   for (const auto& [id, queues] : pending) {
     for (const auto& [target, shard] : std::views::keys(queues)) {
-      verdict.doubts[shard].push_back(AddressOf(id) + " has a handoff queue for data node " +
-                                      std::to_string(target.value()));
+      result.doubts[shard].push_back(AddressOf(id) + " has a handoff queue for data node " +
+                                     std::to_string(target.value()));
     }
   }
-  return verdict;
+  return result;
 }
 
 Status Nodes::Call(NodeId node, const std::function<Status(const std::string&)>& call) {
@@ -151,7 +152,8 @@ Status Nodes::Call(NodeId node, const std::function<Status(const std::string&)>&
     }
   }
   Status status = call(AddressOf(node));
-  if (!status && !client_.KnowsDatabase(AddressOf(node), "_internal")) {
+  if (!status &&
+      !client_.KnowsDatabase(AddressOf(node), std::string(datanode::kMonitorDatabaseName))) {
     const std::lock_guard lock(mutex_);
     down_.emplace(node, status.error());
   }

@@ -25,7 +25,7 @@ using Lanes = std::map<NodeId, std::vector<std::function<void()>>>;
 /// Runs each lane's tasks in order, and up to eight lanes at once. Returns when all have run.
 void RunLanes(const Lanes& lanes);
 
-struct QueueVerdict {
+struct QueueDoubts {
   std::map<ShardId, std::vector<std::string>> doubts;
   std::map<std::string, std::string> unseen;  ///< By node: why it did not show its queues.
 };
@@ -46,9 +46,9 @@ class Nodes {
   /// Waits until each handoff queue of `shards` that exists now has once been absent, and so holds
   /// no earlier write. It does not wait for a queue whose target is down. Calls `on_wait` before
   /// each pause, which may remove shards that no longer matter.
-  [[nodiscard]] QueueVerdict AwaitQueues(const datanode::HandoffProbe& probe,
-                                         std::set<ShardId> shards, Duration patience,
-                                         const std::function<void(std::set<ShardId>*)>& on_wait);
+  [[nodiscard]] QueueDoubts AwaitQueues(const datanode::HandoffProbe& probe,
+                                        std::set<ShardId> shards, Duration patience,
+                                        const std::function<void(std::set<ShardId>*)>& on_wait);
 
   /// Runs `call` unless the node is down. After a failure, a node that no longer responds counts
   /// as down, so that it costs one timeout and not one for each of its shards.

@@ -10,6 +10,8 @@
 #include <set>
 #include <utility>
 
+#include "datanode/fixed_texts.h"
+
 namespace almanac::backup {
 namespace {
 
@@ -39,7 +41,7 @@ std::vector<ShardWork> SelectShards(const model::PublicState& state, const Selec
   state.databases.ForEach([&](const model::Database& database) {
     const bool is_named = !selection.database.empty() || selection.shard != ShardId();
     if (!IsSelected(database.name, selection.database)) return;
-    if (database.name == "_internal" && !is_named) return;
+    if (database.name == datanode::kMonitorDatabaseName && !is_named) return;
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       if (!IsSelected(policy.name, selection.policy)) return;
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {

@@ -8,10 +8,10 @@
 
 #include <gmock/gmock.h>
 
-#include "backup/backup_test_kit.h"
 #include "backup/directory.h"
 #include "backup/verify.h"
 #include "testing/faulty_file_system.h"
+#include "testing/kits/backup_test_kit.h"
 
 namespace almanac::backup {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "ctl/shard_reader.h"
+#include "datanode/fixed_texts.h"
 
 namespace almanac::ctl {
 
@@ -185,7 +186,8 @@ CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& me
   if (!shards) return OperationError(shards.error().message);
   std::vector<std::uint64_t> ids;
   for (const ShownShard& shown : *shards) {
-    const bool is_meant = shard == 0 ? shown.database != "_internal" : shown.id == shard;
+    const bool is_meant =
+        shard == 0 ? shown.database != datanode::kMonitorDatabaseName : shown.id == shard;
     const bool is_alone = shown.owners.size() == 1 && shown.owners[0].tcp_address == address;
     if (is_meant && is_alone) ids.push_back(shown.id);
   }

@@ -113,7 +113,7 @@ struct MetaNode::Parts {
   ReadParts reads;
   server::Leases leases;
   DataNodeParts data_nodes;
-  server::ShardOperations shard_operations;
+  server::JobStarter job_starter;
   server::SelfHealer healer;
   server::Observer observer;
   server::Gossip gossip;
@@ -153,10 +153,10 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       leases(store, config.meta.lease_duration, env.clock),
       data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
                                env.look_up, config.shards, env.random}),
-      shard_operations({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(),
-                        env.clock, config.shards.capacity_percent}),
+      job_starter({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock,
+                   config.shards.capacity_percent}),
       healer(config.shards.heal_after,
-             {store, membership.member(), data_nodes.census(), shard_operations, env.clock}),
+             {store, membership.member(), data_nodes.census(), job_starter, env.clock}),
       observer(store, data_nodes.census(), env.pools.own, env.clock),
       gossip({[this] { return OwnAnnouncement(options, environment); }, options.scheme,
               config.meta.gossip_frequency},
@@ -173,7 +173,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    data_nodes.census(), data_nodes.verifier(), data_nodes.losses()},
-          .jobs = {shard_operations, healer},
+          .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
                       data_nodes.copies(), env.pools.bulk},
@@ -329,7 +329,7 @@ void MetaNode::BeginStop() {
 
 void MetaNode::EndCalls() {
   parts_->data_nodes.Stop();
-  parts_->shard_operations.Stop();
+  parts_->job_starter.Stop();
 }
 
 }  // namespace almanac::apps

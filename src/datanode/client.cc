@@ -9,7 +9,7 @@
 #include <boost/json.hpp>
 
 #include "base/limits.h"
-#include "datanode/field_request.h"
+#include "datanode/fixed_texts.h"
 
 namespace almanac::datanode {
 namespace {
@@ -18,7 +18,7 @@ namespace dn = wire::data_node;
 using std::chrono::hours;
 using std::chrono::seconds;
 
-// How long each response may take, from what the data node waits for, and room for the network.
+// The timeouts of responses: the data node's own longest wait, plus time for the network.
 constexpr seconds kJoinPatience{30};   // 10 s of tries, of which the last may take 11 s more.
 constexpr seconds kLeavePatience{20};  // 10 s until it sees itself gone.
 constexpr seconds kHandoffPatience{30};
@@ -29,7 +29,7 @@ constexpr hours kRemovePatience{1};
 constexpr seconds kLivenessInterval{5};
 /// A connection that fails sooner was refused; a later failure is a timeout.
 constexpr std::chrono::milliseconds kRefusalTimeMax{500};
-/// The write lock counts as stalled once the node has responded to others in this many waits.
+/// AreWritesStalled() splits its wait into this many parts, and checks liveness between them.
 constexpr int kStallLooks = 4;
 constexpr std::size_t kAnswerChunkBytes = 64 * 1024;
 
@@ -39,20 +39,19 @@ constexpr std::string_view kDatabaseRequest = "\x03\x03";
 constexpr std::string_view kNoDatabase = "almanac/probe";
 
 // Nodes report errors only as text.
-constexpr std::string_view kShardNotFoundText = "shard not found";
 constexpr std::string_view kFailedToOpenText = "opening shard previously failed";
 constexpr std::string_view kTypeConflictText = "type conflict";
 constexpr std::string_view kNoSpaceText = "no space left on device";
 constexpr std::string_view kQuotaText = "disk quota exceeded";
 constexpr std::string_view kPartialWriteText = "partial write";
 
-Status Verdict(const std::optional<std::string>& error, const std::string& address) {
+Status StatusOf(const std::optional<std::string>& error, const std::string& address) {
   if (!error) return {};
   return Fail(ErrorCode::kRejected,
               error->empty() ? "data node " + address + " refused without a reason" : *error);
 }
 
-/// The data node may have received the request, and may carry it out.
+/// For failures after sending. kUnavailable would claim that the node did not get the request.
 Error Lost(Error error) {
   if (error.code == ErrorCode::kUnavailable) error.code = ErrorCode::kInternal;
   return error;
@@ -72,8 +71,8 @@ Status ReadUpTo(std::size_t size, Connection& connection, const Clock& clock, De
   return {};
 }
 
-/// Whether the node sends anything about the database. It takes no lock of its store for an unknown
-/// one.
+/// Whether the node knows the database. For an unknown name the node takes no lock, so this also
+/// serves as a liveness probe.
 Result<bool> DescribesDatabase(const Client& client, const std::string& address,
                                std::string_view database, Duration patience) {
   const boost::json::object request{{"BackupDatabase", database}};
@@ -92,7 +91,7 @@ std::string ShardPath::Directory() const {
   return database + "/" + policy + "/" + std::to_string(id.value()) + "/";
 }
 
-// The kernel completes a plain connection to a paused node, but a TLS handshake times out.
+// Retries a TLS handshake that times out, so that a paused node gets the whole `patience`.
 Result<std::unique_ptr<Connection>> Client::Dial(const std::string& address,
                                                  Duration patience) const {
   for (const Deadline deadline = clock_->Now() + patience;;) {
@@ -174,7 +173,7 @@ Status Client::Command(const std::string& address, std::string_view record, Dura
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodePlainAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
-  return Verdict(answer->error, address);
+  return StatusOf(answer->error, address);
 }
 
 Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
@@ -184,8 +183,8 @@ Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodeJoinClusterAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
-  if (const Status verdict = Verdict(answer->error, address); !verdict) {
-    return tl::unexpected(verdict.error());
+  if (const Status reported = StatusOf(answer->error, address); !reported) {
+    return tl::unexpected(reported.error());
   }
   const std::optional<dn::NodeInfo>& node = answer->node;
   if (!node) return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
@@ -217,8 +216,8 @@ Result<std::map<ShardId, HeldShard>> Client::ListShards(const std::string& addre
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodeListShardsAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
-  if (const Status verdict = Verdict(answer->error, address); !verdict) {
-    return tl::unexpected(verdict.error());
+  if (const Status reported = StatusOf(answer->error, address); !reported) {
+    return tl::unexpected(reported.error());
   }
   return ParseHeldShards(answer->shards_json);
 }
@@ -269,8 +268,10 @@ Result<bool> Client::KnowsDatabase(const std::string& address, const std::string
 
 Result<bool> Client::KnowsField(const std::string& address, ShardId shard,
                                 std::string_view measurement, std::string_view field) const {
-  return Ask(address, EncodeFieldRequest(shard, measurement, field), kSilenceMax, Failures::kPlain)
-      .and_then(DecodeIsField);
+  const dn::MapTypeRequest request{shard, {std::string(measurement)}, std::string(field)};
+  return Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
+      .and_then(dn::DecodeMapTypeAnswer)
+      .map([](const dn::MapTypeAnswer& answer) { return answer.is_field(); });
 }
 
 Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall_max) const {

@@ -1,10 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Every BackupShard tries a flush, but skips it silently while another one runs. The cache is in
-// the files once two flushes have ended after the proof began: the first may have begun earlier, or
-// repeated one that had failed. A quick response shows a flush. On a slow node, so does a flushed
-// file that the previous response did not have.
+// Proves that a shard's cache is in its files. BackupShard tries a flush, but silently skips it
+// while another runs. So two flushes must end after the proof begins; the first may be an older
+// one. A quick response is evidence of a flush. On a slow node, so is a newly flushed file that the
+// previous response did not have.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -28,7 +28,7 @@ class FlushProof {
              const StreamOptions& options)
       : client_(client), address_(address), shard_(shard), options_(options) {}
 
-  /// Repeats the request while the node fails it.
+  /// Repeats the request while the node closes the connection without a byte.
   [[nodiscard]] ResponseResult Request(std::int64_t since) const {
     for (std::optional<Deadline> deadline;;) {
       auto response = BackupResponse::Request(client_, address_, shard_, since);
@@ -45,7 +45,7 @@ class FlushProof {
     }
   }
 
-  /// On a quick node, the response that the caller wants is itself the second flush.
+  /// On a quick node, the request for the caller's stream also serves as the second flush.
   [[nodiscard]] ResponseResult Run() {
     auto first = Request(kSinceNever);
     if (!first) return first;
@@ -66,7 +66,7 @@ class FlushProof {
     const std::int64_t since = client_.clock().WallNow().unix_nanos - kFlushClockMargin.count();
     std::optional<std::uint64_t> newest;  // The generation, of the earlier responses.
     for (int requests = 0; count > 0; ++requests) {
-      // However long each flush takes, the node gets the requests that a proof needs.
+      // The deadline applies only after the least number of requests that a proof needs.
       if (requests > kFlushesNeeded && client_.clock().Now() >= deadline) {
         return Fail(ErrorCode::kTimeout, "data node " + address_ +
                                              " is too slow to confirm a flush of shard " +
@@ -76,7 +76,7 @@ class FlushProof {
       if (!response) return tl::unexpected(response.error());
       const auto names = (*response)->ReadNames();
       if (!names) return tl::unexpected(names.error());
-      // A compaction gives its files a higher sequence.
+      // A flush writes sequence 1; a compaction gives its files a higher one.
       const auto is_new_flush = [&](const tsm::FileName& name) {
         return newest && name.generation > *newest && name.sequence == 1;
       };
@@ -112,15 +112,6 @@ ResponseResult RequestFlushed(const Client& client, const std::string& address, 
                               const StreamOptions& options) {
   FlushProof proof(client, address, shard, options);
   return options.proves_flush ? proof.Run() : proof.Request(options.since);
-}
-
-Status ProveFlush(const Client& client, const std::string& address, ShardId shard,
-                  const StreamOptions& options) {
-  StreamOptions empty = options;
-  empty.since = kSinceNever;
-  const auto response = FlushProof(client, address, shard, empty).Run();
-  if (!response) return tl::unexpected(response.error());
-  return (*response)->Discard();
 }
 
 }  // namespace almanac::datanode

@@ -11,7 +11,7 @@
 #include "base/os/waiting.h"
 #include "base/text/base64.h"
 #include "datanode/diagnosis.h"
-#include "datanode/node_json.h"
+#include "datanode/node_statistics.h"
 
 namespace almanac::datanode {
 namespace {

@@ -10,8 +10,8 @@
 #include <gtest/gtest.h>
 
 #include "base/text/hex.h"
+#include "testing/data_node/node_codec.h"
 #include "testing/data_node/points.h"
-#include "wire/data_node_codec.h"
 
 namespace almanac::datanode {
 namespace {

@@ -79,11 +79,6 @@ class ShardStream final : public tsm::Source {
   const std::unique_ptr<State> state_;
 };
 
-/// Succeeds once all that the node had accepted for the shard before this call is in its files.
-/// It ignores `since` and `proves_flush`.
-[[nodiscard]] Status ProveFlush(const Client& client, const std::string& address, ShardId shard,
-                                const StreamOptions& options = {});
-
 /// Whether the node streams the shard now. False: it has no copy, or cannot flush it.
 [[nodiscard]] Result<bool> StreamsShard(const Client& client, const std::string& address,
                                         ShardId shard);

@@ -6,8 +6,10 @@
 #include <gtest/gtest.h>
 
 #include "base/os/waiting.h"
+#include "datanode/backup_response.h"
 #include "datanode/shard_stream.h"
 #include "datanode/upload.h"
+#include "testing/data_node/node_codec.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/fiber_scheduler.h"
 
@@ -117,8 +119,12 @@ class SlowNode : public ::testing::Test, public Dialer {
     });
   }
   Status Prove() {
-    return Run(
-        [&] { return ProveFlush(client_, "d", kSlowShard, {.is_listed = [] { return true; }}); });
+    return Run([&] {
+      const StreamOptions options{.since = kNever, .is_listed = [] { return true; }};
+      return RequestFlushed(client_, "d", kSlowShard, options).and_then([](const auto& response) {
+        return response->Discard();
+      });
+    });
   }
   void Pause(Duration after, Duration length) {
     queue_.After(after, [this] { is_paused_ = true; });

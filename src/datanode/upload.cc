@@ -19,15 +19,17 @@ namespace {
 constexpr std::string_view kUploadRequest = "\x03\x07";
 /// After the last byte, the node indexes every series of the shard.
 constexpr std::chrono::hours kIndexingPatience{1};
-/// For each piece, while the node responds to other requests. It syncs a file of up to 2 GB
-/// before it reads the next one.
+/// Reopening rebuilds the shard's index.
+constexpr std::chrono::minutes kReopenPatience{10};
+/// How long sending one piece may take. The node syncs each file, of up to 2 GB, before it reads
+/// the next one.
 constexpr std::chrono::minutes kPiecePatience{10};
 constexpr std::size_t kTarBlockBytes = 512;
-/// Each stream that is requested between the upload and its confirmation uses up one marker.
+/// See Markers(). Each other stream of the shard before the confirmation uses up one marker.
 constexpr int kMarkerCount = 8;
-/// More than a failed upload leaves free.
+/// The bytes that IsOutOfSpace() sends: more than a failed upload leaves free on a full disk.
 constexpr std::size_t kSpaceProbeBytes = 1 << 20;
-/// How long a node may take to fail at writing them. It holds the shard's lock meanwhile.
+/// How long it then waits for the node to fail. The node holds the shard's lock meanwhile.
 constexpr std::chrono::seconds kSpaceProbePatience{1};
 
 std::string UploadRequest(ShardId shard) {
@@ -58,10 +60,10 @@ std::string DirectoryHeader(const std::string& path) {
   return header;
 }
 
-/// A node sends no response to an upload, and may fail after it has accepted the files. These
-/// entries reveal that. They create the directories `1.tmp`, `2.tmp` and so on, which a new shard
-/// needs for its first streams, so those fail. Only the reopening at the end of a successful upload
-/// removes the directories. The node skips entries whose names do not end in "tsm".
+/// Tar entries that make a failed upload detectable, since the node sends no response. They create
+/// the directories `1.tmp`, `2.tmp` and so on, which a new shard needs for its first streams. Only
+/// the reopening after a successful upload removes them, so a stream that works proves success. The
+/// names end in "tsm", because the node skips all other entries.
 std::string Markers(const ShardPath& shard) {
   std::string entries;
   for (int i = 1; i <= kMarkerCount; ++i) {
@@ -126,7 +128,7 @@ class TarUpload final : public UploadWriter {
   [[nodiscard]] Status Write(std::string_view bytes) override {
     if (bytes.size() > unwritten_) return WrongSize();
     unwritten_ -= bytes.size();
-    // A node takes an upload that ends between two files for complete, and indexes it.
+    // Hold the last byte back: a node would accept an upload that is cut between two files.
     if (unwritten_ == 0 && !bytes.empty()) {
       withheld_ = bytes.back();
       bytes.remove_suffix(1);
@@ -188,7 +190,7 @@ Status Transfer(const Client& client, const std::string& address, const ShardPat
   Status sent;
   std::string_view cause;
   try {
-    // Indexing cannot be cut, so the watch ends with the last byte.
+    // The node's indexing cannot be interrupted, so the watch ends when the last byte is sent.
     const UploadWatch watch(client, address, guard, cut, &cause);
     sent = send(upload).and_then([&] { return upload.EndFile(tsm::TarEndMark()); });
   } catch (const std::system_error& error) {
@@ -256,6 +258,15 @@ Status UploadShard(const Client& client, const std::string& address, const Shard
   const auto is_reopened = StreamsShard(client, address, shard.id);
   if (!is_reopened) return tl::unexpected(is_reopened.error());
   if (!*is_reopened) return NotTakenIn(address, shard);
+  return {};
+}
+
+Status ReopenShard(const Client& client, const std::string& address, ShardId shard) {
+  const auto connection = client.Send(address, UploadRequest(shard).append(tsm::TarEndMark()));
+  if (!connection) return tl::unexpected(connection.error());
+  std::array<char, 1> unused{};
+  const auto closed = client.AwaitResponse(address, **connection, unused, kReopenPatience);
+  if (!closed) return tl::unexpected(closed.error());
   return {};
 }
 

@@ -28,13 +28,13 @@ class UploadWriter {
   [[nodiscard]] virtual Status AddFile(const tsm::FileName& name, std::uint64_t size) = 0;
   /// The next bytes of the current file.
   [[nodiscard]] virtual Status Write(std::string_view bytes) = 0;
-  /// Triggered by the client's stop, and when the upload must be cut. Every wait of the sender has
-  /// to obey it, because the node's writes may be stalled until the sender returns.
+  /// Triggered when the client is stopped, or the upload must be aborted. Every wait in `send` must
+  /// observe it, because the node's writes may be stalled until `send` returns.
   [[nodiscard]] virtual std::stop_token stop() const = 0;
 };
 
 /// If a node creates or deletes any shard during an upload, all its writes wait for the upload. A
-/// probe detects that, and the upload is cut. It continues on a node that is only slow or paused.
+/// probe detects that, and aborts the upload. A node that is only slow or paused is not affected.
 struct UploadGuard {
   Duration probe_interval = std::chrono::milliseconds(500);
   Duration stall_max = std::chrono::seconds(2);
@@ -52,6 +52,10 @@ struct UploadGuard {
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,
                                  const UploadGuard& guard = {});
+
+/// Makes the node reopen its copy, by an upload without files. Returns once the node has closed the
+/// connection, which it also does after a failure.
+[[nodiscard]] Status ReopenShard(const Client& client, const std::string& address, ShardId shard);
 
 /// After kPrecondition, and before the copy is removed: whether the node failed for lack of space.
 /// False if that cannot be shown. Takes up to two seconds on a node that has space.

@@ -33,7 +33,7 @@ if(ALMANAC_TESTS)
             data_node_codec_test.cc data_reader_test.cc entry_codec_test.cc
             protobuf/field_reader_test.cc schema/schema_test.cc shared_encoding_test.cc
             snapshot_codec_test.cc
-    DEPS almanac_kit_samples almanac_kit_random_commands almanac_wire almanac_schema Boost::json rapidcheck)
+    DEPS almanac_kit_samples almanac_kit_random_commands almanac_test_node_codec almanac_wire almanac_schema Boost::json rapidcheck)
   almanac_test(delta_codec_test OPTIMIZED SOURCES delta_codec_test.cc DEPS almanac_kit_random_commands almanac_wire)
   almanac_test(recordings_test OPTIMIZED SOURCES recordings_test.cc
                DEPS almanac_kit_recorded_state almanac_wire almanac_schema Boost::json)

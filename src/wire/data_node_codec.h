@@ -26,6 +26,7 @@ inline constexpr char kHeaderByte = 2;
 enum class RecordType : std::uint8_t {
   kWriteShard = 1,
   kMeasurementNames = 7,
+  kMapType = 27,
   kBackupShard = 31,
   kCopyShard = 33,
   kRemoveShard = 35,
@@ -61,10 +62,24 @@ struct MeasurementNamesRequest {
   friend bool operator==(const MeasurementNamesRequest&, const MeasurementNamesRequest&) = default;
 };
 
-struct MeasurementNamesAnswer {
-  std::vector<std::string> names;
-  std::optional<std::string> error;
-  friend bool operator==(const MeasurementNamesAnswer&, const MeasurementNamesAnswer&) = default;
+/// Asks for the type of one field in one shard. Both names are unescaped.
+struct MapTypeRequest {
+  struct Measurement {
+    std::string name;
+  };
+  ShardId shard;
+  Measurement measurement;
+  std::string field;
+};
+
+struct MapTypeAnswer {
+  // InfluxQL's data types that no field has.
+  static constexpr std::uint64_t kUnknown = 0;
+  static constexpr std::uint64_t kTag = 7;
+
+  std::uint64_t type = kUnknown;
+
+  [[nodiscard]] bool is_field() const { return type != kUnknown && type != kTag; }
 };
 
 /// Answered by the shard's bytes and the connection's end, without a record.
@@ -73,18 +88,6 @@ struct BackupShardRequest {
   /// Only files modified after this time, in Unix nanoseconds, are sent.
   std::optional<std::int64_t> since;
   friend bool operator==(const BackupShardRequest&, const BackupShardRequest&) = default;
-};
-
-/// Almanac never sends this, because it drops tombstones and can stall the node. The fake data node
-/// serves it.
-struct CopyShardRequest {
-  std::string host;  ///< TCP address of the node that has the shard.
-  std::string database;
-  std::string policy;
-  ShardId shard;
-  /// Nanoseconds; anything before the epoch means everything.
-  std::optional<std::int64_t> since;
-  friend bool operator==(const CopyShardRequest&, const CopyShardRequest&) = default;
 };
 
 struct RemoveShardRequest {
@@ -133,8 +136,8 @@ struct PlainAnswer {
 // Requests as they go out, record head included.
 [[nodiscard]] std::string EncodeRequest(const WriteShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MeasurementNamesRequest& request);
+[[nodiscard]] std::string EncodeRequest(const MapTypeRequest& request);
 [[nodiscard]] std::string EncodeRequest(const BackupShardRequest& request);
-[[nodiscard]] std::string EncodeRequest(const CopyShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveHintedHandoffRequest& request);
 [[nodiscard]] std::string EncodeRequest(const JoinClusterRequest& request);
@@ -150,23 +153,8 @@ struct PlainAnswer {
 /// required.
 [[nodiscard]] Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message);
 [[nodiscard]] Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message);
+[[nodiscard]] Result<MapTypeAnswer> DecodeMapTypeAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
-
-// The other side, for whoever plays a data node.
-[[nodiscard]] Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message);
-[[nodiscard]] Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(
-    std::string_view message);
-[[nodiscard]] Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message);
-[[nodiscard]] Result<CopyShardRequest> DecodeCopyShardRequest(std::string_view message);
-[[nodiscard]] Result<RemoveShardRequest> DecodeRemoveShardRequest(std::string_view message);
-[[nodiscard]] Result<RemoveHintedHandoffRequest> DecodeRemoveHintedHandoffRequest(
-    std::string_view message);
-[[nodiscard]] Result<JoinClusterRequest> DecodeJoinClusterRequest(std::string_view message);
-[[nodiscard]] std::string EncodeAnswer(const WriteShardAnswer& answer);
-[[nodiscard]] std::string EncodeAnswer(const MeasurementNamesAnswer& answer);
-[[nodiscard]] std::string EncodeAnswer(const JoinClusterAnswer& answer);
-[[nodiscard]] std::string EncodeAnswer(const ListShardsAnswer& answer);
-[[nodiscard]] std::string EncodeAnswer(RecordType request, const PlainAnswer& answer);
 
 }  // namespace almanac::wire::data_node

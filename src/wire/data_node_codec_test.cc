@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/text/hex.h"
+#include "testing/data_node/node_codec.h"
 
 namespace almanac::wire::data_node {
 namespace {
@@ -22,6 +23,17 @@ TEST(DataNodeCodec, WritesTheProtocolsExamples) {
   EXPECT_EQ(HexEncode(EncodeRequest(JoinClusterRequest{{"m1:8091"}, false})),
             "27000000000000000b0a076d313a383039311000");
   EXPECT_EQ(HexEncode(EncodeRequest(RemoveShardRequest{ShardId(7)})), "2300000000000000020807");
+}
+
+TEST(DataNodeCodec, AsksWhetherANameIsAField) {
+  EXPECT_EQ(HexEncode(EncodeRequest(MapTypeRequest{ShardId(300), {"m"}, "v"})),
+            "1b000000000000000b08ac0212031a016d1a0176");
+  EXPECT_TRUE(DecodeMapTypeAnswer(Head("0801")).value().is_field());
+  // Unknown; a tag; no type at all.
+  for (const std::string_view message : {"0800", "0807", ""}) {
+    EXPECT_FALSE(DecodeMapTypeAnswer(Head(message)).value().is_field()) << message;
+  }
+  EXPECT_FALSE(DecodeMapTypeAnswer(Head("08")));
 }
 
 TEST(DataNodeCodec, ReadsWhatItWrites) {

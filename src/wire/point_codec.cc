@@ -20,21 +20,6 @@ void AppendBigEndian(std::uint64_t value, int bytes, std::string* out) {
   }
 }
 
-std::uint64_t BigEndianOf(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<std::uint8_t>(byte);
-  return value;
-}
-
-bool TakeCountedText(std::string_view* bytes, std::string* text) {
-  if (bytes->size() < 4) return false;
-  const std::uint64_t length = BigEndianOf(bytes->substr(0, 4));
-  if (length > bytes->size() - 4) return false;
-  *text = bytes->substr(4, length);
-  bytes->remove_prefix(4 + length);
-  return true;
-}
-
 }  // namespace
 
 std::string EncodePoint(const Point& point) {
@@ -55,20 +40,6 @@ std::string EncodePoint(const Point& point) {
   AppendBigEndian(static_cast<std::uint64_t>(nanos), 4, &out);
   AppendBigEndian(kGoTimeUtc, 2, &out);
   return out;
-}
-
-Result<Point> DecodePoint(std::string_view bytes) {
-  Point point;
-  if (!TakeCountedText(&bytes, &point.series) || !TakeCountedText(&bytes, &point.fields) ||
-      bytes.size() != kGoTimeBytes || bytes[0] != kGoTimeVersion) {
-    return Fail(ErrorCode::kCorrupt, "malformed binary point");
-  }
-  // Wraps around for a time outside the years 1677 to 2262, as a node does.
-  const std::uint64_t seconds =
-      BigEndianOf(bytes.substr(1, 8)) - std::uint64_t{kYearOneToEpochSeconds};
-  point.time = static_cast<std::int64_t>(seconds * std::uint64_t{kNanosInSecond} +
-                                         BigEndianOf(bytes.substr(9, 4)));
-  return point;
 }
 
 }  // namespace almanac::wire::data_node

@@ -9,9 +9,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
-
-#include "base/error.h"
 
 namespace almanac::wire::data_node {
 
@@ -25,7 +22,5 @@ struct Point {
 
 /// Does not check the point.
 [[nodiscard]] std::string EncodePoint(const Point& point);
-/// kCorrupt if the bytes are no point. Does not parse the series key or the fields.
-[[nodiscard]] Result<Point> DecodePoint(std::string_view bytes);
 
 }  // namespace almanac::wire::data_node

@@ -7,11 +7,10 @@
 
 #include "base/check.h"
 #include "datanode/data_node_rpc.h"
-#include "datanode/field_request.h"
-#include "datanode/node_json.h"
+#include "datanode/node_statistics.h"
 #include "datanode/point_encoder.h"
 #include "fuzz_target.h"
-#include "wire/data_node_codec.h"
+#include "testing/data_node/node_codec.h"
 
 namespace almanac::fuzz {
 namespace {
@@ -49,7 +48,7 @@ void RunOne(std::string_view input) {
   ReadTwice(input, DecodeJoinClusterRequest, request);
   (void)datanode::ParseHeldShards(input);
   (void)datanode::ParseNodeStatistics(input);
-  (void)datanode::DecodeIsField(input);
+  (void)DecodeMapTypeAnswer(input);
   (void)datanode::KeyParts::Of(input).Measurement();
   if (auto encoder = datanode::PointEncoder::For(input, tsm::ValueType::kString)) {
     const auto point = encoder->Encode(0, 0, input).and_then(DecodePoint);

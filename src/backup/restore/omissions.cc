@@ -10,6 +10,7 @@
 
 #include "backup/directory.h"
 #include "base/go/go_duration.h"
+#include "datanode/fixed_texts.h"
 #include "model/access.h"
 #include "model/barrier_database.h"
 #include "wire/protobuf/field_reader.h"
@@ -41,7 +42,7 @@ class OmissionSearch {
       const auto is_its = [&](const auto& shard) {
         return shard.second.front().database == database.name;
       };
-      if (database.name != "_internal") {
+      if (database.name != datanode::kMonitorDatabaseName) {
         found_.others.push_back("database " + database.name +
                                 ", of which the backup has no archive");
       } else if (std::ranges::any_of(saved_.archives, is_its)) {

@@ -9,6 +9,7 @@
 #include "base/go/go_duration.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
+#include "datanode/fixed_texts.h"
 #include "model/access.h"
 #include "model/barrier_database.h"
 
@@ -21,7 +22,7 @@ class RestoreSelector {
       : coverage_(coverage), options_(options), now_(now) {}
 
   void AddDatabase(const model::Database& saved) {
-    if (saved.name == "_internal" || model::IsBarrier(saved)) return;
+    if (saved.name == datanode::kMonitorDatabaseName || model::IsBarrier(saved)) return;
     if (!options_.database.empty() && saved.name != options_.database) return;
     std::vector<std::string> warnings;
     model::RestoredDatabase database{

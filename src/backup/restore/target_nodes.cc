@@ -3,19 +3,12 @@
 #include "backup/restore/target_nodes.h"
 
 #include <algorithm>
-#include <array>
 
 #include "backup/plan.h"
 #include "datanode/fan_out.h"
-#include "tsm/tar.h"
+#include "datanode/upload.h"
 
 namespace almanac::backup {
-namespace {
-
-/// Reopening rebuilds the shard's index.
-constexpr std::chrono::minutes kReopenPatience{10};
-
-}  // namespace
 
 const datanode::HeldShard* TargetNode::Find(ShardId shard) const {
   if (!shards) return nullptr;
@@ -67,12 +60,7 @@ bool ReopenIfLoaded(const datanode::Client& client, const TargetNode& node, Shar
       held->size_bytes - tsm_bytes > kEmptyCopyBytesMax) {
     return false;
   }
-  std::string request = "\x03\x07";  // The snapshotter's upload, here of an empty tar.
-  for (int shift = 56; shift >= 0; shift -= 8) request += static_cast<char>(shard.value() >> shift);
-  const auto connection = client.Send(node.address, request.append(tsm::TarEndMark()));
-  std::array<char, 1> response{};
-  return connection &&
-         client.AwaitResponse(node.address, **connection, response, kReopenPatience).has_value();
+  return datanode::ReopenShard(client, node.address, shard).has_value();
 }
 
 }  // namespace almanac::backup

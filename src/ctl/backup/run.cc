@@ -243,7 +243,7 @@ class PointBackup {
   datanode::TcpDialer dialer_;
   backup::Nodes nodes_;
   std::vector<backup::ShardWork> shards_;
-  backup::QueueVerdict queues_;
+  backup::QueueDoubts queues_;
 };
 
 }  // namespace

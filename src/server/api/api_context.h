@@ -82,12 +82,12 @@ struct DataServices {
   ReturnWatch& losses;
 };
 
-class ShardOperations;
+class JobStarter;
 class SelfHealer;
 
 /// Plans, and the jobs that carry them out.
 struct JobServices {
-  ShardOperations& operations;
+  JobStarter& starter;
   const SelfHealer& healer;
 };
 

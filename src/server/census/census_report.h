@@ -22,14 +22,14 @@
 #include "base/clock.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
+#include "datanode/fixed_texts.h"
 #include "model/cluster.h"
 #include "server/census/activity.h"
 #include "server/census/unowned_copies.h"
 
 namespace almanac::server {
 
-/// Each data node keeps its own statistics there, in one copy. No safety rule applies to it.
-inline constexpr std::string_view kMonitorDatabaseName = "_internal";
+using datanode::kMonitorDatabaseName;
 
 /// How long a write may take to create a shard on its other owners.
 inline constexpr std::chrono::seconds kFirstWriteSpread{1};
@@ -55,7 +55,7 @@ struct ShardListing {
   std::uint64_t internal_bytes = 0;  ///< The part of `bytes` in `_internal`.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
-  /// Whether it omits a shard of `node` that was noted as written before it was asked for.
+  /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
   [[nodiscard]] bool LacksWritten(NodeId node, ShardId shard) const;
   /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
   void Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
@@ -82,7 +82,7 @@ struct DataNodeReport {
   std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
   std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
   std::vector<UnownedCopy> unowned;             ///< Of `listing`.
-  /// It is kBusy, and has listed nothing for too long, although it receives no upload of ours.
+  /// It has been kBusy for too long, and no upload by this cluster explains that.
   bool is_hung = false;
   std::optional<Instant> uploaded_at;  ///< When it was last seen to receive an upload of ours.
   /// On the leader: the newest; kept while down. Null: none yet.
@@ -115,7 +115,7 @@ struct ShardStanding {
   ShardHealth health = ShardHealth::kHealthy;
   /// The replication factor, but at most the number of data nodes: more cannot be placed.
   std::size_t wanted = 0;
-  std::vector<NodeId> replicas;  ///< Owners that count.
+  std::vector<NodeId> replicas;  ///< Running owners whose copies have no known fault.
   std::vector<NodeId> down;      ///< Owners that are down.
   /// Owners that are up, but cannot read their copy, or lack a shard that another node has.
   std::vector<NodeId> missing;
@@ -126,7 +126,7 @@ struct ShardStanding {
   bool is_replicated = false;   ///< It has several owners.
   /// Its replicas were found equal, and their listings have not changed since.
   bool is_verified = false;
-  /// A replica does not list the shard, but may have received it since. A newer listing decides.
+  /// An owner's listing lacks the shard, but may predate its first write. A newer listing decides.
   bool is_doubtful = false;
 };
 

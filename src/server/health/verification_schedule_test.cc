@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "model/observations.h"
-#include "server/health/verification_test_kit.h"
+#include "testing/kits/verification_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "model/observations.h"
-#include "server/health/verification_test_kit.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
+#include "testing/kits/verification_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

@@ -3,7 +3,7 @@
 #include "server/placement/planner.h"
 
 #include "base/text/quantities.h"
-#include "server/placement/planner_test_kit.h"
+#include "testing/kits/planner_test_kit.h"
 
 namespace almanac::server::placement {
 namespace {

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "server/placement/planner_test_kit.h"
+#include "testing/kits/planner_test_kit.h"
 
 namespace almanac::server::placement {
 namespace {

@@ -8,7 +8,7 @@
 #include "model/barrier_database.h"
 #include "model/lookups.h"
 #include "model/placement.h"
-#include "server/shards/job_test_kit.h"
+#include "testing/kits/job_test_kit.h"
 #include "wire/snapshot_codec.h"
 
 namespace almanac::server::job_test {
@@ -287,7 +287,7 @@ TEST(NextAction, DeletesOnlyTheVersionThatEveryOwnerHas) {
     StepMemory quiet = memory;
     ASSERT_THAT(Play(world, id, quiet), ElementsAre(kRemove));
     EXPECT_EQ(quiet.seen.back().operation.version, "v1");
-    quiet.seen.back().verdict = ShardObservation::Verdict::kChanged;
+    quiet.seen.back().code = ShardObservation::Code::kChanged;
     EXPECT_EQ(std::get<TaskRetry>(Next(world, id, quiet)).kept, 3U) << "the grace is not repeated";
     world.Commit(model::RemoveShardOwner{shard, kB});
     EXPECT_EQ(std::get<TaskRetry>(Next(world, id, memory)).kept, 0U);

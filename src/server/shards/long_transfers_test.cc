@@ -6,7 +6,7 @@
 #include "model/lookups.h"
 #include "model/observation_commands.h"
 #include "server/shards/best_donor.h"
-#include "server/shards/job_test_kit.h"
+#include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

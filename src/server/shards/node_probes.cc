@@ -11,22 +11,22 @@
 namespace almanac::server {
 namespace {
 
-using ProbeVerdict = ShardObservation::Verdict;
+using ProbeCode = ShardObservation::Code;
 using ProbeReach = ShardOperation::Reach;
 
 constexpr std::chrono::seconds kBarrierPatience{3};
 constexpr std::chrono::milliseconds kBarrierPollInterval{10};
-/// A node spends at most a tenth of its time on listing shards or queues for us, so the cost of a
-/// job stays linear in the number of shards.
+/// After a listing of shards or queues, the next one waits nine times as long as it took. A node
+/// thus spends at most a tenth of its time on them, however many tasks a job has.
 constexpr int kPausePerAnswer = 9;
 constexpr std::chrono::seconds kAnswerPauseMax{10};
-/// Shorter pauses are slept through, because the driver's ticks are further apart.
+/// A worker sleeps through a pause up to this long, because the driver's next tick comes later.
 constexpr std::chrono::milliseconds kSleptPauseMax{50};
-/// A data node walks its queues without a lock, so a queue that exists is not checked more often.
+/// Limits polls for an existing queue: a data node lists its queues without a lock, which is risky.
 constexpr std::chrono::seconds kQueuesPollInterval{1};
 
-ShardObservation Probed(ProbeVerdict verdict, std::string reason) {
-  return {.verdict = verdict, .reason = std::move(reason)};
+ShardObservation Probed(ProbeCode code, std::string reason) {
+  return {.code = code, .reason = std::move(reason)};
 }
 
 bool IsNeeded(const TaskInCluster& at, ProbeReach reach, NodeId node) {
@@ -40,7 +40,7 @@ std::optional<ShardObservation> NodeProbes::KnownDown(NodeId node) const {
   const std::lock_guard lock(mutex_);
   const auto outage = outages_.find(node);
   if (outage == outages_.end()) return std::nullopt;
-  return ShardObservation{.verdict = ProbeVerdict::kFailed,
+  return ShardObservation{.code = ProbeCode::kFailed,
                           .reason = outage->second.reason,
                           .down_for = env_.clock.Now() - outage->second.since};
 }
@@ -55,13 +55,13 @@ std::optional<ShardObservation> NodeProbes::Probe(const model::Node& node,
                                                   const std::stop_token& stop) {
   const auto answered =
       env_.copies.KnowsDatabase(node.tcp_address, std::string(kMonitorDatabaseName), stop);
-  if (stop.stop_requested()) return Probed(ProbeVerdict::kFailed, "stopped");
+  if (stop.stop_requested()) return Probed(ProbeCode::kFailed, "stopped");
   {
     const std::lock_guard lock(mutex_);
     if (answered) {
       outages_.erase(node.id);
     } else {
-      // The way out comes first, because a task's detail is cut.
+      // The advice precedes the error text, because a task's detail is truncated.
       outages_.try_emplace(node.id, Outage{env_.clock.Now(), ""}).first->second.reason =
           node.tcp_address + " does not respond; start it, or if it is lost, run `heal` and " +
           "then `remove-data -force` (" + answered.error().message + ")";
@@ -96,14 +96,14 @@ ShardObservation NodeProbes::Barrier(const TaskInCluster& at, ProbeReach reach, 
   }
   if (behind.empty()) return {};
   if (const Status ran = RunBarrierRound(behind, stop); !ran) {
-    return Probed(ProbeVerdict::kFailed, ran.error().message);
+    return Probed(ProbeCode::kFailed, ran.error().message);
   }
   for (const model::Node& node : behind) {
     if (installed_[node.id] >= index) continue;
     const auto down = KnownDown(node.id);
     if (down && IsNeeded(at, reach, node.id)) return *down;
     if (down) continue;
-    return Probed(ProbeVerdict::kFailed,
+    return Probed(ProbeCode::kFailed,
                   node.tcp_address +
                       " has not installed the metadata; check its connection to the meta servers");
   }
@@ -178,7 +178,7 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     std::shared_ptr<const datanode::HandoffQueues> found;
     if (!down) {
       const auto ask = [&] {
-        // Asked first, because a frozen node takes longer to fail the other question.
+        // Probe first: on a frozen node, the probe times out sooner than the listing of queues.
         down = Probe(node, stop);
         auto queues =
             down ? datanode::HandoffQueues() : env_.copies.ListQueues(node.http_address, stop);
@@ -188,7 +188,7 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
       Instant asked_at;
       Duration pause{};
       found = Fresh(queues_, node.id, freshness.since, ask, &asked_at, &pause);
-      if (!found) return {.verdict = ProbeVerdict::kNotYet, .pause = pause};
+      if (!found) return {.code = ProbeCode::kNotYet, .pause = pause};
       newest = std::max(newest, asked_at);
     }
     if (down) {
@@ -197,7 +197,7 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
       const std::lock_guard lock(mutex_);
       Shared<datanode::HandoffQueues>& shared = queues_[node.id];
       shared.next_at = std::max(shared.next_at, shared.asked_at + kQueuesPollInterval);
-      return Probed(ProbeVerdict::kQueued,
+      return Probed(ProbeCode::kQueued,
                     node.tcp_address + " has a handoff queue for this shard on " +
                         DataNodeWithId(at.cluster, operation.node)->tcp_address +
                         "; if it does not end, check that node's disk and log");
@@ -205,9 +205,9 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
       const std::string reason =
           "cannot list the handoff queues of " + node.tcp_address + ": " + found->reason;
       if (found->state == State::kHidden) {
-        result = Probed(ProbeVerdict::kHidden, reason);
+        result = Probed(ProbeCode::kHidden, reason);
       } else if (IsNeeded(at, operation.reach, node.id)) {
-        return Probed(ProbeVerdict::kFailed, reason);
+        return Probed(ProbeCode::kFailed, reason);
       }
     }
   }
@@ -232,24 +232,24 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
   Instant asked_at;
   Duration pause{};
   const auto listing = Fresh(listings_, node.id, since, ask, &asked_at, &pause);
-  if (!listing) return {.verdict = ProbeVerdict::kNotYet, .pause = pause};
+  if (!listing) return {.code = ProbeCode::kNotYet, .pause = pause};
   if (down) return *down;
   const std::string subject = "cannot list the shard on " + node.tcp_address + ": ";
   if (!listing->shards) {
-    return Probed(ProbeVerdict::kFailed, subject + listing->shards.error().message);
+    return Probed(ProbeCode::kFailed, subject + listing->shards.error().message);
   }
   const auto held = listing->shards->find(shard);
   if (held == listing->shards->end()) {
     const std::lock_guard lock(mutex_);
-    return {.verdict = ProbeVerdict::kUnlisted, .node_bytes = listing->bytes + uploaded_[node.id]};
+    return {.code = ProbeCode::kUnlisted, .node_bytes = listing->bytes + uploaded_[node.id]};
   }
-  // Two addresses of one process would make a copy look like its own replica.
+  // If two nodes' addresses reach one process, a single copy would look like two replicas.
   if (held->second.error.empty() && held->second.node != node.id) {
-    return Probed(ProbeVerdict::kFailed, subject + "that address belongs to node " +
-                                             std::to_string(held->second.node.value()));
+    return Probed(ProbeCode::kFailed, subject + "that address belongs to node " +
+                                          std::to_string(held->second.node.value()));
   }
   if (!held->second.error.empty()) {
-    return Probed(ProbeVerdict::kFailed, subject + held->second.error);
+    return Probed(ProbeCode::kFailed, subject + held->second.error);
   }
   return {.copy_bytes = held->second.size_bytes};
 }

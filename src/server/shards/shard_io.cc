@@ -16,15 +16,15 @@ namespace almanac::server {
 namespace {
 
 using OperationKind = ShardOperation::Kind;
-using OperationVerdict = ShardObservation::Verdict;
+using OperationCode = ShardObservation::Code;
 
-/// Each failed upload can fill the node's disk, and break the writes that meet it.
+/// Stops a job's uploads to a node, because each can fill its disk and make client writes fail.
 constexpr unsigned kUnacceptedUploadsMax = 3;
 /// Ten seconds of writing at the default rate. A replica that lacks more is replaced with files.
 constexpr std::uint64_t kMergedValuesMax = 1'000'000;
 
-ShardObservation Observed(OperationVerdict verdict, std::string reason) {
-  return {.verdict = verdict, .reason = std::move(reason)};
+ShardObservation Observed(OperationCode code, std::string reason) {
+  return {.code = code, .reason = std::move(reason)};
 }
 
 std::vector<model::ShardOwner> OwnersOfTask(const model::Cluster& cluster, ShardId id) {
@@ -112,28 +112,28 @@ ShardObservation ShardIo::Window(const Request& request) const {
       *env_.store.cluster(), request.at.task().shard, request.node.id,
       env_.census()->TimeOn(request.node.id, env_.clock.WallNow()), LongGrace(move_grace_));
   if (why.empty()) return {};
-  return Observed(OperationVerdict::kOutOfWindow,
+  return Observed(OperationCode::kOutOfWindow,
                   "a deletion on " + request.node.tcp_address +
                       " could hide series from its index now, because " + why);
 }
 
 ShardObservation ShardIo::Fence(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
-  // A write, not a read barrier: it is also ordered after a step whose outcome is unknown.
+  // Commit a no-op step. Unlike a read barrier, it is ordered after any step still in flight.
   const auto fenced = env_.store.Execute(
       model::AdvanceTask{at.job.id, at.position, task.step, task.step, task.result});
-  if (!fenced) return Observed(OperationVerdict::kFailed, fenced.error().message);
+  if (!fenced) return Observed(OperationCode::kFailed, fenced.error().message);
   if (OwnersOfTask(*env_.store.cluster(), task.shard) == OwnersOfTask(at.cluster, task.shard)) {
     return {};
   }
-  return Observed(OperationVerdict::kChanged, "the owners have changed");
+  return Observed(OperationCode::kChanged, "the owners have changed");
 }
 
 std::optional<ShardObservation> ShardIo::DownNode(const Request& request, bool asks) {
   for (const model::Node* node : {request.target, &request.node}) {
     if (node == nullptr) continue;
     auto down = asks ? probes_.FindDown(*node, request.stop) : probes_.KnownDown(node->id);
-    if (down && node == &request.node) down->verdict = OperationVerdict::kNodeDown;
+    if (down && node == &request.node) down->code = OperationCode::kNodeDown;
     if (down) return down;
   }
   return std::nullopt;
@@ -159,29 +159,29 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
     case kDone:
       return {};
     case kSourceUnlisted:
-      return Observed(OperationVerdict::kUnlisted, reason);
+      return Observed(OperationCode::kUnlisted, reason);
     case kNeedsUpload:
-      return Observed(OperationVerdict::kNeedsUpload, reason);
+      return Observed(OperationCode::kNeedsUpload, reason);
     case kTombstones:
-      return Observed(OperationVerdict::kTombstones,
+      return Observed(OperationCode::kTombstones,
                       "waiting for " + request.node.tcp_address + " to compact deleted points");
     case kRefused:
-      return Observed(OperationVerdict::kRefused, reason);
+      return Observed(OperationCode::kRefused, reason);
     case kSourceUnflushed:
       return DownNode(request, true)
-          .value_or(Observed(OperationVerdict::kUnflushed, unflushed(request.node)));
+          .value_or(Observed(OperationCode::kUnflushed, unflushed(request.node)));
     case kDestinationUnflushed:
       return DownNode(request, true)
-          .value_or(Observed(OperationVerdict::kFailed, unflushed(*request.target)));
+          .value_or(Observed(OperationCode::kFailed, unflushed(*request.target)));
     case kNoSpace:
       MarkFull(request.target->id, reason);
-      return Observed(OperationVerdict::kFailed, reason);
+      return Observed(OperationCode::kFailed, reason);
     case kNotAccepted:
     case kRetry:
     case kStopped:
       break;
   }
-  return DownNode(request, true).value_or(Observed(OperationVerdict::kFailed, reason));
+  return DownNode(request, true).value_or(Observed(OperationCode::kFailed, reason));
 }
 
 ShardObservation ShardIo::Upload(const Request& request) {
@@ -190,13 +190,13 @@ ShardObservation ShardIo::Upload(const Request& request) {
   const TaskInCluster& at = request.at;
   const std::pair key(at.job.id, target.id);
   if (const std::lock_guard lock(mutex_); unaccepted_[key] >= kUnacceptedUploadsMax) {
-    return Observed(OperationVerdict::kExhausted,
+    return Observed(OperationCode::kExhausted,
                     target.tcp_address + " has not accepted the last " +
                         std::to_string(kUnacceptedUploadsMax) +
                         " copies; remove the cause that its log names, and repeat the command");
   }
   if (auto down = DownNode(request, false)) return *down;
-  if (auto fenced = Fence(at); fenced.verdict != OperationVerdict::kOk) return fenced;
+  if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
   const copies::UploadReport report =
       env_.copies.Upload({IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
                          {request.operation.omits_tombstoned,
@@ -216,11 +216,11 @@ ShardObservation ShardIo::Upload(const Request& request) {
     const std::lock_guard lock(mutex_);
     ++unaccepted_[key];
   }
-  // At once, because the remains may fill the disk. They were never indexed, so they hold no
-  // series ids.
-  if (auto fenced = Fence(at); fenced.verdict != OperationVerdict::kOk) return fenced;
+  // Remove the partial upload at once, because it may fill the disk. It needs no removal window:
+  // its files were never indexed, so the deletion drops no series.
+  if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
   const Status removed = env_.copies.Remove(target.tcp_address, at.task().shard, request.stop);
-  return removed ? seen : Observed(OperationVerdict::kFailed, removed.error().message);
+  return removed ? seen : Observed(OperationCode::kFailed, removed.error().message);
 }
 
 ShardObservation ShardIo::Merge(const Request& request) {
@@ -248,15 +248,15 @@ ShardObservation ShardIo::Create(const Request& request) {
       env_.copies.Create(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
   if (created) return {};
   const Error& error = created.error();
-  if (error.code == ErrorCode::kInvalid) return Observed(OperationVerdict::kRefused, error.message);
-  return DownNode(request, true).value_or(Observed(OperationVerdict::kFailed, error.message));
+  if (error.code == ErrorCode::kInvalid) return Observed(OperationCode::kRefused, error.message);
+  return DownNode(request, true).value_or(Observed(OperationCode::kFailed, error.message));
 }
 
 ShardObservation ShardIo::Remove(const Request& request) {
   const std::string& address = request.node.tcp_address;
   const auto failed = [&](const Error& error) {
     return DownNode(request, true)
-        .value_or(Observed(OperationVerdict::kFailed,
+        .value_or(Observed(OperationCode::kFailed,
                            "cannot delete the files on " + address + ": " + error.message));
   };
   if (auto down = DownNode(request, false)) return *down;
@@ -265,25 +265,26 @@ ShardObservation ShardIo::Remove(const Request& request) {
                                                  request.operation.version, request.stop);
     if (!is_same) return failed(is_same.error());
     if (!*is_same) {
-      return Observed(OperationVerdict::kChanged, "the copy on " + address + " is still changing");
+      return Observed(OperationCode::kChanged, "the copy on " + address + " is still changing");
     }
   }
   if (const ShardId shard = request.at.task().shard; !model::FindShard(request.at.cluster, shard)) {
-    // A copy that was created during a DROP DATABASE can stay listed without its directory. No file
-    // matches an empty identity, so this check ends as soon as the node streams one.
+    // A copy that was created during a DROP DATABASE can stay listed without its directory, and
+    // deleting it can crash the node. So test whether the node can stream it. No file matches the
+    // empty database name, so the test ends at the first file.
     const copies::MergeReport checked =
         env_.copies.Merge({{shard, "", ""}, address, address}, {.mode = copies::Mode::kCompare},
                           request.progress, request.stop);
     if (checked.outcome == copies::Outcome::kRetry)
       return failed({ErrorCode::kUnavailable, checked.reason});
     if (checked.outcome == copies::Outcome::kSourceUnflushed) {
-      return Observed(OperationVerdict::kRefused,
+      return Observed(OperationCode::kRefused,
                       address +
                           " lists the copy but cannot read it, and deleting it could crash the "
                           "node; restart the node first");
     }
   }
-  if (auto fenced = Fence(request.at); fenced.verdict != OperationVerdict::kOk) return fenced;
+  if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
   const Status removed = env_.copies.Remove(address, request.at.task().shard, request.stop);
   return removed ? ShardObservation() : failed(removed.error());
 }

@@ -4,8 +4,8 @@
 // Jobs end, and lose nothing, on nodes that are dead, frozen or full.
 #include "model/lookups.h"
 #include "server/placement/capacity.h"
-#include "server/shards/job_test_kit.h"
 #include "server/shards/removal_window.h"
+#include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A copy that its node does not own is merged or deleted only with a record, or on request.
-#include "server/shards/job_test_kit.h"
+#include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

@@ -13,18 +13,18 @@ namespace almanac::server {
 namespace {
 
 constexpr Duration kFirstTaskBackOff = std::chrono::milliseconds(200);
-/// About three seconds of pauses, which is more than a data node needs to learn of a change.
+/// After this many retries (about 3 s), a mere delay of the metadata no longer explains a failure.
 constexpr unsigned kRetriesOfBlockedTask = 5;
 constexpr unsigned kTaskBackOffDoublingsMax = 4;
 /// A task gets at least this many attempts, however long each takes.
 constexpr int kAttemptsMin = 4;
-/// After a cancellation, every write that is routed to the departing copy also goes to the source.
+/// A withdrawal needs only a short grace: writes routed to the destination also reach the source.
 constexpr std::chrono::seconds kWithdrawalGraceMax{2};
 /// Limits the log lines when many tasks wait for one node.
 constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
 
-/// The node on which the operation must not overlap another task's. A listing blocks during an
-/// upload.
+/// The node that the operation needs for itself (its "turn"), or 0. Listings need the turn too,
+/// because they block during an upload.
 NodeId TurnOf(const ShardOperation& operation) {
   using enum ShardOperation::Kind;
   if (operation.kind == kUpload) return operation.target;
@@ -109,7 +109,7 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
   }
-  // Frees the worker for the node's other lost copies.
+  // Yield the worker, so that the node's other lost copies are disowned before any upload begins.
   if (IsDisowning(at.task())) return Duration::zero();
   return std::nullopt;
 }
@@ -143,7 +143,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
     }
     run.awaited_turn = NodeId();
     run.memory.waited[WaitCause::kNode] += kBriefPatience;
-    run.memory.seen.push_back({operation, ShardObservation::Verdict::kFailed, run.activity});
+    run.memory.seen.push_back({operation, ShardObservation::Code::kFailed, run.activity});
     return std::nullopt;
   }
   lock.unlock();
@@ -174,7 +174,7 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, TaskRun& run, 
     ++run.memory.rounds;
     return std::nullopt;
   }
-  // A long attempt is followed by a long pause, so that a task cannot keep a node busy in vain.
+  // The pause grows with the attempt's duration, so that retries cannot keep a node busy.
   const Duration share = NodePatience(config_.move_grace) / kAttemptsMin / 2;
   const Duration pause =
       std::max(kFirstTaskBackOff * (1U << std::min(run.retries, kTaskBackOffDoublingsMax)),

@@ -62,7 +62,7 @@ void DataNode::WhenServing(Task task) {
 void DataNode::Handle(const DataNodeRequest& request, Answered done) {
   if (request.type == kStatementRecord) return TakeStatement(request.message, done);
   if (request.type == kCountRecord) return CountForPeer(request.message, done);
-  if (request.type == kFieldTypeRecord) return TellFieldType(request.message, done);
+  if (request.type == dn::RecordType::kMapType) return TellFieldType(request.message, done);
   requests_.push_back(request);
   switch (request.type) {
     case dn::RecordType::kWriteShard:

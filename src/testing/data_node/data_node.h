@@ -23,11 +23,11 @@
 #include "testing/data_node/effects.h"
 #include "testing/data_node/meta_caller.h"
 #include "testing/data_node/metadata_view.h"
+#include "testing/data_node/node_codec.h"
 #include "testing/data_node/points.h"
 #include "testing/data_node/poll_loop.h"
 #include "testing/data_node/settings.h"
 #include "testing/data_node/shard_writer.h"
-#include "wire/data_node_codec.h"
 
 namespace almanac::testing {
 

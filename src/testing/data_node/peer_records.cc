@@ -39,7 +39,17 @@ std::string TextIn(std::string_view message, std::uint32_t number) {
 std::string FieldTypeRecord(std::optional<tsm::ValueType> type) {
   constexpr std::array<char, 5> kNumbers{1, 2, 4, 3, 9};
   const char number = type ? kNumbers.at(static_cast<std::size_t>(*type)) : '\0';
-  return {static_cast<char>(AnswerType(kFieldTypeRecord)), 0, 0, 0, 0, 0, 0, 0, 2, 1 << 3, number};
+  return {static_cast<char>(AnswerType(wire::data_node::RecordType::kMapType)),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+          2,
+          1 << 3,
+          number};
 }
 
 std::string OutcomeRecord(wire::data_node::RecordType request, const Status& outcome) {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "testing/data_node/node_codec.h"
 #include "tsm/block.h"
-#include "wire/data_node_codec.h"
 
 namespace almanac::testing {
 
@@ -22,8 +22,6 @@ inline constexpr auto kStatementRecord = static_cast<wire::data_node::RecordType
 /// In place of the iterators of real nodes: the shard, the measurement and the field. The response
 /// is the count as text.
 inline constexpr auto kCountRecord = static_cast<wire::data_node::RecordType>(21);
-/// MapType: the shard as a number, a message with the measurement as field 3, and the field.
-inline constexpr auto kFieldTypeRecord = static_cast<wire::data_node::RecordType>(27);
 
 /// All that a node sends for one request. The last byte is no record type, so the other node closes
 /// the connection after its response.

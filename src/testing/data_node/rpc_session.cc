@@ -27,7 +27,7 @@ constexpr char kUploadRequest = 7;
 /// Requests after which the connection stays open for another.
 bool IsRepeatable(dn::RecordType type) {
   return type == dn::RecordType::kWriteShard || type == dn::RecordType::kMeasurementNames ||
-         type == kStatementRecord || type == kFieldTypeRecord;
+         type == kStatementRecord || type == dn::RecordType::kMapType;
 }
 
 /// Requests that are the type byte alone.
@@ -40,7 +40,7 @@ std::optional<dn::RecordType> KnownType(char byte) {
   for (const dn::RecordType type :
        std::array{kWriteShard, kMeasurementNames, kBackupShard, kCopyShard, kRemoveShard,
                   kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff, kStatementRecord,
-                  kCountRecord, kFieldTypeRecord}) {
+                  kCountRecord, dn::RecordType::kMapType}) {
     if (static_cast<char>(type) == byte) return type;
   }
   return std::nullopt;

@@ -14,7 +14,7 @@
 
 #include "model/commands.h"
 #include "server/api/call.h"
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 namespace almanac::server::routes {
 

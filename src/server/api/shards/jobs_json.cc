@@ -163,7 +163,7 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
     refusals.push_back(
         boost::json::object{{"shard", refusal.shard.value()}, {"reason", refusal.reason}});
   }
-  boost::json::object out = {{"kind", model::Name(order.kind)},
+  boost::json::object out = {{"kind", model::Name(JobKindOf(order.kind))},
                              {"dry-run", order.is_dry_run},
                              {"job", nullptr},
                              {"started-earlier", planned.was_started_earlier},
@@ -175,8 +175,8 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
   out["moves"] = std::move(moves);
   out["refusals"] = std::move(refusals);
   out["warnings"] = boost::json::array(planned.plan.warnings.begin(), planned.plan.warnings.end());
-  // A plan for one shard has not counted the others.
-  out["nodes"] = order.shard || order.strays ? boost::json::array() : UsageJson(planned);
+  // Only a plan over all shards knows the nodes' usage.
+  out["nodes"] = order.shard || order.is_for_strays() ? boost::json::array() : UsageJson(planned);
   return out;
 }
 

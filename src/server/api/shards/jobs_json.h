@@ -15,7 +15,7 @@
 #include <boost/json.hpp>
 
 #include "server/census/census_report.h"
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 namespace almanac::server {
 

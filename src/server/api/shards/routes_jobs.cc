@@ -28,7 +28,7 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
     return call->Fail(404, "job " + std::to_string(id.value()) +
                                (is_past ? " has left the history" : " does not exist"));
   }
-  const JobDriver& driver = context.jobs.operations.driver();
+  const JobDriver& driver = context.jobs.starter.driver();
   const TaskActivity activity = driver.Activity(id);
   boost::json::object out = JobJson(*job, activity, driver.IsBlocked(id), context.clock.WallNow());
   AddTasksJson(*cluster, *job, activity, page, &out);
@@ -38,7 +38,7 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
 void AnswerJobList(const CallPtr& call) {
   const ApiContext& context = call->context();
   const auto cluster = context.store.view()->cluster;
-  const JobDriver& driver = context.jobs.operations.driver();
+  const JobDriver& driver = context.jobs.starter.driver();
   boost::json::array jobs;
   for (const auto& job : std::views::reverse(model::JobsOf(*cluster).jobs)) {
     jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.IsBlocked(job->id),
@@ -53,7 +53,7 @@ bool ExecuteJobCommand(const CallPtr& call, const model::Command& command) {
   const ApiContext& context = call->context();
   const auto done = store::ExecuteAndWait(context.store, context.clock, command, call->origin());
   if (!done) FailJobRequest(call, done.error());
-  context.jobs.operations.driver().Tick();
+  context.jobs.starter.driver().Tick();
   return done.has_value();
 }
 
@@ -65,7 +65,7 @@ void ChangeJobState(const CallPtr& call, model::JobState state) {
   OnDataWorker(call, [call, id, state, is_dry_run] {
     const auto cluster = call->context().store.view()->cluster;
     const model::ShardJob* job = model::FindJob(*cluster, id);
-    // A retried request finds its own effect.
+    // A job that already has the state is no error, because the request may be a retry.
     const bool is_settled =
         job == nullptr || job->state == state ||
         (job->state == model::JobState::kCancelled && state == model::JobState::kCancelling);

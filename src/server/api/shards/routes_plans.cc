@@ -43,7 +43,7 @@ void CancelDrain(const CallPtr& call, NodeId node, bool is_dry_run) {
       return FailJobRequest(call, done.error());
     }
   }
-  context.jobs.operations.driver().Tick();
+  context.jobs.starter.driver().Tick();
   call->Json(boost::json::serialize(
       boost::json::object{{"node", node.value()},
                           {"dry-run", is_dry_run},
@@ -83,11 +83,11 @@ void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder orde
   order.origin = call->origin();
   const std::size_t limit = parameters->Limit();
   if (!parameters->Accept()) return;
-  call->context().jobs.operations.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
+  call->context().jobs.starter.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
     if (!planned) return FailJobRequest(call, planned.error());
     if (order.shard && !planned->plan.refusals.empty()) {
-      return call->Fail(409, "cannot " + std::string(model::Name(order.kind)) + " shard " +
-                                 std::to_string(order.shard->value()) + ": " +
+      return call->Fail(409, "cannot " + std::string(model::Name(JobKindOf(order.kind))) +
+                                 " shard " + std::to_string(order.shard->value()) + ": " +
                                  planned->plan.refusals.front().reason);
     }
     call->Json(boost::json::serialize(PlanJson(order, *planned, limit)));
@@ -99,13 +99,12 @@ void MoveShard(const CallPtr& call) {
   const NodeId source = parameters.Node("src");
   const NodeId destination = parameters.Node("dest");
   if (source == destination) parameters.Reject("dest and src are the same");
-  SubmitOrder(call, &parameters,
-              {model::JobKind::kMove, {source, destination}, parameters.Shard()});
+  SubmitOrder(call, &parameters, {OrderKind::kMove, {source, destination}, parameters.Shard()});
 }
 
 void Rebalance(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{model::JobKind::kRebalance};
+  ShardOrder order{OrderKind::kRebalance};
   order.database = call->Parameter("db");
   if (parameters.Has("db") &&
       model::FindDatabase(*call->context().store.view()->cluster, order.database) == nullptr) {
@@ -132,7 +131,7 @@ void Drain(const CallPtr& call) {
   JobParameters parameters(call);
   const NodeId node = parameters.Node("node");
   if (!parameters.Flag("cancel")) {
-    return SubmitOrder(call, &parameters, {model::JobKind::kDrain, {node}});
+    return SubmitOrder(call, &parameters, {OrderKind::kDrain, {node}});
   }
   const bool is_dry_run = parameters.Flag("dry-run");
   if (!parameters.Accept()) return;
@@ -141,14 +140,14 @@ void Drain(const CallPtr& call) {
 
 void Heal(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{model::JobKind::kHeal};
+  ShardOrder order{OrderKind::kHeal};
   if (parameters.Has("node")) order.nodes.push_back(parameters.Node("node"));
   SubmitOrder(call, &parameters, std::move(order));
 }
 
 void CompareReplicas(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{model::JobKind::kCompare};
+  ShardOrder order{OrderKind::kCompare};
   if (parameters.Has("shard")) order.shard = parameters.Shard();
   const std::string list = call->Parameter("shards");
   for (std::size_t begin = 0; parameters.Has("shards") && begin <= list.size();) {
@@ -166,7 +165,7 @@ void CompareReplicas(const CallPtr& call) {
 
 void RepairReplicas(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{model::JobKind::kRepair};
+  ShardOrder order{OrderKind::kRepair};
   if (parameters.Flag("all") == parameters.Has("shard")) {
     parameters.Reject("give either 'shard' or 'all=true'");
   }
@@ -199,7 +198,7 @@ void ChangeNodeLabels(const CallPtr& call) {
   }
   const std::string body = boost::json::serialize(reply);
   if (is_dry_run) return call->Json(body);
-  // With a declared capacity, plans know when to stop.
+  // Declaring a capacity clears the mark of a full disk, because plans then stay within it.
   const bool declares = std::ranges::any_of(change->set, [](const model::NodeLabel& label) {
     return label.key == placement::kCapacityLabel && placement::ParseCapacity(label.value);
   });

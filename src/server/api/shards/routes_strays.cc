@@ -12,7 +12,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/census/census.h"
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -41,10 +41,10 @@ boost::json::object UnownedCopiesJson(const CensusReport& report) {
   return {{"total", total}, {"copies", std::move(copies)}, {"unlisted-nodes", std::move(unlisted)}};
 }
 
-void OrderStrays(const CallPtr& call, model::JobKind kind) {
+void OrderStrays(const CallPtr& call, OrderKind kind) {
   JobParameters parameters(call);
   ShardOrder order{kind, {parameters.Node("node")}};
-  std::vector<ShardId>& shards = order.strays.emplace();
+  std::vector<ShardId>& shards = order.strays;
   const std::string list = call->Parameter("shards");
   for (const auto word : std::views::split(list, ',')) {
     shards.emplace_back(ParseUnsigned(std::string_view(word.begin(), word.end())).value_or(0));
@@ -71,8 +71,8 @@ void ShowStrays(const CallPtr& call) {
   });
 }
 
-void MergeStrays(const CallPtr& call) { OrderStrays(call, model::JobKind::kRepair); }
+void MergeStrays(const CallPtr& call) { OrderStrays(call, OrderKind::kMergeStrays); }
 
-void DeleteStrays(const CallPtr& call) { OrderStrays(call, model::JobKind::kRemove); }
+void DeleteStrays(const CallPtr& call) { OrderStrays(call, OrderKind::kDeleteStrays); }
 
 }  // namespace almanac::server::routes

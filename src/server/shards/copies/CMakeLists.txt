@@ -7,4 +7,4 @@ almanac_library(server_copies
   DEPS almanac_datanode)
 almanac_test(file_copies_test
   SOURCES file_copies_test.cc merge_join_test.cc read_costs_test.cc
-  DEPS almanac_server_copies almanac_kit_shard_generator almanac_testing)
+  DEPS almanac_server_copies almanac_kit_shard_generator almanac_test_node_codec almanac_testing)

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/shards/copies/file_copies_test_kit.h"
+#include "testing/kits/file_copies_test_kit.h"
 #include "testing/kits/shard_generator.h"
 
 namespace almanac::server::copies {

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
-#include "server/shards/job_test_kit.h"
 #include "server/shards/losses/readiness.h"
 #include "server/shards/losses/refill_plan.h"
+#include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
 namespace {

@@ -13,7 +13,7 @@
 namespace almanac::server {
 namespace {
 
-/// After a plan that started no job. A node that could take the replicas may have been added.
+/// The pause after a plan that started no job. A later plan may succeed, as when a node is added.
 constexpr std::chrono::seconds kReplanInterval{30};
 
 /// A heal that began before one of the nodes failed does not count: it waits for that node.
@@ -42,9 +42,8 @@ void SelfHealer::Tick() {
   if (heal_after_ <= Duration::zero()) return;
   std::vector<NodeId> due = Decide();
   if (due.empty()) return;
-  env_.operations.Submit(
-      {.kind = model::JobKind::kHeal, .nodes = std::move(due), .is_automatic = true},
-      [this](const Result<PlannedJob>& planned) { Record(planned); });
+  env_.starter.Submit({.kind = OrderKind::kHeal, .nodes = std::move(due), .is_automatic = true},
+                      [this](const Result<PlannedJob>& planned) { Record(planned); });
 }
 
 std::vector<NodeId> SelfHealer::Decide() {

@@ -13,16 +13,16 @@
 
 #include "base/clock.h"
 #include "server/membership/member.h"
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 namespace almanac::server {
 
-/// Everything around it; outlives it.
+/// The referenced objects must outlive the healer.
 struct SelfHealerEnvironment {
   store::Store& store;
   const Member& member;
   Census& census;
-  ShardOperations& operations;  ///< Stopped before the healer is destroyed.
+  JobStarter& starter;  ///< Stopped before the healer is destroyed.
   const Clock& clock;
 };
 

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "datanode/fixed_texts.h"
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
@@ -15,9 +16,6 @@
 
 namespace almanac::server {
 namespace {
-
-/// The error of a data node that does not have the shard.
-constexpr std::string_view kNoSuchShard = "shard not found";
 
 std::string ShardName(ShardId shard) { return "shard " + std::to_string(shard.value()); }
 
@@ -253,7 +251,7 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   if (!found) return tl::unexpected(found.error());
   const bool is_owner = found->owners->Contains(node.id);
   if (!is_owner && !listed->contains(shard)) {
-    return Fail(ErrorCode::kRejected, std::string(kNoSuchShard));
+    return Fail(ErrorCode::kRejected, std::string(datanode::kShardNotFoundText));
   }
   if (!HasOtherLiveOwner(**report, node, *found->owners)) {
     return Fail(ErrorCode::kPrecondition,
@@ -298,7 +296,7 @@ Status ShardMoves::DeleteCopy(const model::Node& node, ShardId shard, const mode
   const auto view = env_.store.view();
   const auto found = model::FindShard(*view->cluster, shard);
   if (!found || !found.owners->Contains(node.id)) return removed;
-  if (!removed && removed.error().message != kNoSuchShard) return removed;
+  if (!removed && removed.error().message != datanode::kShardNotFoundText) return removed;
   const auto disowned = store::ExecuteAndWait(env_.store, env_.clock,
                                               model::RemoveShardOwner{shard, node.id}, origin);
   return disowned ? Status{} : Status(tl::unexpected(disowned.error()));

@@ -17,8 +17,8 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
     return Fail(ErrorCode::kPrecondition, address + " does not list its shards now: it is " +
                                               std::string(node->state_name()) + "; retry later");
   }
-  const bool merges = order.kind == model::JobKind::kRepair;
-  const std::vector<ShardId> asked = order.strays.value_or(std::vector<ShardId>());
+  const bool merges = order.kind == OrderKind::kMergeStrays;
+  const std::vector<ShardId>& asked = order.strays;
   std::set<ShardId> named(asked.begin(), asked.end());
   for (const UnownedCopy& copy : node->unowned) {
     if (asked.empty() ? !copy.is_stray() : named.erase(copy.shard) == 0) continue;

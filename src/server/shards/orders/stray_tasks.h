@@ -7,7 +7,7 @@
 #pragma once
 
 #include "server/census/census_report.h"
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 namespace almanac::server {
 

@@ -13,29 +13,31 @@
 namespace almanac::server {
 namespace {
 
-/// DROP DATABASE reaches the data nodes before the metadata, and looks like a loss until then.
+/// DROP DATABASE reaches data nodes before the metadata; until then it looks like lost files.
 constexpr std::chrono::seconds kDropLag{2};
-/// How often a step starts again without a failure, as when writes race with a merge.
+/// The limit on restarts of a step that has not failed, as when client writes race with a merge.
 constexpr unsigned kRoundsMax = 10;
 
 }  // namespace
 
-// Afterwards, whatever the destination holds of the shard comes from this task.
+// Removes any copy that the destination already has, so that later steps can assume that all its
+// files come from this task.
 void StepReplay::Clear() {
   const NodeId node = task_.destination;
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, node);
   const auto is = [&](model::CopyOrigin origin) {
     return record != nullptr && record->origin == origin;
   };
-  // A node that is down can have a queue only for a former owner.
+  // Only a former owner can be the target of an old handoff queue, so only then must the nodes that
+  // are down be checked too.
   const bool was_owner = is(model::CopyOrigin::kFormerOwner);
   const Reach reach = was_owner ? Reach::kAllButAbsent : Reach::kRunningNodes;
-  if (Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Verdict::kHidden}) == nullptr) {
+  if (Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Code::kHidden}) == nullptr) {
     return;
   }
   const ShardObservation* listed = List(node);
   if (listed == nullptr) return;
-  if (listed->verdict == Verdict::kUnlisted) return Advance(TaskStep::kCopy);
+  if (listed->code == Code::kUnlisted) return Advance(TaskStep::kCopy);
   if (is(model::CopyOrigin::kUnfinished) || IsExpendable()) {
     if (DeleteUnfinished(node)) Advance(TaskStep::kCopy);
     return;
@@ -53,9 +55,9 @@ void StepReplay::Copy() {
   if (!TakeTurn(target)) return;
   const ShardObservation* listed = List(target);
   if (listed == nullptr) return;
-  if (listed->verdict == Verdict::kOk) {
+  if (listed->code == Code::kOk) {
     if (memory_.has_upload && Owns(memory_.donor)) return CompleteUpload(memory_.donor);
-    // The next attempt lists the node again, for its size.
+    // Restart the step: the new listing gives the node's size without the deleted copy.
     if (!DropEarlierAttempt()) return;
     if (memory_.rounds >= kRoundsMax) {
       return WaitOrGiveUp(WaitCause::kNode, Address(target) + " keeps listing a deleted copy",
@@ -80,18 +82,19 @@ void StepReplay::UploadFromBestDonor() {
   for (const NodeId donor : DonorsWithFirst(best)) {
     const ShardObservation* upload =
         Ask({.kind = Kind::kUpload, .node = donor, .target = target, .omits_tombstoned = omits},
-            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown});
+            {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown});
     if (upload == nullptr) return;
     const bool is_optional = donor == best && donor != task_.source;
-    if (upload->verdict == Verdict::kNodeDown && !is_optional) return OnFailure(*upload);
-    if (upload->verdict == Verdict::kOk) return CompleteUpload(donor);
-    if (upload->verdict != Verdict::kUnlisted) unread = upload;
+    if (upload->code == Code::kNodeDown && !is_optional) return OnFailure(*upload);
+    if (upload->code == Code::kOk) return CompleteUpload(donor);
+    if (upload->code != Code::kUnlisted) unread = upload;
   }
   if (unread != nullptr && !IsExpendable()) return OnFailure(*unread);
   Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
 }
 
-// The source may have lost files since that attempt, so its copy is compared before it is deleted.
+// Deletes the copy that an earlier upload of this task left. The source may have lost files since
+// then, so the copy is deleted only if a donor has all its values.
 bool StepReplay::DropEarlierAttempt() {
   const NodeId node = task_.destination;
   if (!TakeTurnToDelete(node)) return false;
@@ -99,9 +102,9 @@ bool StepReplay::DropEarlierAttempt() {
   for (const NodeId donor : SourceFirst()) {
     const ShardObservation* pass =
         Ask({Kind::kMerge, node, donor, Mode::kCompare, Purpose::kCheckUpload},
-            {Verdict::kUnlisted, Verdict::kUnflushed});
+            {Code::kUnlisted, Code::kUnflushed});
     if (pass == nullptr) return false;
-    surplus = pass->verdict != Verdict::kOk || pass->merge.is_explained ? 0 : pass->merge.missing;
+    surplus = pass->code != Code::kOk || pass->merge.is_explained ? 0 : pass->merge.missing;
     if (surplus == 0) break;
   }
   if (surplus == 0 || IsExpendable()) return Delete(node);
@@ -110,7 +113,8 @@ bool StepReplay::DropEarlierAttempt() {
   if (Waited(WaitCause::kNode) < kDropLag) {
     action_ = TaskRetry{0, WaitCause::kNode, why};
   } else {
-    // Without kDiscard, which makes Apply record the copy as a surplus.
+    // Finish, not GiveUp: GiveUp would enter kDiscard and delete the copy. This way, Apply records
+    // it as a surplus copy.
     Finish(TaskResult::kRefused, why + ", so both are kept; " + StrayAdvice(node));
   }
   return false;
@@ -133,7 +137,8 @@ void StepReplay::CompleteUpload(NodeId donor) {
   const ShardObservation* check =
       Ask({Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload});
   if (check == nullptr) return;
-  // An upload drops tombstones, so a delete can leave points behind. The next attempt decides.
+  // The upload has values that the donor lacks: a DELETE ran meanwhile, and uploads carry no
+  // tombstones. The next attempt compares again, and deletes the upload.
   if (check->merge.missing > 0) {
     return WaitOrGiveUp(WaitCause::kTombstones,
                         "points were deleted on " + Address(donor) + " during the copy",
@@ -146,22 +151,23 @@ void StepReplay::CompleteUpload(NodeId donor) {
   Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
 }
 
-// Queries already read the destination, so this step waits for nothing. The next one repeats
-// whatever fails here.
+// Merges the donor's newest values. The destination is now an owner and answers queries, so this
+// step never waits or retries; CatchUp() repeats whatever fails here.
 void StepReplay::Admit() {
-  if (Ask({Kind::kBarrier}, {Verdict::kFailed}) == nullptr) return;
+  if (Ask({Kind::kBarrier}, {Code::kFailed}) == nullptr) return;
   for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
     const ShardObservation* tail =
         Ask({Kind::kMerge, donor, task_.destination, Mode::kTail},
-            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown, Verdict::kFailed});
+            {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kFailed});
     if (tail == nullptr) return;
-    if (tail->verdict == Verdict::kOk) break;
+    if (tail->code == Code::kOk) break;
   }
   Advance(TaskStep::kCatchUp);
 }
 
-// A node that is down delays nothing here: its queued writes reach the source later, whose files
-// stay until every node has been asked.
+// Merges the writes that were routed before the destination became an owner. It does not wait for
+// other nodes that are down: their queued writes go to the source, which keeps its files until
+// Retire() has checked the queues of every node.
 void StepReplay::CatchUp() {
   const NodeId source = task_.source;
   const NodeId target = task_.destination;
@@ -169,17 +175,17 @@ void StepReplay::CatchUp() {
   Checkpoint();
   std::string doubt;
   if (Owns(source)) {
-    const ShardObservation* handoff =
-        Ask({Kind::kHandoff, source}, {Verdict::kHidden, Verdict::kQueued});
+    const ShardObservation* handoff = Ask({Kind::kHandoff, source}, {Code::kHidden, Code::kQueued});
     if (handoff == nullptr) return;
-    if (handoff->verdict == Verdict::kQueued) doubt = handoff->reason;
+    if (handoff->code == Code::kQueued) doubt = handoff->reason;
   }
-  // The queue of a source with a full disk never ends, so only its tail is tried meanwhile.
+  // A queue for the source never drains if the source's disk is full. So the wait is bounded, and
+  // meanwhile a cheap merge of the newest values shows whether the source can still flush.
   const bool awaits_handoff = !doubt.empty() && !IsOverdue(WaitCause::kNode);
   Nodes donors = SourceFirst();
   std::ranges::reverse(donors);
   const ShardObservation* unread = nullptr;
-  Verdict of_source = Verdict::kUnlisted;
+  Code of_source = Code::kUnlisted;
   bool is_any_listed = false;
   std::uint64_t missing = 0;
   std::uint64_t written = 0;
@@ -190,24 +196,25 @@ void StepReplay::CatchUp() {
     const Purpose purpose = MayRefillFrom(donor) ? Purpose::kOrRefill : Purpose::kPlain;
     const ShardObservation* pass =
         Ask({Kind::kMerge, donor, target, mode, purpose},
-            {Verdict::kUnlisted, Verdict::kUnflushed, Verdict::kNodeDown, Verdict::kNeedsUpload});
+            {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kNeedsUpload});
     if (pass == nullptr) return;
-    if (pass->verdict == Verdict::kNeedsUpload) {
+    if (pass->code == Code::kNeedsUpload) {
       return purpose == Purpose::kOrRefill ? RefillDestination(donor) : OnFailure(*pass);
     }
-    if (donor == source) of_source = pass->verdict;
-    if (pass->verdict != Verdict::kOk && pass->verdict != Verdict::kUnlisted) unread = pass;
-    is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
+    if (donor == source) of_source = pass->code;
+    if (pass->code != Code::kOk && pass->code != Code::kUnlisted) unread = pass;
+    is_any_listed = is_any_listed || pass->code == Code::kOk;
     missing += pass->merge.missing;
     written += pass->merge.written;
   }
-  if (of_source == Verdict::kNodeDown && (!is_any_listed || !IsOverdue(WaitCause::kNode))) {
-    // Without a bound if it is the only donor: giving up would hide the only readable copy.
+  if (of_source == Code::kNodeDown && (!is_any_listed || !IsOverdue(WaitCause::kNode))) {
+    // If no other donor lists the shard, wait without a limit: giving up would disown the
+    // destination, which has the only readable copy.
     action_ = TaskRetry{checkpoint_, WaitCause::kNode, unread->reason};
     return;
   }
   if (unread != nullptr && !is_any_listed && !IsExpendable()) return OnFailure(*unread);
-  if (awaits_handoff && of_source != Verdict::kUnflushed) {
+  if (awaits_handoff && of_source != Code::kUnflushed) {
     action_ = TaskRetry{checkpoint_, WaitCause::kNode, doubt};
   } else if (written + missing > 0 && memory_.rounds < kRoundsMax) {
     action_ = TaskRetry{};
@@ -218,15 +225,15 @@ void StepReplay::CatchUp() {
   }
 }
 
-void StepReplay::Leave(Verdict source, bool is_any_listed, const std::string& doubt) {
+void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt) {
   if (!Exists(task_.source) && !is_any_listed) {
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
   }
   const bool restores = IsRefillOfLostCopy(task_);
   if (task_.kind == TaskKind::kRepair && !restores) return Advance(TaskStep::kMerge);
   if (task_.kind == TaskKind::kMove) {
-    const Owners leave = Disown(task_.source, {task_.destination}, source == Verdict::kUnlisted);
-    if (source == Verdict::kOk || source == Verdict::kUnlisted) {
+    const Owners leave = Disown(task_.source, {task_.destination}, source == Code::kUnlisted);
+    if (source == Code::kOk || source == Code::kUnlisted) {
       return Advance(TaskStep::kRetire, leave);
     }
     return Finish(TaskResult::kFilesKept, doubt, leave);

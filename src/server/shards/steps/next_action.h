@@ -39,24 +39,24 @@ struct ShardOperation {
     kGrace,    ///< Writes that were routed before now have landed.
     kHandoff,  ///< No data node has writes queued for the copy on `node`.
     kList,     ///< Whether `node` lists the shard.
-    /// Until the task waits, no other task uploads to `node`, deletes on it or makes it an owner.
-    /// A wait forgets this observation and all later ones.
+    /// Reserves `node`: no other task uploads to it, deletes on it or makes it an owner. The turn
+    /// ends when the task waits, which also drops this observation and all later ones.
     kTurn,
-    kWindow,  ///< A deletion on `node` hides no series now (removal_window.h).
+    kWindow,  ///< Deleting on `node` now cannot hide series (removal_window.h).
     kRank,    ///< Whether another owner's copy is a better one to upload than that on `node`.
     kCreate,  ///< Creates an empty copy on `node`; refused if the node has one that failed to open.
     kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
     kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
     kRemove,  ///< Deletes the files on `node`, which is no owner.
   };
-  /// Which nodes a barrier or a look at the handoff queues must reach.
+  /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
   /// What a merge is for, beyond its mode.
   enum class Purpose : std::uint8_t {
     kPlain,
-    kProof,        ///< Justifies deleting the copy on `node`; on kRemove, that deletion.
-    kCheckUpload,  ///< `node` has an upload of `target`.
-    kOrRefill,     ///< Gives up if `target` lacks too much.
+    kProof,        ///< Proves that the copy on `node` may be deleted. Also on that kRemove.
+    kCheckUpload,  ///< Looks for values in the upload on `node` that its donor `target` lacks.
+    kOrRefill,     ///< Ends with kNeedsUpload if `target` lacks too much to merge.
   };
   Kind kind = Kind::kBarrier;
   NodeId node{};
@@ -65,23 +65,23 @@ struct ShardOperation {
   Purpose purpose = Purpose::kPlain;
   Reach reach = Reach::kRunningNodes;
   bool omits_tombstoned = false;  ///< kUpload.
-  std::string version{};          ///< kRemove with kProof: only if the copy is still this.
+  std::string version{};          ///< kRemove with kProof: delete only this version of the copy.
   bool counts_surplus = false;    ///< kMerge: also counts what `node` lacks.
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 
 /// What an operation found.
 struct ShardObservation {
-  enum class Verdict : std::uint8_t {
+  enum class Code : std::uint8_t {
     kOk,
-    kNotYet,       ///< A shared request to the node is due after `pause`.
+    kNotYet,       ///< The node's shared listing cannot be renewed yet; retry after `pause`.
     kUnlisted,     ///< `node` has no such shard. Its copy is unknown, not empty.
     kHidden,       ///< kHandoff: a node does not show its queues.
     kQueued,       ///< kHandoff: a queue still exists.
-    kOutOfWindow,  ///< kWindow.
+    kOutOfWindow,  ///< kWindow: a deletion now could hide series.
     kChanged,      ///< kRemove: the copy or the owners have changed since the proof.
     kTombstones,   ///< kUpload: the source has deletes that it has yet to compact.
-    kNeedsUpload,  ///< kMerge: writes cannot complete `target`.
+    kNeedsUpload,  ///< kMerge: `target` lacks too much for a merge, and needs an upload.
     kNodeDown,     ///< kUpload, kMerge: `node` does not respond.
     kUnflushed,    ///< kUpload, kMerge: `node` responds, but cannot flush or stream the shard.
     kFailed,       ///< Anything else that a retry may change.
@@ -89,7 +89,7 @@ struct ShardObservation {
     kRefused,      ///< Needs an operator.
   };
   ShardOperation operation{};
-  Verdict verdict = Verdict::kOk;
+  Code code = Code::kOk;
   std::string reason{};
   Duration pause{};              ///< kNotYet.
   Duration down_for{};           ///< How long the node that caused a failure has been down.
@@ -105,17 +105,17 @@ enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow };
 /// What the leader has done in a task's current step. Losing it only repeats the step.
 struct StepMemory {
   std::vector<ShardObservation> seen{};
-  std::uint64_t written = 0;  ///< Values that are not yet counted in the task.
-  unsigned rounds = 0;        ///< Retries that had no cause to wait.
-  /// Failed attempts and the pauses after them.
+  std::uint64_t written = 0;  ///< Values merged in this step; the task's total lacks them.
+  unsigned rounds = 0;        ///< Restarts of the step that no failure caused.
+  /// The time spent on failed attempts and the pauses after them.
   std::map<WaitCause, Duration> waited{};
-  /// The destination's copy is a finished upload that no comparison has faulted.
+  /// The destination holds a finished upload in which no comparison has found a fault.
   bool has_upload = false;
 
   // These outlast the step.
   std::set<NodeId> created{};  ///< The task created the shard on these nodes.
   NodeId donor{};              ///< Sent the last upload.
-  NodeId fuller{};             ///< Has so many more values that the destination needs its files.
+  NodeId fuller{};             ///< Has so many more values that the next upload must come from it.
   bool has_refilled = false;   ///< Catch-up has gone back to replace the destination's copy.
 
   /// Appends an observation.
@@ -130,15 +130,15 @@ struct StepMemory {
   return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
 }
 
-/// Forget all but the first `kept` observations, wait, and ask NextAction again.
+/// Forget all but the first `kept` observations, wait, and call NextAction again.
 struct TaskRetry {
   std::size_t kept = 0;
   WaitCause cause = WaitCause::kNone;
-  std::string reason{};  ///< With a cause.
-  Duration pause{};      ///< Without a cause; the driver chooses the others.
+  std::string reason{};  ///< Set if `cause` is not kNone.
+  Duration pause{};      ///< Only for kNone; otherwise the driver chooses the pause.
 };
 
-/// The caller adds an operation's observation to the memory.
+/// After performing an operation, the caller adds its observation to the StepMemory.
 using TaskAction =
     std::variant<ShardOperation, model::AdvanceTask, model::RefillReplica, TaskRetry>;
 
@@ -147,7 +147,7 @@ using TaskAction =
 [[nodiscard]] constexpr Duration LongGrace(Duration move_grace) { return move_grace * 10; }
 /// How long a task retries before it gives up on a node. It outlasts a restart.
 [[nodiscard]] Duration NodePatience(Duration move_grace);
-/// The same for sweeps, comparisons and cancelled tasks, which only hold up other work.
+/// Replaces NodePatience for sweeps, comparisons and cancelled tasks, which are optional work.
 inline constexpr std::chrono::seconds kBriefPatience{5};
 
 /// The next action for an unfinished task.

@@ -13,7 +13,7 @@
 namespace almanac::server {
 namespace {
 
-/// Only a round that writes nothing shows that the values of the previous one have arrived.
+/// A repair repeats until a round finds nothing missing, which confirms the earlier writes.
 constexpr unsigned kRepairRoundsMax = 5;
 
 }  // namespace
@@ -28,11 +28,11 @@ void StepReplay::MergeOwners() {
   std::uint64_t differing = 0;
   bool is_any_listed = owners.size() < 2;
   NodeId starved;  // Lacks values, and has no space for them.
-  // What the second lacks of the first, as counted while comparing in the other direction.
+  // By (from, to): how many values of `from` are missing on `to`. The reverse merge counts them.
   std::map<std::pair<NodeId, NodeId>, std::uint64_t> lacks;
   for (const NodeId to : owners) {
     const bool writes = repairs && !placement::IsMarkedFull(cluster_, to);
-    // Refills go by rising id, so that each owner gets at most one.
+    // The task's destination is the last node refilled. Only higher ids follow, so none repeats.
     const Purpose purpose =
         writes && may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
     for (const NodeId from : owners) {
@@ -45,13 +45,13 @@ void StepReplay::MergeOwners() {
       ShardOperation merge{Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare,
                            purpose};
       merge.counts_surplus = from > to;
-      const ShardObservation* pass = Ask(merge, {Verdict::kUnlisted, Verdict::kNeedsUpload});
+      const ShardObservation* pass = Ask(merge, {Code::kUnlisted, Code::kNeedsUpload});
       if (pass == nullptr) return;
-      if (pass->verdict == Verdict::kNeedsUpload) {
+      if (pass->code == Code::kNeedsUpload) {
         return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
       }
       if (const auto& surplus = pass->merge.surplus) lacks[{to, from}] = *surplus;
-      is_any_listed = is_any_listed || pass->verdict == Verdict::kOk;
+      is_any_listed = is_any_listed || pass->code == Code::kOk;
       if (repairs && !writes && pass->merge.missing > 0) starved = to;
       missing += pass->merge.missing;
       differing = std::max(differing, pass->merge.differing);
@@ -78,9 +78,9 @@ void StepReplay::MergeOwners() {
   action_ = std::move(command);
 }
 
-// First saves what only `to` has, so that queries keep seeing it while `to` is no owner.
+// First merges the values that only `to` has, so that queries see them while `to` is disowned.
 void StepReplay::Refill(NodeId from, NodeId to) {
-  if (Ask({Kind::kMerge, to, from}, {Verdict::kUnlisted}) == nullptr) return;
+  if (Ask({Kind::kMerge, to, from}, {Code::kUnlisted}) == nullptr) return;
   action_ = model::RefillReplica{job_.id, position_, from, to};
 }
 

@@ -10,9 +10,9 @@
 namespace almanac::server {
 namespace {
 
-/// A copy that still changes after this many proofs has to wait.
+/// The limit on consecutive proofs of a copy that keeps changing. After it, the task waits.
 constexpr int kProofsMax = 5;
-/// The write that creates a shard takes 6 bytes of its log; a point takes more than this.
+/// Creating a shard writes 6 bytes to its log. A copy with even one point is larger than this.
 constexpr std::uint64_t kBytesWithoutAPointMax = 18;
 
 }  // namespace
@@ -28,9 +28,9 @@ void StepReplay::Drop() {
   }
   bool is_unknown = false;
   for (const NodeId keeper : keepers) {
-    const ShardObservation* pass = Ask({Kind::kMerge, source, keeper}, {Verdict::kUnlisted});
+    const ShardObservation* pass = Ask({Kind::kMerge, source, keeper}, {Code::kUnlisted});
     if (pass == nullptr) return;
-    is_unknown = is_unknown || pass->verdict == Verdict::kUnlisted;
+    is_unknown = is_unknown || pass->code == Code::kUnlisted;
   }
   Advance(TaskStep::kRetire, Disown(source, keepers, is_unknown));
 }
@@ -38,7 +38,8 @@ void StepReplay::Drop() {
 void StepReplay::Retire() {
   const NodeId node = task_.source;
   if (!Exists(node)) return Finish(TaskResult::kFilesKept, "the source was removed");
-  // Only `strays merge`, a repair job, is consent to merge a copy that was no former owner's.
+  // A stray may hold deleted points, which a merge would bring back. So it is only compared, unless
+  // the operator asked for `strays merge`, which is stored as a repair job.
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, node);
   const bool is_stray = task_.kind == TaskKind::kRetire && job_.kind != model::JobKind::kRepair &&
                         (record == nullptr || record->origin != model::CopyOrigin::kFormerOwner);
@@ -47,7 +48,7 @@ void StepReplay::Retire() {
       ProveSpare(node, is_stray ? Mode::kCompare : Mode::kAddMissing, Reach::kAllNodes, &version);
   if (spare == Spare::kInProgress) return;
   if (task_.step == TaskStep::kDelete) {
-    // Unlisted: the copy was proved and removed before this step could be recorded as finished.
+    // kUnlisted: an earlier attempt deleted the copy, but did not commit the end of the task.
     if (spare == Spare::kUnlisted || Delete(node, version)) Finish(TaskResult::kDone, "");
   } else if (spare == Spare::kProven) {
     Advance(TaskStep::kDelete);
@@ -72,11 +73,11 @@ void StepReplay::Erase() {
 void StepReplay::Discard() {
   const NodeId node = task_.destination;
   if (Exists(node) && !Owns(node)) {
-    // The listing blocks while the node still indexes an upload that was cut.
+    // List first: the listing blocks until the node has finished indexing an interrupted upload.
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return;
-    const bool is_gone = listed->verdict == Verdict::kUnlisted ||
-                         (IsShardLive() ? DeleteUnfinished(node) : Delete(node));
+    const bool is_gone =
+        listed->code == Code::kUnlisted || (IsShardLive() ? DeleteUnfinished(node) : Delete(node));
     if (!is_gone) return;
   }
   Finish(task_.result, task_.detail);
@@ -95,10 +96,9 @@ void StepReplay::Withdraw() {
 
 bool StepReplay::DeleteUnfinished(NodeId node) {
   for (const NodeId owner : OwnersExcept(node, job_.absent)) {
-    const ShardObservation* listed =
-        Ask({Kind::kList, owner}, {Verdict::kUnlisted, Verdict::kFailed});
+    const ShardObservation* listed = Ask({Kind::kList, owner}, {Code::kUnlisted, Code::kFailed});
     if (listed == nullptr) return false;
-    if (listed->verdict == Verdict::kOk) return TakeTurnToDelete(node) && Delete(node);
+    if (listed->code == Code::kOk) return TakeTurnToDelete(node) && Delete(node);
   }
   WaitOrGiveUp(WaitCause::kNode,
                "no running owner lists the shard, so the copy on " + Address(node) + " is kept",
@@ -106,7 +106,7 @@ bool StepReplay::DeleteUnfinished(NodeId node) {
   return false;
 }
 
-// Never overwrites: the owners have the newer values.
+// Merges only add missing values, because where values differ, the owners have the newer ones.
 StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
                                          std::string* version) {
   const Nodes owners = OwnersExcept(node, reach == Reach::kAllNodes ? Nodes() : job_.absent);
@@ -114,11 +114,11 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
     GiveUp(TaskResult::kNodeFailed, "the shard has no owner to merge the copy into");
     return Spare::kInProgress;
   }
-  // The listing shows whether the address is that of another node, such as an owner.
+  // Listing fails if the address reaches another node, whose copy must not be deleted instead.
   if (List(node) == nullptr) return Spare::kInProgress;
   ShardOperation merge{.kind = Kind::kMerge, .node = node, .mode = mode};
-  // A move has just merged its source. Any other copy may hold much, which queries should see
-  // even while the deletion waits.
+  // Merge now, so that queries see the copy's values during the waits below. A move skips this,
+  // because its catch-up has just merged the source.
   const bool has_caught_up = task_.kind == TaskKind::kMove && IsRetiring();
   if (!has_caught_up && MergeIntoOwners(owners, merge, version) == Spare::kInProgress) {
     return Spare::kInProgress;
@@ -127,16 +127,16 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   if (!Barrier(reach) || !Grace()) return Spare::kInProgress;
   Checkpoint();
   const ShardObservation* handoff =
-      Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Verdict::kHidden});
+      Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Code::kHidden});
   if (handoff == nullptr) return Spare::kInProgress;
-  if (handoff->verdict == Verdict::kHidden) {
+  if (handoff->code == Code::kHidden) {
     const auto merged = MergeIntoOwners(owners, merge, version);
     if (merged == Spare::kInProgress || merged == Spare::kUnlisted) return *merged;
     GiveUp(TaskResult::kNodeFailed, Address(node) + " keeps its files: " + handoff->reason);
     return Spare::kInProgress;
   }
-  // A copy without series can hide none. The many that a refill has created would otherwise each
-  // wait for the arrival of the one before.
+  // Deleting an empty copy cannot drop series from the index, so it needs no removal window.
+  // Otherwise each of a node's many refills would wait until the previous one had caught up.
   bool is_empty = false;
   if (IsRefillOfLostCopy(task_)) {
     const ShardObservation* listed = List(node);
@@ -159,18 +159,18 @@ std::optional<StepReplay::Spare> StepReplay::MergeIntoOwners(const Nodes& owners
   bool is_settled = true;
   for (const NodeId owner : owners) {
     merge.target = owner;
-    const ShardObservation* pass = Ask(merge, {Verdict::kUnlisted});
+    const ShardObservation* pass = Ask(merge, {Code::kUnlisted});
     if (pass == nullptr) return Spare::kInProgress;
-    if (pass->verdict == Verdict::kUnlisted) return Spare::kUnlisted;
+    if (pass->code == Code::kUnlisted) return Spare::kUnlisted;
     if (merge.mode == Mode::kCompare && pass->merge.missing > 0) {
-      // The owner may be about to receive them.
-      if (Ask({Kind::kHandoff, owner}, {Verdict::kHidden}) == nullptr) return Spare::kInProgress;
+      // Wait while writes are queued for the owner: they may be the values that it lacks.
+      if (Ask({Kind::kHandoff, owner}, {Code::kHidden}) == nullptr) return Spare::kInProgress;
       GiveUp(TaskResult::kRefused, Address(merge.node) + " has a stray copy with " +
                                        FormatCount(pass->merge.missing, "value") +
                                        " that an owner lacks; " + StrayAdvice(merge.node));
       return Spare::kInProgress;
     }
-    // The later owners were compared with the same files, or with newer ones.
+    // Keep the oldest version seen, so that any change during these merges blocks the deletion.
     if (owner == owners.front()) *version = pass->merge.source_version;
     is_settled = is_settled && pass->merge.IsSettled();
   }

@@ -18,10 +18,10 @@ namespace {
 constexpr std::chrono::minutes kNodePatienceMin{1};
 /// A flush can fail for a moment on a healthy node.
 constexpr std::chrono::seconds kFlushPatience{10};
-/// In units of NodePatience. The first is spent waiting for a compaction, the others copying
-/// without it.
+/// How long a task tolerates deletes on its donor, in units of NodePatience. It waits one unit for
+/// a compaction, and then uploads without the deleted values.
 constexpr int kTombstonePatience = 3;
-/// In the same units. Outlasts the window of one shard group, which is two units long.
+/// In units of NodePatience. The start of a shard group blocks deletions for up to two units.
 constexpr int kWindowPatience = 6;
 
 }  // namespace
@@ -38,21 +38,19 @@ TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duratio
 void StepMemory::Add(ShardObservation observation) {
   using Kind = ShardOperation::Kind;
   using Purpose = ShardOperation::Purpose;
-  using enum ShardObservation::Verdict;
+  using enum ShardObservation::Code;
   const ShardObservation& last = seen.emplace_back(std::move(observation));
   const ShardOperation& operation = last.operation;
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
-  if (operation.kind == Kind::kCreate && last.verdict == kOk) created.insert(operation.node);
-  if (operation.purpose == Purpose::kOrRefill && last.verdict == kNeedsUpload)
-    fuller = operation.node;
+  if (operation.kind == Kind::kCreate && last.code == kOk) created.insert(operation.node);
+  if (operation.purpose == Purpose::kOrRefill && last.code == kNeedsUpload) fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
-    has_upload = last.verdict == kOk;
+    has_upload = last.code == kOk;
     if (has_upload) donor = operation.node;
-  } else if (operation.kind == Kind::kMerge && last.verdict != kFailed &&
-             last.verdict != kNodeDown) {
+  } else if (operation.kind == Kind::kMerge && last.code != kFailed && last.code != kNodeDown) {
     const bool has_surplus = operation.purpose == Purpose::kCheckUpload && last.merge.missing > 0;
-    has_upload = has_upload && last.verdict == kOk && !has_surplus;
+    has_upload = has_upload && last.code == kOk && !has_surplus;
   }
 }
 
@@ -63,7 +61,7 @@ StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
       .donor = donor,
       .fuller = fuller,
       .has_refilled = has_refilled || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
-  // That step continues kRetire.
+  // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
   return next;
 }
@@ -166,7 +164,7 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
     return Finish(task_.result, cause + "; " + Address(task_.destination) + " may keep files");
   }
   const bool has_disowned = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kDrop;
-  // An operator who asked only for a deletion must not hear that it succeeded.
+  // kFilesKept counts as success, so it is not used if the deletion was the task's only purpose.
   const bool may_keep_files = has_disowned || job_.kind == model::JobKind::kSweep;
   if (IsRetiring() && result == TaskResult::kNodeFailed && may_keep_files) {
     return Finish(TaskResult::kFilesKept, why);
@@ -178,12 +176,13 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
     return Conclude(TaskStep::kDiscard, result, why, {});
   }
   if (!IsAdmitted() || !Owns(task_.destination) || !Owns(task_.source)) return Finish(result, why);
-  // An incomplete copy must not answer queries. After a failure its files stay for the sweep.
+  // Disown the incomplete copy, so that it answers no queries. A cancelled task then deletes it;
+  // after a failure, the sweep does.
   Conclude(result == TaskResult::kCancelled ? TaskStep::kWithdraw : TaskStep::kFinished, result,
            why, Disown(task_.destination, {task_.source}, false));
 }
 
-const ShardObservation* StepReplay::Ask(ShardOperation operation, Verdicts accepted) {
+const ShardObservation* StepReplay::Ask(ShardOperation operation, Codes accepted) {
   if (next_ == memory_.seen.size()) {
     action_ = std::move(operation);
     return nullptr;
@@ -193,26 +192,26 @@ const ShardObservation* StepReplay::Ask(ShardOperation operation, Verdicts accep
     action_ = TaskRetry{};
     return nullptr;
   }
-  if (seen.verdict == Verdict::kOk || std::ranges::count(accepted, seen.verdict) > 0) return &seen;
+  if (seen.code == Code::kOk || std::ranges::count(accepted, seen.code) > 0) return &seen;
   OnFailure(seen);
   return nullptr;
 }
 
 void StepReplay::OnFailure(const ShardObservation& seen) {
-  switch (seen.verdict) {
-    case Verdict::kNotYet:
+  switch (seen.code) {
+    case Code::kNotYet:
       action_ = TaskRetry{.kept = next_ - 1, .pause = seen.pause};
       return;
-    case Verdict::kRefused:
-    case Verdict::kNeedsUpload:
+    case Code::kRefused:
+    case Code::kNeedsUpload:
       return GiveUp(TaskResult::kRefused, seen.reason);
-    case Verdict::kExhausted:
+    case Code::kExhausted:
       return GiveUp(TaskResult::kNodeFailed, seen.reason);
-    case Verdict::kOutOfWindow:
+    case Code::kOutOfWindow:
       return WaitOrGiveUp(WaitCause::kWindow, seen.reason, TaskResult::kNodeFailed);
-    case Verdict::kTombstones:
+    case Code::kTombstones:
       return WaitOrGiveUp(WaitCause::kTombstones, seen.reason, TaskResult::kRefused);
-    case Verdict::kUnflushed:
+    case Code::kUnflushed:
       if (Waited(WaitCause::kNode) < kFlushPatience) break;
       return GiveUp(IsRetiring() ? TaskResult::kNodeFailed : TaskResult::kRefused, seen.reason);
     default:
@@ -275,7 +274,8 @@ bool StepReplay::IsOptional() const {
   return IsUndoing() || job_.kind == model::JobKind::kSweep || task_.kind == TaskKind::kCompare;
 }
 
-// The record may have ended since the sweep began, and an earlier release swept without any.
+// A sweep's task may touch only a copy that a job has recorded. The record may have been removed
+// since the sweep began, and sweeps started by an earlier release did not check for one.
 bool StepReplay::IsRecordedForSweep() const {
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, task_.source);
   return record != nullptr &&

@@ -28,8 +28,8 @@ class StepReplay {
   using Kind = ShardOperation::Kind;
   using Reach = ShardOperation::Reach;
   using Purpose = ShardOperation::Purpose;
-  using Verdict = ShardObservation::Verdict;
-  using Verdicts = std::initializer_list<Verdict>;
+  using Code = ShardObservation::Code;
+  using Codes = std::initializer_list<Code>;
   using Nodes = std::vector<NodeId>;
   using Owners = std::optional<model::ChangeShardOwners>;
   using Mode = copies::Mode;
@@ -49,7 +49,7 @@ class StepReplay {
   void Admit();
   void CatchUp();
   /// `doubt`: why the destination may lack values; empty if it does not.
-  void Leave(Verdict source, bool is_any_listed, const std::string& doubt);
+  void Leave(Code source, bool is_any_listed, const std::string& doubt);
 
   // retire_steps.cc
   enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };
@@ -82,8 +82,8 @@ class StepReplay {
   /// Whether the task cannot continue as planned; then the action is set.
   [[nodiscard]] bool FindObstacle();
   void GiveUp(TaskResult result, const std::string& why);
-  /// The observation, if its verdict is kOk or one of `accepted`.
-  const ShardObservation* Ask(ShardOperation operation, Verdicts accepted = {});
+  /// The observation, if its code is kOk or one of `accepted`.
+  const ShardObservation* Ask(ShardOperation operation, Codes accepted = {});
   void OnFailure(const ShardObservation& seen);
   /// Retries from the last checkpoint, or gives up with `result` if the cause has lasted too long.
   void WaitOrGiveUp(WaitCause cause, const std::string& why, TaskResult result);
@@ -91,9 +91,7 @@ class StepReplay {
     return Ask({.kind = Kind::kBarrier, .reach = reach}) != nullptr;
   }
   [[nodiscard]] bool Grace() { return Ask({Kind::kGrace}) != nullptr; }
-  const ShardObservation* List(NodeId node) {
-    return Ask({Kind::kList, node}, {Verdict::kUnlisted});
-  }
+  const ShardObservation* List(NodeId node) { return Ask({Kind::kList, node}, {Code::kUnlisted}); }
   [[nodiscard]] bool TakeTurn(NodeId node) { return Ask({Kind::kTurn, node}) != nullptr; }
   [[nodiscard]] bool TakeTurnToDelete(NodeId node) {
     return TakeTurn(node) && Ask({Kind::kWindow, node}) != nullptr;

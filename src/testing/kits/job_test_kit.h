@@ -3,7 +3,7 @@
 //
 // Starts and follows jobs in a simulated world.
 //
-// Layer: server/shards (test).
+// Layer: testing.
 #pragma once
 
 #include <gmock/gmock.h>

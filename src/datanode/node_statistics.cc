@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "datanode/node_json.h"
+#include "datanode/node_statistics.h"
 
 #include <algorithm>
 
@@ -8,15 +8,15 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "datanode/fixed_texts.h"
 #include "http/json.h"
 
 namespace almanac::datanode {
 namespace {
 
-/// An entry takes about 500 bytes, and its paths.
+/// Bounds the text parsed for one entry, which takes about 500 bytes plus its file paths.
 constexpr std::size_t kStatisticBytesMax = 16384;
 constexpr std::string_view kStatisticStart = R"({"name":")";
-constexpr std::string_view kInternalDatabase = "_internal";
 
 /// One entry of the document. Empty if it is malformed.
 class Statistic {
@@ -57,7 +57,7 @@ void ForEachStatistic(std::string_view text, std::string_view name, const Visit&
   }
 }
 
-/// A node that has left a cluster omits `httpd` until it restarts, even if it joins again.
+/// Either `hh` or `httpd` suffices: a node that has left a cluster omits `httpd` until it restarts.
 bool IsWholeDocument(std::string_view debug_vars) {
   const std::string_view text = debug_vars.substr(0, debug_vars.find_last_not_of("\r\n ") + 1);
   return text.starts_with('{') && text.ends_with("\n}") &&
@@ -77,7 +77,7 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
     shard.engine_errors = entry.Value("writeReqErr");
     shard.fields_created = entry.Value("fieldsCreate");
     shard.points = entry.Value("writePointsOk");
-    shard.is_internal = entry.Tag("database") == kInternalDatabase;
+    shard.is_internal = entry.Tag("database") == kMonitorDatabaseName;
   });
   read("tsm1_wal", [](const Statistic& entry, ShardCounters& shard) {
     shard.log_errors = entry.Value("writeErr");
@@ -87,7 +87,7 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
   });
   read("tsm1_cache", [](const Statistic& entry, ShardCounters& shard) {
     shard.cache_bytes = entry.Value("memBytes");
-    // A type conflict raises both counters.
+    // A type conflict raises both writeErr and writeDropped, and is not a fault of the cache.
     const std::uint64_t errors = entry.Value("writeErr");
     shard.cache_errors = errors - std::min(errors, entry.Value("writeDropped"));
   });
@@ -95,7 +95,7 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
 
 void ReadNodeCounters(std::string_view text, NodeStatistics* out) {
   ForEachStatistic(text, "database", [&](const Statistic& entry) {
-    if (entry.Tag("database") != kInternalDatabase) out->series += entry.Value("numSeries");
+    if (entry.Tag("database") != kMonitorDatabaseName) out->series += entry.Value("numSeries");
   });
   ForEachStatistic(text, "write", [&](const Statistic& entry) {
     out->points_offered += entry.Value("pointReqLocal");

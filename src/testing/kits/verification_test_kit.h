@@ -3,14 +3,14 @@
 //
 // What the tests of verification share.
 //
-// Layer: server/health, test.
+// Layer: testing.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "server/health/cluster_status.h"
-#include "server/shards/job_test_kit.h"
+#include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
 

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/orders/shard_operations.h"
+#include "server/shards/orders/job_starter.h"
 
 #include <algorithm>
 #include <map>
@@ -27,7 +27,7 @@ namespace {
 
 using model::JobKind;
 
-/// An order can wait some seconds for the data nodes; a longer queue would outlast its callers.
+/// Each order can take seconds, so the callers at the end of a longer queue would time out.
 constexpr std::size_t kQueuedOrdersMax = 16;
 /// How long a heal may take to cancel the tasks in its way. It leaves out the shards that remain.
 constexpr std::chrono::seconds kTakeoverPatience{15};
@@ -45,9 +45,9 @@ const model::ShardJob* FindRequested(const model::Cluster& cluster, const ShardO
 std::string DescriptionOf(const ShardOrder& order) {
   std::string text = order.is_automatic ? "automatic" : "";
   const auto add = [&text](const std::string& word) { text += (text.empty() ? "" : " ") + word; };
-  add(!order.strays                    ? std::string(model::Name(order.kind))
-      : order.kind == JobKind::kRepair ? "stray merge"
-                                       : "stray deletion");
+  add(order.kind == OrderKind::kMergeStrays    ? "stray merge"
+      : order.kind == OrderKind::kDeleteStrays ? "stray deletion"
+                                               : std::string(model::Name(JobKindOf(order.kind))));
   if (order.shard) {
     add("of shard " + std::to_string(order.shard->value()));
   } else if (!order.compared.empty()) {
@@ -55,7 +55,8 @@ std::string DescriptionOf(const ShardOrder& order) {
   } else if (order.nodes.size() == 1) {
     add("of node " + std::to_string(order.nodes.front().value()));
   } else if (!order.database.empty()) {
-    // A job cuts a long description, and repeated requests are compared with it.
+    // Omit a long name: the job would truncate the description, which must still match when the
+    // request is repeated.
     const std::string name = model::EventText(order.database);
     add(name.size() <= kDescribedNameBytesMax ? "of database " + name : "of one database");
   }
@@ -74,7 +75,7 @@ Status CheckNoRebalance(const model::Cluster& cluster) {
   return {};
 }
 
-/// Whether `job` has done all that `order` asks for: it had the same scope, and was not cut.
+/// Whether `job` completed an order with the same scope, without reaching the limit on moves.
 bool HasFulfilled(const model::ShardJob& job, const ShardOrder& order, std::size_t moves_max) {
   return job.state == model::JobState::kDone && job.progress().cancelled == 0 &&
          job.tasks.size() < moves_max && job.description == DescriptionOf(order);
@@ -101,28 +102,28 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
       return Fail(ErrorCode::kPrecondition,
                   "data node " + std::to_string(id.value()) + " has left the cluster");
     }
-    if (order.kind == JobKind::kHeal && layout->nodes[nodes.back()].is_up) {
+    if (order.kind == OrderKind::kHeal && layout->nodes[nodes.back()].is_up) {
       return Fail(ErrorCode::kPrecondition,
                   layout->nodes[nodes.back()].address + " is up; to move its shards, run `drain`");
     }
   }
-  if (order.kind == JobKind::kRebalance) return PlanRebalanceOrder(order, cluster, now, layout);
-  if (order.kind == JobKind::kHeal) {
+  if (order.kind == OrderKind::kRebalance) return PlanRebalanceOrder(order, cluster, now, layout);
+  if (order.kind == OrderKind::kHeal) {
     return nodes.empty() ? placement::PlanHeal(*layout) : placement::PlanHeal(*layout, nodes);
   }
-  if (order.kind == JobKind::kDrain) {
+  if (order.kind == OrderKind::kDrain) {
     layout->nodes[nodes.at(0)].is_draining = true;
     return placement::PlanDrain(*layout, nodes.at(0));
   }
-  if (order.kind == JobKind::kMove) {
+  if (order.kind == OrderKind::kMove) {
     return placement::PlanMove(*layout, order.shard.value_or(ShardId()), nodes.at(0), nodes.at(1));
   }
   if (order.shard && layout->shards.empty()) {
     return Fail(ErrorCode::kPrecondition,
                 "shard " + std::to_string(order.shard->value()) + " has expired or was deleted");
   }
-  placement::Plan plan = order.kind == JobKind::kCompare ? placement::PlanComparison(*layout)
-                                                         : placement::PlanRepair(*layout);
+  placement::Plan plan = order.kind == OrderKind::kCompare ? placement::PlanComparison(*layout)
+                                                           : placement::PlanRepair(*layout);
   const auto is_left_out = [&order](const auto& item) {
     return !order.compared.empty() && !order.compared.contains(item.shard);
   };
@@ -147,11 +148,11 @@ model::TaskKind TaskKindOf(placement::Action action) {
 }
 
 model::ShardTask TaskOf(const placement::Move& move, const std::vector<placement::Node>& nodes,
-                        JobKind kind) {
+                        OrderKind kind) {
   const auto id = [&nodes](placement::NodeIndex at) {
     return at == placement::kNoNode ? NodeId() : nodes[at].id;
   };
-  const bool compares = kind == JobKind::kCompare;
+  const bool compares = kind == OrderKind::kCompare;
   return {.shard = move.shard,
           .kind = compares ? model::TaskKind::kCompare : TaskKindOf(move.action),
           .source = id(move.source),
@@ -169,13 +170,13 @@ std::vector<NodeId> AbsentNodes(const ShardOrder& order,
     if (!node.is_up) down.push_back(node.id);
   }
   const bool drains_down_node =
-      order.kind == JobKind::kDrain && std::ranges::find(down, order.nodes.at(0)) != down.end();
-  if (order.kind != JobKind::kHeal && !drains_down_node) down.clear();
+      order.kind == OrderKind::kDrain && std::ranges::find(down, order.nodes.at(0)) != down.end();
+  if (order.kind != OrderKind::kHeal && !drains_down_node) down.clear();
   return down;
 }
 
-/// Cancels the unfinished tasks on the shards of `planned`. A shard's later tasks come first, so
-/// that none of them begins.
+/// The cancellations for all unfinished tasks on the shards of `planned`. They are in reverse
+/// order, so that cancelling one task does not let a later one on its shard begin.
 std::vector<model::CancelTask> TasksInTheWay(const PlannedJob& planned) {
   std::set<ShardId> shards;
   for (const model::ShardTask& task : planned.tasks) shards.insert(task.shard);
@@ -197,8 +198,8 @@ bool HasTaskEnded(const model::Cluster& cluster, const model::CancelTask& cancel
   return job == nullptr || job->tasks.at(cancel.task)->step == model::TaskStep::kFinished;
 }
 
-/// Every task merges the replicas of its shard, and a missed delete looks like an incomplete
-/// replica.
+/// Warns that the job may bring deleted points back: every task merges the replicas of its shard,
+/// and cannot tell a replica that missed a delete from a complete one.
 void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
   std::set<ShardId> differing;
   for (const placement::Shard& shard : shards) {
@@ -233,23 +234,44 @@ void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* p
 
 }  // namespace
 
+JobKind JobKindOf(OrderKind kind) {
+  switch (kind) {
+    case OrderKind::kMove:
+      return JobKind::kMove;
+    case OrderKind::kRebalance:
+      return JobKind::kRebalance;
+    case OrderKind::kDrain:
+      return JobKind::kDrain;
+    case OrderKind::kHeal:
+      return JobKind::kHeal;
+    case OrderKind::kRepair:
+    case OrderKind::kMergeStrays:
+      return JobKind::kRepair;
+    case OrderKind::kCompare:
+      return JobKind::kCompare;
+    case OrderKind::kDeleteStrays:
+      break;
+  }
+  return JobKind::kRemove;
+}
+
 bool IsActiveDrainOf(const model::ShardJob& job, NodeId node) {
   if (job.kind != JobKind::kDrain || model::HasEnded(job.state)) return false;
   const model::ShardTask& first = *job.tasks.at(0);
   return (first.replaced == NodeId() ? first.source : first.replaced) == node;
 }
 
-ShardOperations::ShardOperations(const ShardOperationsEnvironment& environment)
+JobStarter::JobStarter(const JobStarterEnvironment& environment)
     : env_(environment), pool_("plan", 1, kQueuedOrdersMax) {}
 
-void ShardOperations::Submit(ShardOrder order, std::function<void(Result<PlannedJob>)> done) {
+void JobStarter::Submit(ShardOrder order, std::function<void(Result<PlannedJob>)> done) {
   if (pool_.Submit([this, order = std::move(order), done] { done(Run(order)); })) return;
   done(Fail(ErrorCode::kExhausted, "too many plans are queued; retry later"));
 }
 
-Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
+Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   Status ready = store::AwaitBarrier(env_.store, env_.clock);
-  const bool erases = order.strays && order.kind == JobKind::kRemove;
+  const bool erases = order.kind == OrderKind::kDeleteStrays;
   if (ready) {
     ready = env_.store.CheckFeature(erases ? model::FeatureLevel::kShardFiles
                                            : model::StartJob::kLevel);
@@ -262,19 +284,19 @@ Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
                                               std::to_string(earlier->id.value()) + " (" +
                                               earlier->description + ")");
   }
-  if (earlier == nullptr && order.kind == JobKind::kRebalance) ready = CheckNoRebalance(*cluster);
+  if (earlier == nullptr && order.kind == OrderKind::kRebalance) ready = CheckNoRebalance(*cluster);
   if (!ready) return tl::unexpected(ready.error());
-  if (earlier == nullptr && order.kind == JobKind::kDrain && !order.is_dry_run) {
-    // Before the plan, so that no shard group is created on the node after it.
+  if (earlier == nullptr && order.kind == OrderKind::kDrain && !order.is_dry_run) {
+    // Mark the node before planning, so that it gets no new shard group that the plan misses.
     const auto marked = store::ExecuteAndWait(
         env_.store, env_.clock, model::SetNodeDraining{order.nodes.at(0), true}, order.origin);
     if (!marked) return tl::unexpected(marked.error());
   }
-  auto planned = earlier == nullptr && order.kind == JobKind::kHeal
+  auto planned = earlier == nullptr && order.kind == OrderKind::kHeal
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
-  if (planned && planned->tasks.empty() && order.kind == JobKind::kDrain) {
-    // A repeated drain that has nothing to add gets the job that is doing the work.
+  if (planned && planned->tasks.empty() && order.kind == OrderKind::kDrain) {
+    // A repeated drain that finds nothing new to move returns the node's running drain job.
     for (const auto& job : model::JobsOf(*cluster).jobs) {
       if (!IsActiveDrainOf(*job, order.nodes.at(0))) continue;
       return MakePlan(order, job.get(), /*ignores_stalled_jobs=*/false);
@@ -287,7 +309,7 @@ Result<PlannedJob> ShardOperations::Run(const ShardOrder& order) {
   return planned;
 }
 
-Result<PlannedJob> ShardOperations::MakeHealPlan(const ShardOrder& order) {
+Result<PlannedJob> JobStarter::MakeHealPlan(const ShardOrder& order) {
   auto planned = MakePlan(order, nullptr, /*ignores_stalled_jobs=*/true);
   if (!planned) return planned;
   std::vector<model::CancelTask> cancels = TasksInTheWay(*planned);
@@ -315,9 +337,8 @@ Result<PlannedJob> ShardOperations::MakeHealPlan(const ShardOrder& order) {
   return planned;
 }
 
-Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
-                                             const model::ShardJob* earlier,
-                                             bool ignores_stalled_jobs) {
+Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::ShardJob* earlier,
+                                        bool ignores_stalled_jobs) {
   const auto census = env_.census.Refresh();
   if (!census) return tl::unexpected(census.error());
   auto cluster = env_.store.view()->cluster;
@@ -326,10 +347,10 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
       placement::LayoutOf(*cluster, **census, now,
                           {order.shard, earlier == nullptr ? model::JobId() : earlier->id,
                            ignores_stalled_jobs, env_.capacity_percent, order.database});
-  if (order.kind == JobKind::kHeal && order.nodes.empty() && earlier == nullptr) {
+  if (order.kind == OrderKind::kHeal && order.nodes.empty() && earlier == nullptr) {
     env_.verifier.MarkFlaws(*cluster, **census, &layout);
   }
-  auto plan = order.strays ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
+  auto plan = order.is_for_strays() ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
   if (!plan) return tl::unexpected(plan.error());
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
@@ -344,7 +365,8 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
     planned.was_started_earlier = true;
     return planned;
   }
-  if (order.strays) return PlanStrays(order, **census, &planned).map([&] { return planned; });
+  if (order.is_for_strays())
+    return PlanStrays(order, **census, &planned).map([&] { return planned; });
   for (const DataNodeReport& node : (*census)->nodes) {
     if (node.is_refused) {
       planned.plan.warnings.push_back(node.node.tcp_address +
@@ -361,12 +383,12 @@ Result<PlannedJob> ShardOperations::MakePlan(const ShardOrder& order,
   for (std::size_t i = 0; i < count; ++i) {
     planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
   }
-  if (order.kind != JobKind::kCompare) WarnOfMerges(layout.shards, &planned);
+  if (order.kind != OrderKind::kCompare) WarnOfMerges(layout.shards, &planned);
   return planned;
 }
 
-Status ShardOperations::Start(const ShardOrder& order, PlannedJob* planned) {
-  const model::StartJob start{.kind = order.kind,
+Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
+  const model::StartJob start{.kind = JobKindOf(order.kind),
                               .description = DescriptionOf(order),
                               .tasks = planned->tasks,
                               .absent = AbsentNodes(order, planned->nodes),

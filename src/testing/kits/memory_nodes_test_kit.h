@@ -3,7 +3,7 @@
 //
 // Data nodes in memory, behind a Dialer. Each also keeps its values in plain maps, as a model.
 //
-// Layer: server/shards, for tests.
+// Layer: testing.
 #pragma once
 
 #include <algorithm>
@@ -22,11 +22,10 @@
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
+#include "testing/data_node/node_codec.h"
 #include "testing/manual_clock.h"
 #include "tsm/file_writer.h"
 #include "tsm/tar.h"
-#include "wire/data_node_codec.h"
-#include "wire/point_codec.h"
 
 namespace almanac::server::copies {
 

@@ -29,10 +29,25 @@ class Census;
 class JobDriver;
 class Verifier;
 
+enum class OrderKind : std::uint8_t {
+  kMove,
+  kRebalance,
+  kDrain,
+  kHeal,
+  kRepair,
+  kCompare,
+  kMergeStrays,
+  kDeleteStrays,
+};
+
+/// The kind that the order's job has in the log and in JSON. Those have no kinds for strays, so a
+/// merge is stored as a repair, and a deletion as a removal.
+[[nodiscard]] model::JobKind JobKindOf(OrderKind kind);
+
 struct ShardOrder {
-  /// kMove, kRebalance, kDrain, kHeal, kRepair or kCompare.
-  model::JobKind kind = model::JobKind::kRebalance;
+  OrderKind kind = OrderKind::kRebalance;
   /// kMove: source and destination. kDrain: the node. kHeal: the down nodes, or none for all.
+  /// kMergeStrays and kDeleteStrays: the node that has the copies.
   std::vector<NodeId> nodes = {};
   std::optional<ShardId> shard = {};  ///< Required for kMove; restricts kRepair and kCompare.
   bool is_dry_run = false;
@@ -40,11 +55,14 @@ struct ShardOrder {
   /// An order with the id of a job that is still listed returns that job. Empty: none.
   std::string request_id = {};
   model::Origin origin = {};
-  std::set<ShardId> compared = {};  ///< Restricts kCompare; unknown shards are left out.
-  /// If set, kRepair merges and kRemove deletes these stray copies on `nodes[0]`; none means all.
-  std::optional<std::vector<ShardId>> strays = {};
-  std::string database = {};                  ///< Restricts kRebalance; empty: all.
+  std::set<ShardId> compared = {};   ///< Restricts kCompare; unknown shards are left out.
+  std::vector<ShardId> strays = {};  ///< Restricts kMergeStrays and kDeleteStrays; empty: all.
+  std::string database = {};         ///< Restricts kRebalance; empty: all.
   std::optional<std::size_t> moves_max = {};  ///< Restricts kRebalance.
+
+  [[nodiscard]] bool is_for_strays() const {
+    return kind == OrderKind::kMergeStrays || kind == OrderKind::kDeleteStrays;
+  }
 };
 
 struct PlannedJob {
@@ -60,8 +78,8 @@ struct PlannedJob {
 /// Whether `job` is a drain of `node` that has not ended.
 [[nodiscard]] bool IsActiveDrainOf(const model::ShardJob& job, NodeId node);
 
-/// Everything around it; outlives it.
-struct ShardOperationsEnvironment {
+/// The referenced objects must outlive the starter.
+struct JobStarterEnvironment {
   store::Store& store;
   Census& census;
   JobDriver& driver;
@@ -71,9 +89,9 @@ struct ShardOperationsEnvironment {
 };
 
 /// Thread-safe. Plans on one thread of its own, so each plan sees the job of the one before.
-class ShardOperations {
+class JobStarter {
  public:
-  explicit ShardOperations(const ShardOperationsEnvironment& environment);
+  explicit JobStarter(const JobStarterEnvironment& environment);
 
   /// `done` runs on the planning thread, or inside the call with kExhausted. kNotLeader on a
   /// follower; kPrecondition if the state of the cluster does not allow the order.
@@ -92,7 +110,7 @@ class ShardOperations {
   [[nodiscard]] Result<PlannedJob> MakeHealPlan(const ShardOrder& order);
   [[nodiscard]] Status Start(const ShardOrder& order, PlannedJob* planned);
 
-  const ShardOperationsEnvironment env_;
+  const JobStarterEnvironment env_;
   WorkerPool pool_;
 };
 

@@ -3,7 +3,7 @@
 //
 // Layouts for the planner's tests, and the execution of a plan.
 //
-// Layer: server/placement (test).
+// Layer: testing.
 #pragma once
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 //
 // The fixture for operations between the nodes "s" and "d" in memory.
 //
-// Layer: server/shards, for tests.
+// Layer: testing.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "server/shards/copies/file_copies.h"
-#include "server/shards/copies/memory_nodes_test_kit.h"
+#include "testing/kits/memory_nodes_test_kit.h"
 
 namespace almanac::server::copies {
 

@@ -1,9 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Small TSM files for the tests of this folder.
+// Small TSM files for the tests of backups.
 //
-// Layer: backup.
+// Layer: testing.
 #pragma once
 
 #include <cstdint>

@@ -1,0 +1,20 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Texts that are built into the data nodes.
+//
+// Layer: datanode.
+#pragma once
+
+#include <string_view>
+
+namespace almanac::datanode {
+
+/// The database in which each data node keeps its own statistics, without replicas. The rules that
+/// protect points do not apply to it.
+inline constexpr std::string_view kMonitorDatabaseName = "_internal";
+
+/// The error of RemoveShard on a node that has no copy.
+inline constexpr std::string_view kShardNotFoundText = "shard not found";
+
+}  // namespace almanac::datanode
