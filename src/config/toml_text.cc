@@ -11,7 +11,7 @@
 namespace almanac::server {
 namespace {
 
-/// What stands in comments may be in any encoding, and keeps no server from starting.
+/// Replaces unprintable and non-ASCII bytes in comments, so that they cannot fail the parse.
 std::string WithPlainComments(std::string_view text) {
   constexpr std::array<std::string_view, 4> kQuotes = {"\"\"\"", "'''", "\"", "'"};
   std::string out(text);
@@ -48,7 +48,7 @@ Result<toml::table> ParseToml(std::string_view bytes) {
   try {
     return toml::parse(WithPlainComments(*text));
   } catch (const toml::parse_error& e) {
-    // Of a number that is too large it quotes all, and that may be a secret without its quotes.
+    // The parser quotes a number that is too large, and that may be an unquoted secret.
     const std::string what(e.description());
     const bool quotes_value = what.find("representable") != std::string::npos ||
                               what.find("interpret") != std::string::npos;

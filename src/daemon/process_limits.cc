@@ -31,8 +31,8 @@ extern "C" [[gnu::weak]] void mi_register_error(void (*handler)(int, void*), voi
 namespace almanac::apps {
 namespace {
 
-/// Kept from clients for the log, the peers and outgoing calls: a log that cannot open its next
-/// segment ends the server.
+/// File descriptors reserved for the log, the peers and outgoing calls. Clients must not use them
+/// up, because the server exits if the log cannot open its next segment.
 constexpr std::size_t kOwnFilesMax = 512;
 /// A member of three holds about 40 descriptors, and clients may take half of the limit.
 constexpr rlim_t kOpenFilesMin = 96;

@@ -7,7 +7,7 @@
 namespace almanac::datanode {
 namespace {
 
-/// A node that skips its cache first sleeps for 1.057 s, so a quicker response includes the cache.
+/// A node that skips its flush first sleeps for 1.057 s, so a quicker response proves a flush.
 constexpr std::chrono::seconds kQuickResponse{1};
 /// Reads of at least this size bypass the buffer.
 constexpr std::size_t kResponseBufferBytes = 16 * 1024;

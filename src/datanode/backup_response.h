@@ -26,7 +26,7 @@ inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::m
 /// "shard 7 on data node a:8088".
 [[nodiscard]] std::string ShardOn(ShardId shard, const std::string& address);
 
-/// The bytes of one response. Its end is an error, because a tar ends with a mark of its own.
+/// The bytes of one response. Reading past its end is an error: a whole tar has an end mark.
 class BackupResponse final : public tsm::Source {
  public:
   /// Null if the node closes the connection without a byte.
@@ -42,7 +42,7 @@ class BackupResponse final : public tsm::Source {
     return ReadNames().map([](const auto&) {});
   }
 
-  /// Whether it came too soon for the node to have skipped its flush.
+  /// Whether the response began so soon that the node cannot have skipped its flush.
   [[nodiscard]] bool is_quick() const { return is_quick_; }
 
  private:

@@ -28,7 +28,7 @@ namespace almanac::datanode {
 
 /// How long a node may be silent before a call treats it as frozen.
 inline constexpr std::chrono::seconds kSilenceMax{25};
-/// The same in the middle of a transfer, which would have to start again.
+/// Replaces kSilenceMax during a transfer, because a failed transfer must start over.
 inline constexpr std::chrono::seconds kPauseMax{60};
 /// How long a flush or a write may take while the node responds to other requests.
 inline constexpr std::chrono::minutes kSlowWorkMax{2};
@@ -73,7 +73,7 @@ class Client final : public DataNodeRpc {
                                                                 Duration patience) const;
   /// As RemoveShard, but it also succeeds if the node has no copy.
   [[nodiscard]] Status EnsureRemoved(const std::string& address, ShardId shard) const;
-  /// An empty write, which creates the shard unless it exists. kRejected if it cannot be opened.
+  /// An empty write, which creates the shard unless it exists. kInvalid if the copy failed to open.
   /// kPrecondition, here and in WriteShard(): the node's disk is full.
   [[nodiscard]] Status CreateShard(const std::string& address, const ShardPath& shard) const;
   /// Writes points from PointEncoder. It never creates the shard: a node without it drops the
@@ -87,9 +87,9 @@ class Client final : public DataNodeRpc {
   /// Whether queries on that shard see the field. Both names are unescaped.
   [[nodiscard]] Result<bool> KnowsField(const std::string& address, ShardId shard,
                                         std::string_view measurement, std::string_view field) const;
-  /// Whether a request that needs the same lock as every write stays without a response for
-  /// `stall_max`, while the node responds to others. A pause of the whole node does not count; it
-  /// is an error after kPauseMax.
+  /// Sends a request that needs the lock that every write needs. True if it gets no response for
+  /// `stall_max` while the node responds to other requests. A pause of the whole node is not a
+  /// stall; it becomes an error after kPauseMax.
   [[nodiscard]] Result<bool> AreWritesStalled(const std::string& address, Duration stall_max) const;
 
   /// Connects and sends `request`, which begins with the byte that selects the node's service.
@@ -118,7 +118,7 @@ class Client final : public DataNodeRpc {
   [[nodiscard]] Status Command(const std::string& address, std::string_view record,
                                Duration patience, Failures failures,
                                const Await& await = nullptr) const;
-  /// AwaitResponse() for up to `patience`. It refers to `address`.
+  /// AwaitResponse() for up to `patience`. `address` must outlive the result.
   [[nodiscard]] Await WhileAlive(const std::string& address, Duration patience) const;
   [[nodiscard]] Status Write(const std::string& address,
                              const wire::data_node::WriteShardRequest& request) const;

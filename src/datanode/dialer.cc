@@ -12,7 +12,7 @@ class TcpConnection final : public Connection {
   TcpConnection(const Clock& clock, std::unique_ptr<http::ByteStream> stream, std::stop_token stop)
       : clock_(clock), stream_(std::move(stream)), stop_(std::move(stop)) {}
 
-  // The stream sees a stop only when it has to wait, which a fast peer may never make it do.
+  // Check the stop here: the stream checks it only when it waits, and a fast peer causes no wait.
   [[nodiscard]] Status Write(std::string_view bytes, Duration patience) override {
     if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
     return stream_->Write(bytes, clock_.Now() + patience);

@@ -25,7 +25,7 @@ struct Deliveries {
   std::uint64_t succeeded = 0;
   std::uint64_t failed = 0;
   std::uint64_t dropped = 0;  ///< Writes that it refused, because it was full or overloaded.
-  /// It also delivers what it held when it was opened, so more can be read than written.
+  /// bytes_read can exceed bytes_written, because it includes what the queue held when opened.
   std::uint64_t bytes_written = 0;
   std::uint64_t bytes_read = 0;
   std::uint64_t disk_bytes = 0;  ///< Includes delivered points, until their segment is deleted.
@@ -92,7 +92,7 @@ class HandoffProbe {
   HandoffProbe(const Clock& clock, http::Sender& sender, HandoffAccess access)
       : clock_(clock), sender_(sender), access_(std::move(access)) {}
 
-  /// The node walks its queues without a lock, so ask at most about once a second. The HTTP port
+  /// Call it at most about once a second: the node lists its queues without a lock. The HTTP port
   /// has TLS settings of its own, so this tries the scheme of the TCP port and then the other. If
   /// the TCP port uses TLS, the password is never sent without it.
   [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,

@@ -12,7 +12,7 @@ void RestartWatch::Watch(const std::map<std::string, bool>& nodes) {
   for (const auto& [address, connects] : nodes) {
     if (!connects || links_[address].connection) continue;
     lock.unlock();
-    // After this byte, a node waits for a request without a deadline.
+    // After this byte, the node keeps the idle connection open indefinitely.
     const std::string header(1, wire::data_node::kHeaderByte);
     auto connection = client_.Send(address, header, std::chrono::milliseconds(500));
     lock.lock();

@@ -11,8 +11,8 @@ namespace almanac::datanode {
 namespace {
 
 constexpr Duration kStopCheckInterval = std::chrono::milliseconds(50);
-/// Unused time counts for this long, so that the time spent on the work itself is not added to the
-/// wait.
+/// Up to this much idle time is credited to the next booking, so that the time a caller spends on
+/// its work counts towards its wait.
 constexpr Duration kThrottleCredit = std::chrono::milliseconds(250);
 
 }  // namespace

@@ -152,7 +152,7 @@ Result<ImportSource::Role> ImportSource::ReadRole() {
 }
 
 Result<ImportSource::Survey> ImportSource::Probe() {
-  // First, because a server forgets its leader about a second after the last contact.
+  // Read the role first: a server forgets its leader about a second after the last contact.
   auto role = ReadRole();
   if (!role) return tl::unexpected(role.error());
   auto state = Read();

@@ -11,7 +11,7 @@
 namespace almanac::store {
 namespace {
 
-/// So many quick commands, or users to visit, take a few milliseconds.
+/// This many quick commands in a batch, or users for one command to visit, take a few milliseconds.
 constexpr std::size_t kQuickStepsMax = 1024;
 
 /// A new group sorts all groups of its policy, if a truncation or SetData left them unsorted.

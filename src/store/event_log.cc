@@ -42,7 +42,7 @@ void LogNewEvents(const model::Cluster& before, std::span<const consensus::Commi
   const std::uint64_t count = HistoryOf(*states.back()).last_id() - HistoryOf(before).last_id();
   if (count == 0 || !log::Enabled(log::Level::kInfo)) return;
   const log::LineBatch lines;
-  // One query serves the whole batch, unless the batch has dropped events of its own.
+  // Select the batch's events at once, unless the history has already dropped some of them.
   if (std::ranges::none_of(batch, &consensus::CommittedEntry::is_replayed)) {
     const auto events = EventsBetween(before, *states.back());
     if (events.size() == count) return Log(events);

@@ -13,7 +13,7 @@ namespace almanac::store {
 struct Reclaimer::Shared : std::enable_shared_from_this<Shared> {
   using Versions = std::vector<std::shared_ptr<const model::Cluster>>;
 
-  /// One task takes all that has piled up, so a burst does not fill the pool's queue.
+  /// One task frees all pending versions, so that a burst does not fill the pool's queue.
   void Free(std::shared_ptr<const model::Cluster> cluster) {
     Versions refused;  // Destroyed after the lock is released.
     const std::lock_guard lock(mutex);

@@ -29,7 +29,7 @@ class Reclaimer {
   /// The same version, as the pointer to give to readers.
   [[nodiscard]] std::shared_ptr<const model::Cluster> Track(
       std::shared_ptr<const model::Cluster> cluster) const;
-  /// The versions tracked so far may share little with later ones.
+  /// Call it after a large change: the versions tracked so far are then freed on a worker.
   void RetireTracked();
 
  private:

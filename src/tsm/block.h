@@ -20,7 +20,7 @@ namespace almanac::tsm {
 
 /// The values in a block that a node writes.
 inline constexpr std::size_t kBlockValuesUsual = 1000;
-/// A few bytes of run-length encoding can claim any number of values.
+/// Bounds decoding, because a few bytes of run-length encoding can claim any number of values.
 inline constexpr std::size_t kBlockValuesMax = 1 << 20;
 /// For a block, and for its strings once decompressed: 1,000 strings of 256 KiB.
 inline constexpr std::size_t kBlockBytesMax = 256 << 20;

@@ -120,7 +120,7 @@ Result<std::uint64_t> Rewrite(FileReader& reader, const Tombstones& deleted, Tim
       status = Decode(block, &column).and_then([&] {
         column.Keep(keep);
         column.Remove(deleted.Of(block.key));
-        // One block stays one block, so a key cannot exceed its number of blocks.
+        // Do not split the block, so that the key stays within its limit of 65,535 blocks.
         return writer.Add(block.key, column, kBlockValuesMax);
       });
     }

@@ -25,8 +25,8 @@ namespace almanac::tsm {
 /// writer sends nothing to its sink before the first block.
 class FileWriter {
  public:
-  /// The index waits in memory until Finish. With an empty `index_spool`, all but 4 MiB of it waits
-  /// in that file instead.
+  /// The index is held in memory until Finish(). If `index_spool`, an empty file, is given, only 4
+  /// MiB of the index is held in memory, and the rest in that file.
   explicit FileWriter(Sink sink, File* index_spool = nullptr);
 
   /// Adds a column whose times ascend, in blocks of up to `block_values`. It may be empty.

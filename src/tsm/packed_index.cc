@@ -19,7 +19,7 @@ constexpr std::size_t kPackedFrameBytes = 32 << 10;
 }  // namespace
 
 std::size_t FindFirstIndexEntry(std::string_view bytes, TimeRange times) {
-  // The last byte of the entry's offset, which is the length of the file's header.
+  // Search for the last byte of the entry's offset field, whose value is the header's length.
   constexpr std::size_t kMark = 23;
   constexpr auto kOffset = static_cast<char>(kFileHeader.size());
   for (std::size_t at = bytes.find(kOffset, kMark); at != std::string_view::npos;

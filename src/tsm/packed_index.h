@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the index of a TSM file while the file passes by, and compresses it for later.
+// Finds the index in the stream of a TSM file, and keeps it in memory in compressed form.
 //
 // Layer: tsm. Only the file's last bytes say where its index begins.
 #pragma once

@@ -18,7 +18,7 @@
 
 namespace almanac::tsm {
 
-/// In memory, or behind a source, which is never read past the stretch.
+/// Reads from memory or from a source. It never reads the source beyond the given size.
 class Stretch {
  public:
   explicit Stretch(std::string_view bytes) : ready_(bytes) {}

@@ -25,7 +25,7 @@ constexpr std::uint32_t kVersion2 = 0x1502;
 constexpr std::uint32_t kVersion3 = 0x1503;
 constexpr std::uint32_t kVersion4 = 0x1504;
 constexpr std::size_t kTombstoneKeyBytesMax = 65535;
-/// A map node with its string and vector.
+/// The estimated memory for one key: a map node with its string and vector.
 constexpr std::size_t kBytesPerKey = 128;
 
 /// Adds records to a Tombstones as their bytes arrive, within a budget. Repeated records count too,
@@ -36,7 +36,7 @@ class RecordParser {
 
   Status Add(std::string_view key, TimeRange range) {
     const std::span<const TimeRange> known = out_.Of(key);
-    // Inserting before other ranges moves them.
+    // An insertion before other ranges moves them, so charge the budget for that time.
     const bool moves = !known.empty() && range.first < known.back().first;
     const std::size_t cost = key.size() + 2 * sizeof range + (known.empty() ? kBytesPerKey : 0) +
                              (moves ? known.size() / 16 : 0);

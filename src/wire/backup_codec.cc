@@ -209,8 +209,8 @@ Result<PortableBackup> DecodePortableBackup(std::string_view bytes, const std::s
   if (state->databases.empty() && state->data_nodes->nodes.empty() && state->users.empty()) {
     return Fail(ErrorCode::kPrecondition, origin + " holds no database, user or data node");
   }
-  // The format has no length and no end mark, but the meta nodes come last and are never loaded.
-  // Only a standalone InfluxDB has none, and it has never assigned a node id.
+  // Detect truncation, since the format has no end mark: the meta nodes come last. Only a
+  // standalone InfluxDB has none, and it has never assigned a node id.
   if (state->meta_nodes->nodes.empty() && state->max_node_id != NodeId() &&
       !unwrapped.has_unread_parts) {
     return Fail(ErrorCode::kInvalid, origin +

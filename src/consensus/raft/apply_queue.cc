@@ -85,7 +85,7 @@ void ApplyQueue::Defer(Change change) {
         running_->computed = std::move(status);
         events_.on_computed();
       });
-  // A stalled loop is better than a state that never advances.
+  // If no worker takes it, compute it here: a stalled loop is better than never applying it.
   if (!is_taken) running_->computed = compute();
 }
 

@@ -35,7 +35,7 @@ Permissions WithRoles(const Access& access, Permissions permissions,
   return Union(permissions, {});
 }
 
-/// The permissions that the change puts into other hands. Setting a user's password hands out
+/// The permissions that the change gives to others. Setting a user's password counts as giving away
 /// everything that this user holds.
 Permissions HandedOut(const Draft& draft, const ChangeAccess& command) {
   const Access& access = draft.internal.access;
@@ -64,7 +64,7 @@ Permissions HandedOut(const Draft& draft, const ChangeAccess& command) {
   return {};
 }
 
-/// Includes users who need no permission for it (Grantee::is_restricted).
+/// Also true for an unrestricted user, who needs no permission (Grantee::is_restricted).
 bool MayCreateDatabases(const Access& access, const User& user) {
   const Grantee* account = access.accounts.Find(user.name);
   return account == nullptr || !account->is_restricted ||

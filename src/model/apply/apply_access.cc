@@ -49,8 +49,8 @@ bool IsLastAdmin(const Draft& draft, const User& user) {
 /// rejected.
 Outcome JudgeRemoval(const Draft& draft, const Grantee& grantee, const Permissions& removed,
                      const Permissions& before) {
-  // A misspelled database must not pass for withdrawn access. A grant on a missing database, which
-  // SetData can bring, can still be removed.
+  // Reject an unknown database, so that a misspelling does not look like a revocation. An existing
+  // grant on a missing database, which SetData can create, can still be removed.
   if (Outcome valid = CheckScopes(draft, Without(removed, before)); !valid.ok()) return valid;
   const Access& access = draft.internal.access;
   const bool has_changed = grantee.permissions != before;
@@ -107,7 +107,7 @@ Outcome CreateUserWithAccess(Draft& draft, const ChangeAccess& command, const En
 
 Outcome DeleteUserWithAccess(Draft& draft, const ChangeAccess& command, const EntryContext& entry) {
   const User* user = draft.state.users.Find(command.name);
-  // Without an admin no user can log in. The cluster token still can, so it may do this.
+  // Without an admin no user can log in, so only the cluster token may drop the last one.
   if (user != nullptr && IsLastAdmin(draft, *user) && !command.actor.empty()) {
     return Rejected(text::kLastAdmin);
   }
@@ -127,8 +127,8 @@ Outcome AddUserPermissions(Draft& draft, const ChangeAccess& command) {
   return DeriveGrantsOf(draft, command.name);
 }
 
-/// An admin is shown as holding everything cluster-wide and nothing else, so that is the set to
-/// remove from. A permission that is removed from one database cannot stay cluster-wide.
+/// An admin is listed with all cluster-wide permissions, so the removal starts from that set. A
+/// permission that is removed on one database is therefore removed cluster-wide.
 Outcome DemoteAdmin(Draft& draft, const User& user, const Permissions& removed,
                     const EntryContext& entry) {
   if (IsLastAdmin(draft, user)) return Rejected(text::kLastAdmin);
@@ -266,7 +266,7 @@ Outcome AddSavedAccount(Draft& draft, const Grantee& saved) {
   return {};
 }
 
-/// Without this, what a user inherited would count as direct once its account is gone.
+/// Drops inherited grants before the accounts go; otherwise they would become direct grants.
 void KeepDirectGrantsOnly(Draft& draft) {
   draft.state.users.Transform([&](const User& user) -> std::optional<User> {
     const Grantee* account = draft.internal.access.accounts.Find(user.name);

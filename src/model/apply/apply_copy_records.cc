@@ -15,7 +15,7 @@
 namespace almanac::model {
 namespace {
 
-/// No records are stored as null, so that they enter neither digest nor snapshot.
+/// An empty set of records is stored as null, so that it enters neither digest nor snapshot.
 void StoreCopyRecords(Draft& draft, CopyRecords records) {
   draft.internal.copy_records =
       records.by_copy.empty() ? nullptr : std::make_shared<const CopyRecords>(std::move(records));

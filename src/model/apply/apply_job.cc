@@ -133,8 +133,8 @@ void RecordCopiesOf(Draft& draft, const ShardJob& job, const ShardTask& task,
     return RecordCopy(draft, task.shard, task.destination, CopyOrigin::kUnfinished, entry);
   }
   if (command.to != TaskStep::kFinished) return;
-  // The source stayed an owner, so what only an undone destination has may be a delete that it
-  // missed. A copy ends without kDiscard only if it has more than its source.
+  // Record these as surplus, which the sweep never merges: an undone destination's extra values may
+  // be a missed delete, and a copy skips kDiscard only if it has more than its source.
   const bool is_undone = command.from == TaskStep::kWithdraw ||
                          (command.owners && command.owners->remove == task.destination);
   if (is_undone || command.from == TaskStep::kCopy) {

@@ -63,7 +63,7 @@ Outcome TakeRestoreHold(const Draft& draft, OpenRestore& restore, std::uint64_t 
   return {};
 }
 
-/// An expired hold still counts if no other runner has taken it.
+/// The restore, if `runner` holds it. An expired hold counts until another runner takes it.
 tl::expected<OpenRestore, Outcome> RestoreOfRunner(const Draft& draft, std::uint64_t id,
                                                    std::uint64_t runner) {
   const OpenRestore* restore = RestoresOf(draft.internal).Find(id);

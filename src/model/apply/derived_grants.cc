@@ -197,8 +197,8 @@ void ForgetPermissionsOn(Draft& draft, const std::string& database) {
 }
 
 // A data node sends only the resulting privilege: for GRANT the one in the statement, for REVOKE
-// the effective one minus the revoked one. An inherited permission in it may therefore be left over
-// from a REVOKE, and does not become direct. Only ALL is certain to come from a GRANT.
+// the effective one minus the revoked one. So an inherited permission in it may be the remainder of
+// a REVOKE, and is not made direct. Only ALL is certain to come from a GRANT.
 Outcome SetAccountPrivilege(Draft& draft, const Grantee& account, const SetPrivilege& command) {
   const std::string& database = command.database;
   if (database.empty() || IsBarrierDatabase(database)) {

@@ -65,7 +65,7 @@ Outcome AddRestoredDatabases(Draft& draft, const PublicState& stale) {
         "a data node sent outdated metadata without a restored database; nothing was changed. To "
         "replace the metadata, use influxd-ctl restore");
   }
-  // Only a restore uses an id that the cluster has not assigned. Later databases are its own too.
+  // Only a restore uses an unassigned id, and it appends, so all later databases are restored too.
   bool is_restored = false;
   for (const RestoreCandidate& candidate : candidates) {
     const Database& database = *candidate.database;

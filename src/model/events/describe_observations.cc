@@ -50,7 +50,7 @@ void Describe(EventScope& scope, const NoteLeader& command) {
     const auto found = std::ranges::find(members, id, &Member::raft_id);
     return found == members.end() ? "member " + std::to_string(id.value()) : found->http_address;
   };
-  // The founder is only assumed to have led.
+  // Before the first observation, the previous leader is only assumed, so it is not named.
   const bool knows_before = scope.before.private_state().observations != nullptr;
   scope.Add("leader.elect", "", named(command.leader), knows_before ? "was " + named(before) : "");
 }

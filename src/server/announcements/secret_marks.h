@@ -18,8 +18,8 @@ namespace almanac::server {
 /// Replaces Announcement::status if the node's token was signed with a previous secret.
 inline constexpr std::string_view kPreviousSecretStatus = "previous-secret";
 
-/// The record that the node at this address was refused. It has a key of its own, so the node does
-/// not count as heard.
+/// Records that the node at this address was refused. The record has a key of its own, so that it
+/// does not count as an announcement by that node.
 [[nodiscard]] Announcement RefusalMark(std::string_view tcp_address);
 
 /// The record that a poll from this node's host was refused. A node that starts with a wrong token

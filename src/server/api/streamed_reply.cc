@@ -10,7 +10,7 @@
 namespace almanac::server::routes {
 namespace {
 
-/// The connection drops its source on its loop, and `next` may own much memory.
+/// Frees `next` on the pool. It may own much memory, and the connection drops it on its loop.
 std::shared_ptr<NextPiece> FreedBy(WorkerPool& pool, NextPiece next) {
   auto owned = std::make_shared<NextPiece>(std::move(next));
   return {owned.get(), [&pool, owned](NextPiece*) {

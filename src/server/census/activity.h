@@ -21,7 +21,7 @@
 
 namespace almanac::server {
 
-/// One response costs a node with 2,000 shards 0.3 s and 6 MB.
+/// How often the leader reads /debug/vars. One response costs a node with 2,000 shards 0.3 s, 6 MB.
 inline constexpr std::chrono::seconds kActivityInterval{30};
 inline constexpr Duration kHistorySpan = std::chrono::hours(1);
 
@@ -53,14 +53,14 @@ enum class WriteFailure : std::uint8_t {
 struct WriteFault {
   WriteFailure cause = WriteFailure::kLog;
   std::uint64_t failures = 0;
-  Duration span{};  ///< In which they were counted. Zero: since the node started.
+  Duration span{};  ///< The time over which they were counted. Zero: since the node started.
 };
 
 /// Immutable once published.
 struct NodeActivity {
   Instant asked_at;
   datanode::NodeStatistics statistics{};
-  /// The node's clock minus this server's. Zero if the call's duration explains the difference.
+  /// The node's clock minus this server's. Zero if the difference is within the call's duration.
   std::optional<Duration> clock_offset{};
   std::optional<Instant> restarted_at{};  ///< When a restart was last noticed.
   Workload workload{};
@@ -68,7 +68,7 @@ struct NodeActivity {
   std::optional<WriteFault> write_fault{};
   std::set<std::pair<NodeId, ShardId>> pending{};  ///< Queues that hold points, by target.
   std::map<NodeId, std::size_t> stalled{};         ///< How many of them are overdue, by target.
-  bool is_suspect = false;  ///< A fault has begun or may have, so the next call is due early.
+  bool is_suspect = false;  ///< There may be a fault, so the census reads the statistics sooner.
 };
 
 }  // namespace almanac::server

@@ -15,7 +15,7 @@ namespace {
 
 /// Rates cover at least this time, and samples of the history are at least this far apart.
 constexpr Duration kRateSpan = kActivityInterval - std::chrono::seconds(5);
-/// Counters that are older say nothing about the present.
+/// Older counters are not used as the baseline for rates and faults.
 constexpr Duration kBaselineLife = 4 * kActivityInterval;
 
 std::optional<Duration> ClockOffsetOf(const datanode::NodeStatistics& statistics,
@@ -27,7 +27,7 @@ std::optional<Duration> ClockOffsetOf(const datanode::NodeStatistics& statistics
   return Duration(ClampedSum(theirs, -ours));
 }
 
-/// A node that leaves a cluster resets its counters, but not its start time.
+/// Also checks the counters: leaving a cluster resets them, but not the node's start time.
 bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeStatistics& now) {
   return before.started.value_or(WallTime()).unix_nanos !=
              now.started.value_or(WallTime()).unix_nanos ||
@@ -45,7 +45,7 @@ std::uint64_t PointsStoredBetween(const datanode::NodeStatistics& before,
   return points;
 }
 
-/// A job that began after the drop, and left the replicas equal, is as good as a verdict.
+/// Clears a shard's dropped handoff if a repair or comparison, begun later, left no difference.
 void ForgetRepaired(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (job->kind != model::JobKind::kRepair && job->kind != model::JobKind::kCompare) continue;

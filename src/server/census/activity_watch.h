@@ -36,7 +36,7 @@ class ActivityWatch {
   void Fill(CensusReport* report);
 
  private:
-  /// Sums of what the counters have risen by, so a restart does not lower them.
+  /// Running sums of the counters' increases. Unlike the counters, they survive a restart.
   struct Totals {
     Instant at{};
     std::uint64_t points = 0;

@@ -17,23 +17,23 @@ namespace {
 
 using std::chrono::seconds;
 
-/// One round finds an ownerless shard and the next one its files, well within 10 s.
+/// Short enough that two rounds find an ownerless shard and its files well within 10 s.
 constexpr seconds kBetweenRounds{3};
-/// The pause is at least this many times the duration of the last pass over all groups.
+/// The pause between rounds is at least this multiple of the time that classifying shards took.
 constexpr int kPausePerPass = 10;
-/// A round does not wait longer for slow nodes.
+/// How long a round waits for slow nodes.
 constexpr seconds kRoundPatience{3};
-/// When the steps of a refresh for the status end: the listing, the statistics, and the listing
-/// after them. With the barrier and the tally, a verdict then takes less than 3 s.
+/// The deadlines of RefreshForStatus(), from its start: for the listing, the statistics, and a
+/// second listing. With the read barrier and the tally, `status` then takes less than 3 s.
 constexpr std::chrono::milliseconds kStatusListedBy{1400};
 constexpr std::chrono::milliseconds kStatusReadBy{1900};
 constexpr std::chrono::milliseconds kStatusDoneBy{2250};
 constexpr seconds kActivityPatience{10};
 /// A node that responds to pings, but not to ListShards within this time, is busy.
 constexpr seconds kBusyAfter{2};
-/// With kListingLife and two rounds, a deadlock is then reported within a minute.
+/// A node busy for this long is hung. With kListingLife, a deadlock is reported within a minute.
 constexpr seconds kHungAfter{20};
-/// ListShards makes a node look at the files of every shard.
+/// How long a listing is reused, because ListShards makes a node examine every shard's files.
 constexpr seconds kListingLife{30};
 constexpr seconds kListingLifeWithFaults{10};
 /// A busy node holds one thread until its listing ends.
@@ -61,14 +61,14 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
          std::ranges::equal(a.nodes, b.nodes, is_same);
 }
 
-/// The tool that restores uploads shards, to nodes that this server cannot name.
+/// During a restore, every node counts as receiving uploads: only the tool knows which ones do.
 bool IsRestoreRunning(const model::Cluster& cluster, WallTime now) {
   return std::ranges::any_of(model::RestoresOf(cluster).open, [&](const model::OpenRestore& open) {
     return now.unix_nanos < open.held_until_wall;
   });
 }
 
-/// Whether the last statistics are too old for what `report` says.
+/// Whether `report` shows a fault or full verification. Neither may rest on old statistics.
 bool NeedsNewActivity(const CensusReport& report) {
   const auto has_fault = [](const DataNodeReport& node) {
     return node.state != DataNodeState::kDown &&
@@ -125,7 +125,7 @@ Census::ReportResult Census::RefreshForStatus() {
   ListEverything(kStatusListedBy, called + kStatusReadBy);
   if (!env_.watches_activity) return Outcome();
   const Instant not_before = NeedsNewActivity(*report()) ? called : Instant::min();
-  // A queue that is delivered before its node responds shows in the next listing.
+  // List again: a queue that drained before the statistics were read has changed a shard.
   if (AskActivity(not_before, called + kStatusReadBy)) {
     ListEverything(kStatusListedBy, called + kStatusDoneBy);
   }
@@ -213,7 +213,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
 void Census::Publish() {
   const std::lock_guard turn(publishing_);
   if (is_stopped_) return;
-  // The role is read first: the metadata is then at least as new as the role says.
+  // Read the role first, so that a role of "caught up" also holds for the metadata read next.
   const CensusRole current_role = role();
   CensusReport next{env_.store.view()->cluster, {}, nullptr, env_.clock.Now()};
   next.is_current = current_role != CensusRole::kOutdated;

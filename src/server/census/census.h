@@ -37,7 +37,7 @@ enum class CensusRole : std::uint8_t {
   kLeader,
 };
 
-/// Borrowed for the life of the census. The functions with a default may be empty.
+/// The referenced objects must outlive the census. The functions with a default may be empty.
 struct CensusEnvironment {
   store::Store& store;
   const AnnouncementTable& announcements;
@@ -57,8 +57,8 @@ struct CensusEnvironment {
   bool watches_activity = false;  ///< The leader calls `read_statistics` periodically.
 };
 
-/// Thread-safe. Background rounds contact only nodes that have announced themselves, even
-/// in vain, or have responded before, because any user can register any address. A call that
+/// Thread-safe. Any user can register any address, so background rounds contact only nodes that
+/// have responded before or have announced themselves, even with a refused token. A call that
 /// outlasts its round counts in a later one, and no node gets a second call of its kind meanwhile.
 class Census {
  public:
@@ -78,11 +78,11 @@ class Census {
 
   /// Lists every data node now. Takes a few seconds if one is slow.
   [[nodiscard]] ReportResult Refresh();
-  /// The same within 2.3 s, whatever the nodes do. It also reads the statistics, if the report
-  /// would otherwise show an old fault or claim that all points are on all their owners.
+  /// As Refresh(), but returns within 2.3 s even if nodes hang. It also reads the statistics if the
+  /// report shows a fault, or says that every replicated shard is verified.
   [[nodiscard]] ReportResult RefreshForStatus();
-  /// On the leader: reads the statistics that were last asked for before `not_before`, even if the
-  /// periodic calls are off. Takes 10 s at most.
+  /// On the leader: reads the statistics of each node whose last read began before `not_before`,
+  /// even if the periodic reads are off. Takes 10 s at most.
   [[nodiscard]] ReportResult RefreshActivity(Instant not_before);
 
   /// Makes the next background round list the shards of every node that it contacts.
@@ -106,8 +106,8 @@ class Census {
     bool has_ping_timed_out = false;
     /// Since then the node has responded to pings, but to no ListShards.
     std::optional<Instant> blocked_since;
-    Instant read_until = Instant::min();  ///< When that call ended.
-    bool is_unreadable = false;           ///< It got no response.
+    Instant read_until = Instant::min();  ///< When the last read of the statistics ended.
+    bool is_unreadable = false;           ///< That read got no response.
     bool needs_listing = false;
     std::string ping_problem;
     std::string listing_problem;
@@ -120,7 +120,7 @@ class Census {
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
   };
   using ContactPtr = std::shared_ptr<Contact>;
-  /// What a report becomes outdated by: the role, and the data nodes' number and highest id.
+  /// A change of these starts a round at once: the role, the number of data nodes, their last id.
   using Circumstances = std::tuple<CensusRole, std::size_t, NodeId>;
 
   // census.cc
@@ -157,7 +157,7 @@ class Census {
   std::atomic<Instant> next_round_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Never held while a node is awaited. Guards the next one.
+  WaitableMutex publishing_;  ///< Guards watch_. Never held while waiting for a node.
   ActivityWatch watch_;
   std::atomic<Duration> tally_took_{};
 
@@ -168,7 +168,7 @@ class Census {
 
   WorkerPool rounds_;
   WorkerPool calls_;
-  WorkerPool reads_;  ///< Apart, so that HTTP ports that hang delay no ping.
+  WorkerPool reads_;  ///< Separate from calls_, so that hung HTTP ports delay no ping.
 };
 
 }  // namespace almanac::server

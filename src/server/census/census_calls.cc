@@ -12,13 +12,13 @@
 namespace almanac::server {
 namespace {
 
-/// A listing or a read that has been outstanding for this long is not awaited again.
+/// A round does not wait for a listing or a read that an earlier one began this long ago.
 constexpr std::chrono::seconds kOverdueCall{2};
-/// While a fault may have begun, or has not ended.
+/// Replaces kActivityInterval for a node that has a fault, or may have one.
 constexpr std::chrono::seconds kSuspectActivityInterval{9};
-/// The periodic calls begin only with a round, so they are due a little early.
+/// Reads start only with a round, so they become due this much early to keep their interval.
 constexpr std::chrono::seconds kRoundLead{2};
-/// A node walks its handoff queues without a lock.
+/// The least time between two reads: a node lists its queues without a lock, which is risky.
 constexpr std::chrono::seconds kBetweenReads{1};
 
 }  // namespace
@@ -122,7 +122,7 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
   if (contact.returned_at > contact.read_at) return true;
-  // A port that refuses connections, as while its node starts, costs the node nothing.
+  // Retry every round after a quick failure: a refused connection costs the node nothing.
   if (contact.is_unreadable && contact.read_until < contact.read_at + kBetweenReads) return true;
   const bool is_suspect = seen == nullptr || !seen->activity || seen->activity->is_suspect ||
                           !seen->activity_problem.empty();
@@ -172,10 +172,10 @@ void Census::Read(const ContactPtr& contact) {
   contact->read_until = env_.clock.Now();
   const bool is_unreadable =
       statistics.handoff.state == datanode::HandoffQueues::State::kUnreachable;
-  // The listing tells a closed port from a deadlock.
+  // Request a listing: if that hangs too, the node is deadlocked; if not, only its port is closed.
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
-  // An upload blocks the statistics too, and an outage has its own reason.
+  // Do not report a failed read during an upload, which blocks it, or during an outage.
   const bool is_excused = contact->uploaded_at > timing.asked_at ||
                           contact->returned_at > timing.asked_at || contact->has_responded != true;
   if (!contact->is_unreadable || !is_excused) {

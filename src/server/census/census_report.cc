@@ -41,7 +41,7 @@ std::optional<Instant> FirstSeenUnowned(const CensusReport& report, ShardId shar
   return first;
 }
 
-/// Whether a listing without the shard was taken when the node should have had it.
+/// Whether a listing that omits the shard proves it missing: the node should have had it by then.
 bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Instant written_by) {
   if (listing.asked_at < written_by + kFirstWriteSpread) return false;
   const auto then = model::FindShard(*listing.cluster, shard);
@@ -61,7 +61,7 @@ std::optional<NodeId> LargestHolder(const CensusReport& report, ShardId shard) {
   return holder;
 }
 
-/// A finding stands until the next comparison or repair; a clean verdict only until a change.
+/// Applies the last verdict. A finding holds until it is replaced; "verified" only until a change.
 void ApplyVerdict(const CensusReport& report, const model::Shard& shard, bool is_listed,
                   ShardStanding* out) {
   out->is_replicated = out->replicas.size() + out->down.size() + out->missing.size() > 1;
@@ -252,7 +252,7 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
     if (std::ranges::find(*list, owner.node_id) == list->end()) list->push_back(owner.node_id);
   }
   ApplyVerdict(*this, shard, written_by.has_value(), &out);
-  // Incomplete copies together hold all values, unless an owner that is down has the rest.
+  // Incomplete copies still make a shard available, unless an owner that is down may have the rest.
   if (out.replicas.empty() && (out.incomplete.empty() || !out.down.empty())) {
     const bool has_owner = !out.down.empty() || !out.missing.empty();
     out.health = has_owner ? ShardHealth::kUnavailable : ShardHealth::kOwnerless;

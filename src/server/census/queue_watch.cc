@@ -11,9 +11,9 @@ namespace {
 constexpr std::chrono::seconds kOverdueAfter{20};
 /// After a success, a queue that holds points tries again within this time.
 constexpr std::chrono::seconds kNextAttemptWithin{15};
-/// The back-off spreads this many failures over more than kOverdueAfter.
+/// With a data node's back-off, a queue that has failed this often is older than kOverdueAfter.
 constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
-/// In a queue's file: the length before each write, and the footer.
+/// The size of the length before each write in a queue's file, and also of the file's footer.
 constexpr std::uint64_t kFrameBytes = 8;
 
 }  // namespace
@@ -54,13 +54,13 @@ std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivit
     if (target == nullptr) continue;
     Queue& queue = queues_[key];
     if (const auto known = earlier.find(key); known != earlier.end()) queue = known->second;
-    // The node has purged the queue, and has opened another.
+    // A counter has fallen, so the node has purged the queue and opened a new one.
     if (listed.succeeded < queue.deliveries.succeeded || listed.failed < queue.deliveries.failed ||
         listed.bytes_written < queue.deliveries.bytes_written) {
       queue = {};
     }
     if (listed.dropped > queue.deliveries.dropped) dropped.push_back(key.second);
-    // A change of leader must not end a warning.
+    // A new leader infers a queue's age from its failures, so that an existing warning continues.
     if (is_first && listed.succeeded == 0 && listed.failed >= kFailuresOfAnOldQueue) {
       queue.pending_since = now - kOverdueAfter;
     }

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds hinted handoff that does not arrive. A listing does not say whether a queue is empty, only
-// what it has taken and how its deliveries have ended.
+// Finds hinted handoff that is not delivered. A node's statistics do not say whether a queue is
+// empty, so this infers it from the bytes written and read, and from the outcomes of deliveries.
 //
 // Layer: server/census. No I/O.
 #pragma once

@@ -27,8 +27,8 @@ struct UnownedCopy {
   /// The identity check found it damaged, or another shard's. Only the leader knows this.
   bool is_refused = false;
 
-  /// Only an operator may merge it. The sweep deletes a surplus that adds nothing to the owners'
-  /// copies, and otherwise leaves strays alone.
+  /// Only an operator may merge a stray. The sweep deletes a kSurplus copy if the owners have all
+  /// its values, and leaves all other strays alone.
   [[nodiscard]] bool is_stray() const { return !origin || *origin == model::CopyOrigin::kSurplus; }
   [[nodiscard]] bool can_be_merged() const { return is_in_metadata && !is_refused; }
   friend bool operator==(const UnownedCopy&, const UnownedCopy&) = default;
@@ -40,7 +40,7 @@ struct UnownedCopy {
 [[nodiscard]] std::vector<UnownedCopy> FindUnownedCopies(const model::Cluster& cluster, NodeId node,
                                                          const ShardListing& listing);
 
-/// "a:8088 holds 2 stray copies (shards 1, 2) that no query reads"; empty without any.
+/// "a:8088 holds stray copies of shards 1, 2, which no query reads"; empty without any.
 [[nodiscard]] std::string DescribeStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);
 /// Complete commands for a node's strays: one merges those that can be merged, and one deletes the

@@ -7,7 +7,7 @@
 namespace almanac::server {
 namespace {
 
-/// Responses that are closer together can show the same write in flight, or a gap between failures.
+/// Two responses count separately only this far apart; closer ones can show one write in flight.
 constexpr std::chrono::seconds kDistinctLook{5};
 /// Without writes, error counters that stay unchanged for this long end a fault.
 constexpr std::chrono::seconds kIdleProof{35};
@@ -39,7 +39,7 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
     const bool has_stored = rise(&ShardCounters::stored) > 0;
     found[{kLog, id}] = {rise(&ShardCounters::log_errors), has_stored, true};
     found[{kCache, id}] = {rise(&ShardCounters::cache_errors), has_stored};
-    // A request that gives a new field two types counts both fields, and nothing else.
+    // A client's request that gives a new field two types raises only fieldsCreate, by two.
     const std::uint64_t explained =
         rise(&ShardCounters::engine_errors) + rise(&ShardCounters::fields_created) / 2;
     found[{kShard, id}] = {has_stored ? 0 : ExcessOver(requests, explained), has_stored};
@@ -70,7 +70,7 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
     const Duration gap = is_new ? span : now - streak.failed_at;
     is_suspect_ = true;
     if (!is_new && !streak.is_confirmed && gap < kDistinctLook) continue;
-    // A count since the node's start gives no rate.
+    // Drop the failures counted since the node's start, because their time span is unknown.
     if (streak.span == Duration::zero()) streak.failures = 0;
     streak = {streak.failures + evidence.failures, streak.span + gap, now,
               evidence.is_certain || !is_new};

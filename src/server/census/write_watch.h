@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds a data node that fails to store writes. Its HTTP counters include the clients' own errors,
-// such as bad lines, type conflicts and limits, so only the counters below them are evidence.
+// such as bad lines, type conflicts and limits, so only lower layers' counters are evidence.
 //
 // Layer: server/census. No I/O.
 #pragma once
@@ -43,7 +43,7 @@ class WriteWatch {
   struct Evidence {
     std::uint64_t failures = 0;
     bool has_succeeded = false;
-    /// Otherwise a write in flight or a client's error can look the same, once.
+    /// If false, it takes a second observation to rule out a write in flight or a client's error.
     bool is_certain = false;
   };
   using StreakKey = std::pair<WriteFailure, ShardId>;

@@ -14,7 +14,7 @@
 
 namespace almanac::server {
 
-/// For GET /health. "do" includes the commands, because the first releases had no other key.
+/// For GET /health. The key "do" repeats the commands, because older scripts read only that key.
 [[nodiscard]] boost::json::array HealthReasonsJson(const std::vector<HealthReason>& reasons);
 
 /// For GET /cluster-status.

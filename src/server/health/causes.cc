@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t kCauseNodesNamed = 5;
 
-/// A fault of a data node. It can explain the later rows, and other reasons about that node.
+/// A row of kNodeFaults. A fault can explain those in later rows, and other reasons about its node.
 struct NodeFault {
   std::string_view code;
   std::string_view of_several = {};          ///< "2 data nodes ..."; empty: each node is a cause.
@@ -55,7 +55,7 @@ std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health)
   return {absent.begin(), absent.end()};
 }
 
-/// A status has reasons for the first few nodes only, so the census supplies the others.
+/// The nodes that a reason concerns. Reasons name only a few down nodes, so the census is used.
 std::vector<NodeId> NodesOf(const HealthReason& reason, const CensusReport& census) {
   if (reason.code == "shards-unavailable") return AbsentOwners(census, ShardHealth::kUnavailable);
   if (reason.code == "shards-under-replicated") {
@@ -82,7 +82,7 @@ std::size_t RankOf(const HealthReason& reason) {
   return static_cast<std::size_t>(found - kNodeFaults.begin());
 }
 
-/// Given that both are about one node.
+/// Whether `fault` causes `reason`. The caller ensures that both concern the same node.
 bool Explains(const HealthReason& fault, const HealthReason& reason) {
   const std::size_t rank = RankOf(fault);
   if (rank >= RankOf(reason)) return false;
@@ -124,7 +124,7 @@ Cause* FindSameFault(const HealthReason& reason, const CensusReport& census,
     if (fault.code == "shards-lost" && reason.code == "shards-unavailable") {
       return AreUnavailableShardsLost(census);
     }
-    // Each sender reports the receiver.
+    // Every sender reports the same stalled receiver, so those reasons are one fault.
     return fault.code == "handoff-stalled" && reason.code == fault.code &&
            reason.nodes == fault.nodes;
   });
@@ -157,14 +157,14 @@ void Reword(const CensusReport& census, Cause* cause) {
   if (kind != nullptr && !kind->of_several.empty() && fault.nodes.size() > 1) {
     fault.text = NameSeveral(fault, *kind, census);
     if (!kind->advice_for_several.empty()) fault.advice = kind->advice_for_several;
-    // A heal for each node would refuse the shards on which the previous one works.
+    // Advise one heal for all nodes: a second heal would refuse the shards of the first.
     if (fault.code == "data-node-down") fault.commands = {"influxd-ctl heal"};
   }
   bool affects_shards = false;
   for (HealthReason& effect : cause->effects) {
     if (!effect.code.starts_with("shards-")) continue;
     affects_shards = true;
-    // The rest names the nodes, as the cause does.
+    // Cut the list of nodes off the effect's text, because the cause already names them.
     effect.text = effect.text.substr(0, effect.text.find("; "));
   }
   if (affects_shards) fault.commands.insert(fault.commands.begin(), "influxd-ctl show-shards -m");

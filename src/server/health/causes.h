@@ -17,7 +17,7 @@ struct Cause {
   Severity severity = Severity::kWarning;  ///< The worst of the fault and its effects.
   /// A reason that no other explains, or one that stands for the same reason on several nodes.
   HealthReason fault;
-  /// The reasons that end with the fault, the worst first. Their own advice does not apply.
+  /// The reasons that the fault causes, the worst first. Only the fault's advice applies.
   std::vector<HealthReason> effects{};
 };
 

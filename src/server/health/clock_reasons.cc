@@ -14,7 +14,7 @@ namespace almanac::server {
 namespace {
 
 constexpr Duration kClockTolerance = std::chrono::minutes(1);
-/// So that differences of offsets fit a Duration.
+/// Offsets are clamped to this, so that their differences cannot overflow a Duration.
 constexpr Duration kOffsetMax = std::chrono::hours(100 * 365 * 24);
 constexpr std::size_t kClockReasonsMax = 5;
 

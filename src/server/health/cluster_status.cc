@@ -18,9 +18,9 @@ namespace almanac::server {
 namespace {
 
 constexpr Duration kCertificateNotice = std::chrono::hours(14 * 24);
-/// A node that is told to leave waits this long for its removal, and announces itself meanwhile.
+/// A removed node can keep announcing itself for this long, while it waits to see its removal.
 constexpr Duration kLeavingTime = std::chrono::seconds(10);
-/// A data node that has started announces itself to one server, which then tells the leader.
+/// The time allowed for a restarted node's announcement to reach the leader through another server.
 constexpr Duration kAnnouncingTime = std::chrono::seconds(30);
 
 std::vector<ServerStatus> ServersOf(const HealthFacts& facts) {
@@ -53,7 +53,7 @@ std::size_t SpareDataNodes(const CensusReport& census) {
   return std::max<std::size_t>(census.shards->fewest_replicas.value_or(up), 1) - 1;
 }
 
-/// The last announcement of a node that was removed outlives the removal.
+/// False for an announcement that the node may have sent before it learned of its removal.
 bool WasHeardSinceRemoval(const model::Cluster& cluster, const Announcement& heard) {
   const std::int64_t heard_at = heard.time.value_or(WallTime()).unix_nanos;
   const auto removals =
@@ -63,7 +63,7 @@ bool WasHeardSinceRemoval(const model::Cluster& cluster, const Announcement& hea
       removals, [&](const model::Event* event) { return event->object == heard.tcp_address; });
 }
 
-/// Older metadata can lack a node that has joined since, and that still holds points.
+/// Reports nodes that announce themselves but are not in the metadata, as after a restore.
 void AddUnregistered(const ClusterFacts& facts, std::vector<HealthReason>* out) {
   const std::vector<model::Node>& nodes = facts.cluster->public_state().data_nodes->nodes;
   std::size_t count = 0;
@@ -97,7 +97,7 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
   }
 }
 
-/// A point that was acknowledged from a handoff queue is on no replica yet.
+/// The verified shards, less those with a handoff queue, whose points may be on no replica yet.
 std::size_t CountVerified(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
   std::size_t verified = census.shards->verified;
@@ -129,7 +129,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
   ClusterStatus status;
   status.servers = ServersOf(facts.health);
-  // A node that is down has a reason of its own.
+  // Do not also report as silent a node that is down, or has only just returned.
   HealthFacts health = facts.health;
   for (const DataNodeReport& node : census.nodes) {
     if (node.state == DataNodeState::kDown || node.returned_at > facts.instant - kAnnouncingTime) {

@@ -17,7 +17,7 @@
 namespace almanac::server {
 namespace {
 
-/// Three periods of the census.
+/// How long a listing or statistics count as proof that a node works: three census periods.
 constexpr std::chrono::seconds kProofLife{90};
 
 class NodeReasonList {
@@ -38,7 +38,7 @@ std::string DataNodeName(const DataNodeReport& node) {
   return "data node " + node.node.tcp_address;
 }
 
-/// Empty if the proof is recent. An upload of ours blocks both kinds of call, and excuses the node.
+/// "yet" or "for N s" if the proof is too old, else empty. A node that gets an upload is excused.
 std::string LackOfProof(const DataNodeReport& node, std::optional<Instant> proved_at, Instant now) {
   const Instant newest =
       std::max(proved_at.value_or(Instant::min()), node.uploaded_at.value_or(Instant::min()));
@@ -152,7 +152,7 @@ void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReaso
                           .advice = std::string(advice)});
 }
 
-/// A target that is down has a reason of its own.
+/// Skips targets that are down, because `data-node-down` already covers them.
 void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
                        NodeReasonList* out) {
   if (!sender.activity) return;
@@ -172,7 +172,7 @@ void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
 }
 
 void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList* out) {
-  // Whatever blocks the listing blocks the statistics too, and ends or becomes a reason.
+  // A busy node cannot send statistics either. If that lasts, `data-node-hung` reports it.
   if (node.state == DataNodeState::kBusy) return;
   if (!node.activity_problem.empty()) {
     return out->Add(
@@ -198,7 +198,7 @@ void AddDroppedHandoff(const CensusReport& census, std::vector<HealthReason>* ou
   std::vector<ShardId> shards;
   shards.reserve(census.dropped_handoff.size());
   for (const auto& [shard, seen] : census.dropped_handoff) shards.push_back(shard);
-  // What earlier leaders have seen.
+  // Add the drops that earlier leaders have recorded.
   model::ObservationsOf(*census.cluster)
       .notes.ForEach([&](ShardId id, const model::ShardNote& note) {
         if (note.has_dropped_handoff && !census.dropped_handoff.contains(id)) shards.push_back(id);

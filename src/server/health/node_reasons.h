@@ -14,7 +14,7 @@
 
 namespace almanac::server {
 
-/// Of one kind. The list of data nodes has the others.
+/// The most reasons of one code in a status. Its list of data nodes shows the remaining nodes.
 inline constexpr std::size_t kNodeReasonsMax = 5;
 
 [[nodiscard]] std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts);

@@ -16,7 +16,7 @@
 
 namespace almanac::server {
 
-/// Borrows its arguments. The pool ends before this does.
+/// The arguments must outlive it, and the pool must be stopped before it is destroyed.
 class Observer {
  public:
   Observer(store::Store& store, const Census& census, WorkerPool& pool, const Clock& clock)

@@ -39,8 +39,8 @@ class CallWatch {
   /// Earlier calls were for a membership that has ended.
   void Forget() { *this = CallWatch(window_); }
 
-  /// A call without proof of the secret counts only while it is repeated. A stranger therefore
-  /// cannot block the server for good, and a wrong secret still stops a rolling restart.
+  /// A call that has not proved the secret counts only while it is repeated. So an outsider cannot
+  /// block the server permanently, but a member with a wrong secret still halts a rolling restart.
   void Hear(bool has_proved_secret, Instant now) {
     is_called_ = is_called_ || has_proved_secret;
     suspects_until_ = now + window_;

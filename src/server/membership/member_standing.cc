@@ -72,7 +72,7 @@ void Member::OnCalled(bool has_proved_secret) {
     if (identity_.state != NodeState::kNew) return;
     const Standing before = calls_.standing(now);
     calls_.Hear(has_proved_secret, now);
-    // A member is called while it starts, too, before it has read node.json.
+    // Stay quiet until node.json is read: a member that is still starting gets these calls too.
     if (!has_loaded_ || calls_.standing(now) == before) return;
   }
   log::Info("A cluster expects a member at this address; waiting to be admitted");

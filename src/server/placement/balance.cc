@@ -14,17 +14,17 @@
 namespace almanac::server::placement {
 namespace {
 
-/// Balancing starts when two nodes differ by more than this part of the mean, and continues down to
-/// the second. The margin keeps a little growth or compaction from causing new moves.
+/// Balancing starts when two nodes differ by more than kStartGap of the mean load, and continues
+/// down to kStopGap. The margin keeps a little growth or compaction from causing new moves.
 constexpr double kStartGap = 0.10;
 constexpr double kStopGap = 0.025;
-/// A move may take a node past the mean by this part of it, which saves many small moves.
+/// A move may take a node past the mean by this fraction of it, which saves many small moves.
 constexpr double kOvershoot = 0.01;
-/// Shards below this part of the mean shard size stay. Together they are at most 1 % of the bytes.
+/// Shards below this fraction of the mean size never move. They hold at most 1 % of the bytes.
 constexpr double kTinyShard = 0.01;
-/// An exchange costs two moves, so the shards must differ by this part of the larger one.
+/// An exchange costs two moves, so the shards must differ by this fraction of the larger one.
 constexpr double kExchangeGainMin = 0.25;
-/// Bounds the search for an exchange: so many large shards, each with so many partners.
+/// Bounds the search for an exchange: the large shards tried, and the partners tried for each.
 constexpr int kExchangeTriesMax = 16;
 
 enum class Ages : std::uint8_t { kOver, kAll };
@@ -76,7 +76,7 @@ class Balancer {
     bool takes_current = false;
   };
 
-  /// Each trade lowers the sum of bytes * bytes / share.
+  /// One pass over the pairs of nodes. It ends, because each trade lowers the sum of bytes^2/share.
   bool Sweep(Ages ages, double gap) {
     return SweepPairs(
         board_, [&](NodeIndex node) { return board_.load(node); },
@@ -149,8 +149,8 @@ class Balancer {
     return board_.KeepsZones(item.shard, from, to) && board_.Admits(to, item.shard);
   }
 
-  /// The largest shard that takes neither node past the mean; else the smallest that still narrows
-  /// their gap by half.
+  /// Moves the largest shard that takes neither node past the mean, or else the smallest one that
+  /// still narrows their gap by half.
   bool MoveOne(const Pair& pair) {
     const std::vector<Item>& items = held_[pair.from].by_size;
     std::optional<std::size_t> uneven_pool;
@@ -200,7 +200,7 @@ class Balancer {
     return true;
   }
 
-  /// The taker's shard that makes the exchange for `large` closest to the ideal, or null.
+  /// The shard on `pair.to` whose exchange for `large` comes closest to the ideal, or null.
   [[nodiscard]] const Item* FindPartner(const Pair& pair, const Item& large) {
     const std::vector<Item>& items = held_[pair.to].by_pool;
     const auto is_in_range = [&](const Item& small) {
@@ -250,7 +250,7 @@ class Balancer {
 bool BalanceBytes(const std::vector<ShardIndex>& movable, bool is_under_way, Board* board) {
   Balancer balancer(movable, board);
   const bool has_moved = balancer.Run(Ages::kOver, is_under_way ? kStopGap : kStartGap);
-  // Queries can lack the newest points of a shard that moves, so current ones need a wide gap.
+  // A current shard moves only for a wide gap: during a move, queries can miss its newest points.
   return balancer.Run(Ages::kAll, kStartGap) || has_moved;
 }
 

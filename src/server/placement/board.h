@@ -21,8 +21,8 @@ namespace almanac::server::placement {
 /// A position in Layout::shards.
 using ShardIndex = std::size_t;
 
-/// The bytes that balancing counts. A listed size includes the write-ahead log, which shrinks many
-/// times over when the node flushes it, so only bounds are known.
+/// Bounds on a shard's settled size, which is what balancing counts. A listed size includes the
+/// write-ahead log, which shrinks many times over when the node flushes it.
 struct Mass {
   std::int64_t most = 0;
   std::int64_t least = 0;
@@ -42,7 +42,7 @@ class Board {
   [[nodiscard]] const std::vector<NodeIndex>& owners(ShardIndex shard) const {
     return owners_[shard];
   }
-  /// Of its largest replica: what a copy may need.
+  /// The size of the shard's largest replica, which is the space that a new copy may need.
   [[nodiscard]] std::int64_t size(ShardIndex shard) const { return sizes_[shard]; }
   /// Zero for `_internal`.
   [[nodiscard]] const Mass& mass(ShardIndex shard) const { return masses_[shard]; }
@@ -55,7 +55,7 @@ class Board {
   }
   [[nodiscard]] const PolicyCounts& counts() const { return counts_; }
   [[nodiscard]] Room& room() { return room_; }
-  /// Equal for the nodes of one zone, and below the number of nodes.
+  /// The index of the node's zone. It is less than the number of nodes.
   [[nodiscard]] std::size_t zone(NodeIndex node) const { return zones_[node]; }
 
   [[nodiscard]] bool Owns(NodeIndex node, ShardIndex shard) const;
@@ -69,7 +69,7 @@ class Board {
   [[nodiscard]] std::size_t CountInZone(ShardIndex shard, NodeIndex node) const;
   /// Whether that move leaves the replicas at least as well spread over the zones.
   [[nodiscard]] bool KeepsZones(ShardIndex shard, NodeIndex from, NodeIndex to) const;
-  /// Whether `node` can become an owner. If it lacks only the room, the plan will say so.
+  /// Whether `node` can become an owner. A lack of room is recorded, for the plan's warnings.
   [[nodiscard]] bool Admits(NodeIndex node, ShardIndex shard);
   /// The best node for one more replica, once `leaving` has left. kNoNode: no node can take it.
   [[nodiscard]] NodeIndex BestDestination(ShardIndex shard, NodeIndex leaving = kNoNode);

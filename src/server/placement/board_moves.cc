@@ -46,7 +46,7 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
       append(Action::kCopy, BestSource(shard), to, kNoNode);
       continue;
     }
-    // Staying within a zone keeps the replicas spread between the moves too.
+    // Prefer a move within one zone, so that the zones stay spread while the job is under way.
     const auto paired = std::ranges::min_element(left, {}, [&](NodeIndex from) {
       return std::pair(layout_.nodes[from].is_up, zones_[from] != zones_[to]);
     });

@@ -46,7 +46,7 @@ NodeIndex LowestNode(const std::vector<NodeIndex>& nodes, const ValueOf& value_o
 }
 
 /// Calls trade(giver, taker) for each pair with surplus(giver) > vacancy(taker), the most uneven
-/// first, until it makes none. Returns whether it made any. Each trade must lower some potential.
+/// first, until no trade is made. Returns whether any was. Trades must not be able to form a cycle.
 template <typename Surplus, typename Vacancy, typename MakeTrade>
 bool SweepPairs(const Board& board, const Surplus& surplus, const Vacancy& vacancy,
                 const MakeTrade& trade) {

@@ -92,8 +92,8 @@ class LayoutBuilder {
     layout_.nodes[at->second].arriving_bytes += task.bytes;
   }
 
-  /// A task needs the owners and its destination. Only a deletion needs every node, for its handoff
-  /// queues.
+  /// Records whether the task waits for one of the down nodes in `awaited`. It needs its shard's
+  /// owners and its destination; a task that deletes a copy needs every node's handoff queues.
   void AddStall(const model::Cluster& cluster, const model::ShardTask& task,
                 const std::vector<NodeIndex>& awaited) {
     if (awaited.empty() || task.kind == model::TaskKind::kCompare) return;

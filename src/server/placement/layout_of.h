@@ -21,8 +21,8 @@ namespace almanac::server::placement {
 struct LayoutScope {
   std::optional<ShardId> only_shard = {};
   model::JobId ignored_job = {};  ///< Its shards do not count as busy.
-  /// Nor does a shard whose job waits for a node that is down, unless cancelling would disown a
-  /// running node.
+  /// A shard whose job waits for a down node does not count as busy, unless cancelling its task
+  /// would disown a running node.
   bool ignores_stalled_jobs = false;
   std::uint64_t capacity_percent = 100;
   std::string database = {};  ///< The shards of all others are excluded. Empty: none is.

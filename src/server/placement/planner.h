@@ -20,14 +20,14 @@ namespace almanac::server::placement {
 
 struct RebalanceOptions {
   std::size_t moves_max = std::numeric_limits<std::size_t>::max();
-  /// The same rebalance has just completed, so uneven bytes may only be sizes that have yet to
-  /// settle. They cause a warning instead of moves.
+  /// Set if the same rebalance has just completed. Uneven bytes then cause a warning instead of
+  /// moves, because the sizes may not have settled yet.
   bool is_repeat = false;
 };
 
 /// Empties draining nodes, brings each shard to its replication factor, spreads replicas over the
-/// zones and each policy over the nodes, and evens out the bytes. The resulting layout gives an
-/// empty plan, with `is_repeat` whatever its sizes, unless a node was short of room.
+/// zones and each policy over the nodes, and evens out the bytes. Unless a node was short of room,
+/// planning again gives no moves; with `is_repeat`, that holds even if the sizes have changed.
 [[nodiscard]] Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options = {});
 
 /// Takes every replica off `node`, which must be draining in `layout`.

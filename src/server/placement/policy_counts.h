@@ -16,10 +16,10 @@
 
 namespace almanac::server::placement {
 
-/// The shards of a policy that are spread together.
+/// Each policy is spread twice: over all its shards, and over those of its current groups.
 enum class Tier : std::uint8_t { kAll, kCurrent };
 
-/// Spreading starts when two nodes differ by this factor, and then continues to the end.
+/// Spreading starts when two nodes' counts differ by this factor, and goes on until they are even.
 inline constexpr double kSpreadMargin = 1.05;
 
 /// Thread-compatible.
@@ -41,7 +41,7 @@ class PolicyCounts {
   [[nodiscard]] double Surplus(int count, NodeIndex node) const {
     return count < 2 ? 0 : (count - kSlack) / shares_[node];
   }
-  /// The counts must also differ by the factor `margin`.
+  /// A `margin` above 1 also requires the counts to differ by that factor.
   [[nodiscard]] double Vacancy(int count, NodeIndex node, double margin = 1) const {
     return std::max(count + kSlack, count * margin - kSlack) / shares_[node];
   }

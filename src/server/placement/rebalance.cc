@@ -15,7 +15,7 @@ namespace {
 /// Evening out bytes rarely lets a policy spread further; this bounds how often the two alternate.
 constexpr int kEveningRoundsMax = 8;
 
-/// Returns whether balancing may move the shard afterwards.
+/// Applies the rules on drains, replica count and zones. Returns whether balancing may move it.
 bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
   const Shard& planned = layout.shards[shard];
   if (planned.is_excluded) return false;
@@ -41,7 +41,7 @@ bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
   return true;
 }
 
-/// Ends with the spreading, which no change of sizes can upset.
+/// Alternates spreading and balancing. Spreading comes last, because it does not depend on sizes.
 void EvenOut(const std::vector<ShardIndex>& movable, bool is_repeat, Planning* planning) {
   Board& board = planning->board();
   bool is_under_way = SpreadPolicies(movable, &board);
@@ -61,7 +61,7 @@ void EvenOut(const std::vector<ShardIndex>& movable, bool is_repeat, Planning* p
   }
 }
 
-/// Keeps the first moves. Each is valid without the later ones, because none counts on their room.
+/// Keeps only the first moves. They remain valid, because no move relies on room that one frees.
 void LimitMoves(std::size_t moves_max, Plan* plan) {
   if (plan->moves.size() <= moves_max) return;
   plan->warnings.push_back("the limit leaves out " +

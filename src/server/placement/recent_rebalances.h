@@ -20,8 +20,8 @@ namespace almanac::server::placement {
 /// By default, a node compacts a shard fully 4 hours after its last write.
 inline constexpr std::chrono::hours kSettlingTime{6};
 
-/// The rebalance jobs of the last kSettlingTime, newest first, since which nothing else has changed
-/// a data node, a policy or an owner. The pointers live as long as the cluster.
+/// The rebalance jobs of the last kSettlingTime, newest first, back to the last other change of a
+/// data node, a policy or an owner. The pointers live as long as the cluster.
 [[nodiscard]] std::vector<const model::ShardJob*> RecentRebalances(const model::Cluster& cluster,
                                                                    WallTime now);
 

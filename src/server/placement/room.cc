@@ -9,7 +9,7 @@
 namespace almanac::server::placement {
 namespace {
 
-/// Sizes come from data nodes. This exceeds every capacity, and three of them do not overflow.
+/// Caps the sizes that data nodes report: above any capacity, but low enough to add three of them.
 constexpr std::uint64_t kSummandMax = std::uint64_t{1} << 62U;
 
 std::uint64_t SumOfSizes(std::uint64_t a, std::uint64_t b) {

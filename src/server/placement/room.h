@@ -20,7 +20,7 @@ namespace almanac::server::placement {
 [[nodiscard]] bool FitsCapacity(std::uint64_t capacity, std::uint64_t percent, std::uint64_t held,
                                 std::uint64_t bytes, std::uint64_t largest);
 
-/// The message for a copy that does not.
+/// The message for a copy that fails FitsCapacity().
 [[nodiscard]] std::string NoCapacityText(const std::string& address, std::uint64_t capacity,
                                          std::uint64_t percent, std::uint64_t held,
                                          std::uint64_t bytes);
@@ -34,7 +34,7 @@ class Room {
   explicit Room(const Layout& layout);
 
   [[nodiscard]] bool Has(NodeIndex node, std::int64_t bytes) const;
-  /// For a node that does not have it.
+  /// The message for a node on which Has() is false.
   [[nodiscard]] std::string WhyNot(NodeIndex node, std::int64_t bytes) const;
   /// A negative size returns a reservation.
   void Reserve(NodeIndex node, std::int64_t bytes);

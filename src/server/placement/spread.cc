@@ -11,10 +11,10 @@
 namespace almanac::server::placement {
 namespace {
 
-/// A move takes the best of so many shards, so that its cost does not grow with the policy.
+/// A move picks the best of this many shards, so that its cost does not grow with the policy.
 constexpr int kCandidatesPerMove = 8;
 
-/// For one tier of one policy. Current shards even out their own tier, and the others the whole.
+/// Spreads one tier of one policy. kCurrent moves current shards; kAll moves only the older ones.
 class Spreader {
  public:
   Spreader(const std::vector<ShardIndex>& shards, Tier tier, Board* board)
@@ -37,7 +37,7 @@ class Spreader {
     double bytes = 0;
   };
 
-  /// Each move lowers the sum of count * count / share.
+  /// One pass over the pairs of nodes. It ends, because each move lowers the sum of count^2/share.
   bool Sweep(double margin) {
     const PolicyCounts& all = board_.counts();
     return SweepPairs(
@@ -65,7 +65,7 @@ class Spreader {
     }
   }
 
-  /// The size with which the two nodes reach equal bytes when they reach equal counts.
+  /// The shard size at which the moves that even out the two nodes' counts also even out bytes.
   [[nodiscard]] double IdealSize(NodeIndex from, NodeIndex to) const {
     const auto count = [this](NodeIndex node) {
       return static_cast<double>(piles_[node].shards.size()) / board_.share(node);
@@ -75,7 +75,7 @@ class Spreader {
     return count(from) > count(to) ? bytes / (count(from) - count(to)) : 0;
   }
 
-  /// 0: it only redirects a move of this plan. 2: another replica of the shard moves too.
+  /// Lower is better. 0 redirects a planned move, 1 is a new move, 2 a shard's second move.
   [[nodiscard]] int Cost(ShardIndex shard, NodeIndex from) const {
     if (board_.Original(from, shard) == nullptr) return 0;
     return board_.HasMoved(shard) ? 2 : 1;

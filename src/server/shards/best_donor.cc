@@ -11,8 +11,8 @@
 namespace almanac::server {
 namespace {
 
-/// Healthy copies differ in size, and a move from another owner's files costs one more comparison.
-/// So a copy must be larger by this part, and by more bytes than a merge makes up for in a moment.
+/// Healthy copies differ in size, and uploading from another owner costs one more comparison. So
+/// that owner's copy must be larger by a fifth, and by more bytes than a quick merge can add.
 constexpr std::uint64_t kLargerByOneIn = 5;
 constexpr std::uint64_t kLargerByBytes = 1 << 20;
 

@@ -48,7 +48,7 @@ JobAdvance AdvanceOf(const model::ShardJob& job) {
     bytes += PercentAt(task.step) * real(task.bytes);
     return false;
   });
-  // A task costs time by its size, and a fixed time for its waits, so both shares count equally.
+  // A task's time has a fixed part and a part that grows with its bytes, so average both measures.
   double percent = tasks / real(job.tasks.size());
   if (progress.bytes > 0) percent = (percent + bytes / real(progress.bytes)) / 2;
   advance.percent = static_cast<std::uint64_t>(std::min(percent, 99.0));

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// How far a job is, with the tasks that are under way. The tasks of a job wait out their grace
-// together, so for minutes none of them may finish.
+// The progress of a job, including partial credit for running tasks. Many tasks wait for their
+// grace at the same time, so a count of finished tasks can stand still for minutes.
 //
 // Layer: server/shards. Pure.
 #pragma once

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which tasks run when.
+// Scheduling: which tasks get a worker, and when.
 #include "server/shards/job_driver.h"
 
 #include <algorithm>
@@ -16,16 +16,16 @@
 namespace almanac::server {
 namespace {
 
-/// Tasks that do I/O at once. New owners, cancelled tasks and jobs whose caller waits get more.
+/// Limits on tasks that do I/O at once. The higher one applies to urgent tasks (see DueTask).
 constexpr unsigned kJobWorkers = 6;
 constexpr unsigned kUrgentJobWorkers = 9;
 constexpr unsigned kJobChores = 2;
-/// How many queued tasks of a job one tick considers. Tasks in progress always precede the last of
-/// them, because they were among them when they began.
+/// How many queued tasks of a job one tick skips before it stops scanning. It misses no running
+/// task, because each of those was within this range when it began.
 constexpr std::size_t kTaskLookahead = 2048;
 /// Per job and destination: one task that copies, and one that is ready to.
 constexpr unsigned kFillingTasksMax = 2;
-/// A task that begins may use a listing of this age, if the job has not touched its shard.
+/// A new task may reuse a node's listing up to this old, unless a job has left a copy there.
 constexpr std::chrono::seconds kFirstListingAgeMax{30};
 constexpr std::chrono::seconds kChorePause{1};
 
@@ -34,7 +34,7 @@ bool HasBarrier(const model::Cluster& cluster) {
       [](model::Ordinal, const model::Database& database) { return model::IsBarrier(database); });
 }
 
-/// The facts whose change must interrupt an operation, one bit each.
+/// Packs the facts whose change must interrupt a running operation into bits, for comparison.
 unsigned CircumstancesOf(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
   const model::ShardView shard = model::FindShard(at.cluster, task.shard);
@@ -68,7 +68,7 @@ void JobDriver::Tick() {
   if (is_stopped_) return;
   const auto leading = env_.store.leading_term();
   const auto cluster = env_.store.cluster();
-  // A server that joins another cluster can meet the same term there.
+  // Include the group id: after joining another cluster, a server can see the same term number.
   const auto term =
       leading ? std::optional(std::pair(cluster->group_id(), *leading)) : std::nullopt;
   if (term != term_) BeginTerm(term);
@@ -158,7 +158,7 @@ JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
   run->step_began = now;
   run->freshness = {now, at.cluster.index()};
   if (task.step != model::TaskStep::kQueued) {
-    // The previous leader may not know yet that it was deposed, and data nodes still obey it.
+    // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     run->resumes_at = leads_since_ + GraceOf(at.job);
   } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
              at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
@@ -189,7 +189,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, TaskRun& run) {
     run.awaited_turn = NodeId();
     run.stop = std::stop_source();
   }
-  // A cancelled task only disowns and deletes the destination, which a deposed leader cannot harm.
+  // A cancelled task need not wait: it only disowns and deletes the destination's copy.
   const bool awaits_leader = now < run.resumes_at && at.task().result == model::TaskResult::kNone;
   if (is_paused) {
     run.activity = "paused";
@@ -197,7 +197,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, TaskRun& run) {
     run.activity = "waiting one move-grace after a change of leader";
   }
   if (is_paused || awaits_leader || now < run.due_at) return false;
-  // A cancelled task does not wait long; its worker then gives up.
+  // A cancelled task waits only briefly for its turn on a node; then it runs, and gives up.
   return !turns_.contains(run.awaited_turn) || (at.task().result != model::TaskResult::kNone &&
                                                 now - run.awaited_since >= kBriefPatience);
 }
@@ -246,7 +246,7 @@ void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
   const bool sets_zone = model::PlacementOf(cluster).zone_label != config_.zone_label;
   if (!sweeps && !may_have_barriers_ && !sets_zone) return;
   Start(upkeep_, [this, io = io_, sweeps, sets_zone, drops = may_have_barriers_] {
-    // A later tick finds what has failed.
+    // Errors are ignored: a later tick sees the same state, and retries.
     if (sets_zone) static_cast<void>(env_.store.Execute(model::SetZoneLabel{config_.zone_label}));
     if (drops) static_cast<void>(io->probes().DropLeftoverBarriers());
     if (sweeps) Sweep(env_);

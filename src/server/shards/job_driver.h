@@ -40,10 +40,10 @@ class JobDriver {
 
   /// What each task in progress does, or why it waits, by its position. Empty on a follower.
   [[nodiscard]] std::map<std::size_t, std::string> Activity(model::JobId id) const;
-  /// Whether a task fails again and again, or none can begin, so that no end is in sight.
+  /// Whether the job makes no progress: a task keeps failing, or no task can begin.
   [[nodiscard]] bool IsBlocked(model::JobId id) const;
   [[nodiscard]] JobMeasurements measurements() const;
-  /// An upload blocks the node's listing and its statistics.
+  /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
   [[nodiscard]] bool IsUploadingTo(NodeId node) const;
 
   /// Returns when no worker runs.
@@ -52,7 +52,7 @@ class JobDriver {
  private:
   using TaskKey = std::pair<model::JobId, std::size_t>;
 
-  /// A task in progress. Guarded by mutex_, except that a worker alone uses the first group.
+  /// A running task. mutex_ guards it, except the fields up to `io`, which only its worker uses.
   struct TaskRun {
     StepMemory memory;
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
@@ -62,14 +62,14 @@ class JobDriver {
     unsigned retries = 0;
 
     std::shared_ptr<ShardIo> io;
-    Instant resumes_at;  ///< After a change of leader.
+    Instant resumes_at;  ///< The earliest time to continue a task that another leader began.
     Instant due_at;
     bool is_working = false;
     bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
     bool is_blocked = false;      ///< Its current step has failed repeatedly.
-    bool is_interrupted = false;  ///< Its circumstances have changed since `memory` was begun.
+    bool is_interrupted = false;  ///< `circumstances` changed, so the step must start again.
     unsigned circumstances = 0;
-    NodeId turn;          ///< Its entry in turns_, or 0.
+    NodeId turn;          ///< The node on which it holds the turn (see turns_), or 0.
     NodeId awaited_turn;  ///< Since `awaited_since`.
     Instant awaited_since;
     std::stop_source stop;
@@ -80,8 +80,8 @@ class JobDriver {
   struct DueTask {
     TaskKey key;
     RunPtr run;
-    bool is_admission;  ///< Queries lack points until it has run.
-    bool is_urgent;     ///< Someone waits for it.
+    bool is_admission;  ///< It admits or disowns a copy; until then, queries lack points.
+    bool is_urgent;     ///< An admission, a cancelled task, or one that a request waits for.
   };
   /// A periodic chore, on a worker.
   struct Chore {
@@ -105,7 +105,7 @@ class JobDriver {
   // task_work.cc, on workers.
   void Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop);
   void BeginStep(const TaskInCluster& at, TaskRun& run);
-  /// These take one action. They return how long the task waits, or nothing to continue.
+  /// Each performs one action, and returns how long the task must wait, or nothing to continue.
   [[nodiscard]] std::optional<Duration> Act(const TaskInCluster& at, TaskRun& run,
                                             const std::stop_token& stop);
   [[nodiscard]] std::optional<Duration> Perform(const TaskInCluster& at, TaskRun& run,
@@ -116,9 +116,9 @@ class JobDriver {
   [[nodiscard]] bool TakeTurn(TaskRun& run, NodeId node);
 
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
-  /// A new owner is completed even in a paused job, because until then queries lack points.
+  /// The step kAdmit runs even in a paused job, because queries lack points until it ends.
   [[nodiscard]] static bool IsPaused(const TaskInCluster& at);
-  /// Queries read an empty copy until this step has run, so it waits for no slot.
+  /// Whether the next step disowns a lost copy. Queries read that copy, so the step needs no slot.
   [[nodiscard]] static bool IsDisowning(const model::ShardTask& task) {
     return IsRefillOfLostCopy(task) && task.step == model::TaskStep::kQueued;
   }

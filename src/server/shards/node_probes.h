@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The questions to data nodes whose answers all tasks share: barriers, handoff queues, listings,
-// and which nodes do not respond. One object serves one term of one cluster.
+// Requests to data nodes whose responses all tasks share: barriers, handoff queues, listings, and
+// liveness probes. The driver creates a new object for each term in which it leads.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
@@ -27,7 +27,7 @@ namespace almanac::server {
 
 struct CensusReport;
 
-/// Borrowed for the life of its user.
+/// The referenced objects must outlive whatever receives this.
 struct JobEnvironment {
   JobStore& store;
   copies::ShardCopies& copies;
@@ -42,8 +42,8 @@ struct Freshness {
   MetaIndex index;  ///< A barrier must cover this.
 };
 
-/// Thread-safe. A node that has failed to respond costs no further worker any time: every question
-/// about it fails at once, until Recheck() reaches it.
+/// Thread-safe. Once a node has failed to respond, every call that needs it fails at once, until
+/// Recheck() reaches it again. Workers therefore do not each wait for the same timeout.
 class NodeProbes {
  public:
   explicit NodeProbes(const JobEnvironment& environment) : env_(environment) {}
@@ -54,12 +54,12 @@ class NodeProbes {
                                          Freshness& freshness, const std::stop_token& stop);
   [[nodiscard]] ShardObservation List(const model::Node& node, ShardId shard, Instant since,
                                       const std::stop_token& stop);
-  /// Keeps the size in the node's shared listing current.
+  /// Adds uploaded bytes to the node's total size, until its next listing includes them.
   void CountUpload(NodeId node, std::uint64_t bytes);
 
-  /// The failure that the node causes, if it is known to be down.
+  /// A failed observation if the node is known to be down; otherwise nothing.
   [[nodiscard]] std::optional<ShardObservation> KnownDown(NodeId node) const;
-  /// The same, but asks a node that is not known to be down.
+  /// As KnownDown(), but probes a node that is not known to be down.
   [[nodiscard]] std::optional<ShardObservation> FindDown(const model::Node& node,
                                                          const std::stop_token& stop);
   [[nodiscard]] bool HasDownNodes() const;
@@ -74,7 +74,7 @@ class NodeProbes {
     Instant since;
     std::string reason;
   };
-  /// The last answer to a question whose cost grows with the number of shards on the node.
+  /// The cached response to a request whose cost grows with the number of shards on the node.
   template <typename T>
   struct Shared {
     std::shared_ptr<const T> answer;
@@ -87,7 +87,7 @@ class NodeProbes {
     std::uint64_t bytes = 0;
   };
 
-  /// An answer asked after `since`; its time goes to `asked_at`. Null: try again after `pause`.
+  /// A response requested after `since`, at `*asked_at`. If null, call again after `*pause`.
   template <typename T, typename Ask>
   [[nodiscard]] std::shared_ptr<const T> Fresh(std::map<NodeId, Shared<T>>& all, NodeId node,
                                                Instant since, const Ask& ask, Instant* asked_at,
@@ -99,7 +99,7 @@ class NodeProbes {
 
   const JobEnvironment env_;
 
-  /// One barrier exists at a time, and serves every task that waited for its turn.
+  /// Serializes barrier rounds. One round also satisfies the tasks that were waiting for the lock.
   WaitableMutex barrier_turn_;
   std::map<NodeId, MetaIndex> installed_;  ///< Guarded by barrier_turn_.
 

@@ -12,8 +12,8 @@
 namespace almanac::server {
 namespace {
 
-/// visit(policy, group, shard) for the shards of `database` that `node` owns in the live groups
-/// that have part in [min, max].
+/// Calls visit(policy, group, shard) for each shard of `database` that `node` owns in a live group
+/// that overlaps [min, max].
 template <typename Visit>
 void ForEachOwnedShard(const model::Database& database, NodeId node, model::UnixNanos min,
                        model::UnixNanos max, const Visit& visit) {

@@ -16,7 +16,7 @@
 
 namespace almanac::server {
 
-/// `shard` must be found.
+/// `shard` must be the result of a successful lookup.
 [[nodiscard]] copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard);
 
 /// A node that deletes a shard drops the ids of the series that only this shard has. If another

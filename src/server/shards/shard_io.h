@@ -53,9 +53,9 @@ class ShardIo {
   /// Data nodes cannot tell a deposed leader from the current one. This proves through the log that
   /// this server leads, that the task is at its step, and that the owners have not changed.
   [[nodiscard]] ShardObservation Fence(const TaskInCluster& at);
-  /// The failure that one of the two nodes causes, if it is down. `asks`: even if that is new.
+  /// A failure if either node is down. With `asks`, it probes nodes not yet known to be down.
   [[nodiscard]] std::optional<ShardObservation> DownNode(const Request& request, bool asks);
-  /// Stops the copies to that node in every job, and under every later leader.
+  /// Commits that the node's disk is full, which stops uploads to it in all jobs and later terms.
   void MarkFull(NodeId node, const std::string& cause);
   [[nodiscard]] ShardObservation Judge(const Request& request, copies::Outcome outcome,
                                        const std::string& reason);

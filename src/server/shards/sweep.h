@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The sweep finishes what jobs have left on nodes that were down, and collects late handoff, which
-// creates a shard again on a former owner. It touches only copies that a job has recorded.
+// The sweep clears the copies that jobs have recorded and left behind: on nodes that were down, and
+// on former owners where a late handoff write has created the shard again.
 //
 // Layer: server/shards.
 #pragma once
@@ -21,8 +21,8 @@ struct SweepPlan {
   model::ForgetCopies forget;
 };
 
-/// Pure. Ignores a record that is newer than its node's listing. The job proves for itself that a
-/// copy can be deleted.
+/// Pure. Ignores a record that is newer than its node's listing. The plan may be stale, so each
+/// task checks again that its copy can be deleted.
 [[nodiscard]] SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report,
                                   WallTime now);
 

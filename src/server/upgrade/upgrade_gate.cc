@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::seconds kSurveyInterval{1};
 constexpr std::chrono::seconds kSurveyTimeout{2};
-/// A join or removal can take half a minute. The next round tries again.
+/// How long to wait for a running join or removal. They can take 30 s, so the next round retries.
 constexpr std::chrono::milliseconds kSequencePatience{100};
 
 }  // namespace
@@ -73,9 +73,9 @@ ReportedLevels UpgradeGate::AskMembers(const model::Cluster& cluster) const {
   return reported;
 }
 
-// A join holds the same lock. It has therefore either registered its server, which makes the second
-// decision below wait for that server, or it will find the new level and check its server against
-// it.
+// A join holds the same lock, so the two cannot race. Either the join has registered its server,
+// and the decision below waits for that server's level; or the join comes later, and checks its
+// server against the new level.
 void UpgradeGate::Raise(const ReportedLevels& reported) {
   const MembershipSequence sequence = env_.actions.TakeSequence(kSequencePatience);
   const Term term = env_.member.leadership().term;

@@ -12,7 +12,7 @@
 namespace almanac::server {
 namespace {
 
-/// Clients that follow closely are spread over a few versions.
+/// A few suffice, because clients that keep up are all on the last few versions.
 constexpr std::size_t kCachedDeltasMax = 16;
 
 }  // namespace
@@ -57,7 +57,7 @@ std::optional<Rope> Deltas::Make(const DeltaRequest& request, const ClusterPtr& 
   }
   const auto version = history_.Find(request.index);
   if (version == nullptr || request.index > target->index()) return std::nullopt;
-  // Never the unredacted digest for others: the response would confirm a guessed hash.
+  // Check a redacted caller against the redacted digest; the other could confirm a guessed hash.
   const ClusterPtr base = hashes == Hashes::kShown ? version->cluster : Redacted(*version);
   if (base->public_digest() != request.digest) return std::nullopt;
   ClusterPtr next = target;

@@ -10,7 +10,7 @@
 namespace almanac::server {
 namespace {
 
-/// Publish() runs on the Raft loop. A change above this counts as one that fills the history.
+/// Bounds the work of Publish(), on the Raft loop. A larger change counts as filling the history.
 constexpr std::size_t kWeighedMax = 16'384;
 
 }  // namespace
@@ -52,7 +52,7 @@ void VersionHistory::Publish(const std::shared_ptr<const model::Cluster>& cluste
   lock.unlock();
   const auto unshared = CountUnshared(before->public_state(), cluster->public_state(), kWeighedMax);
   lock.lock();
-  // Before the new change counts: dropping a large database still makes a small delta.
+  // Drop before counting this change, so that even a large one can still be sent as a delta.
   DropWhile(dropped, [&](const Version& version) {
     return unshared_total_ - version.unshared_before > kUnsharedMax;
   });
@@ -80,7 +80,7 @@ void VersionHistory::Clear() {
 
 VersionHistory::VersionPtr VersionHistory::Find(MetaIndex index) const {
   const std::lock_guard lock(mutex_);
-  // The usual question, from every response.
+  // Fast path: every response looks up the newest version.
   if (!recent_.empty() && recent_.back()->cluster->index() == index) return recent_.back();
   for (const std::deque<VersionPtr>* versions : {&recent_, &sent_}) {
     const auto found = std::partition_point(

@@ -72,7 +72,7 @@ constexpr std::array kCommandRows = {
     PerDatabase<model::SetDefaultRetentionPolicy>(Right::kCreateDatabase),
     PerDatabase<model::DropDatabase, &model::DropDatabase::name>(Right::kDropDatabase),
     PerDatabase<model::DropRetentionPolicy>(Right::kDropDatabase),
-    // Data nodes run the text of a query without authorization, on any database that it names.
+    // Cluster-wide, because data nodes run the query unauthorized, on any database that it names.
     ClusterWide<model::CreateContinuousQuery>(Right::kManageContinuousQuery),
     PerDatabase<model::DropContinuousQuery>(Right::kManageContinuousQuery),
     PerDatabase<model::CreateSubscription>(Right::kManageSubscription),
@@ -87,7 +87,7 @@ constexpr std::array kCommandRows = {
     ClusterWide<model::CreateDataNode>(Right::kAddRemoveNode),
     ClusterWide<model::UpdateDataNode>(Right::kAddRemoveNode),
     ClusterWide<model::DeleteDataNode>(Right::kAddRemoveNode),
-    // Data nodes send the cluster token to every meta node that the metadata lists.
+    // Admin only, because data nodes send the cluster token to every listed meta node.
     ClusterWide<model::CreateMetaNode>(Right::kAdmin),
     ClusterWide<model::SetMetaNode>(Right::kAdmin),
     ClusterWide<model::DeleteMetaNode>(Right::kAdmin),
@@ -95,7 +95,7 @@ constexpr std::array kCommandRows = {
     ClusterWide<model::UpdateNode>(Right::kAdmin),
     ClusterWide<model::DeleteNode>(Right::kAdmin),
     ClusterWide<model::RemovePeer>(Right::kAdmin),
-    // These name no actor, so the state machine could not limit one. POST /user can.
+    // Admin only: these name no actor whose rights Apply could check. Others use POST /user.
     ClusterWide<model::CreateUser>(Right::kAdmin),
     ClusterWide<model::UpdateUser>(Right::kAdmin),
     ClusterWide<model::DropUser>(Right::kAdmin),
@@ -104,7 +104,7 @@ constexpr std::array kCommandRows = {
     ClusterWide<model::SetData>(Right::kAdmin),
 };
 
-/// Names and times take less. Larger ones, which every member has to store, would keep others out.
+/// The largest command from a non-admin. Larger ones could fill the log and delay other callers.
 constexpr std::size_t kUsersCommandMax = 64 * limits::kKiB;
 
 /// CreateDatabase for an existing database adds a missing policy, and makes it the default.
@@ -183,7 +183,7 @@ Status CheckCommand(const Principal& principal, std::string_view body, const sto
                     bool retention_autocreate) {
   Status is_admin = CheckRight(principal, Right::kAdmin);
   if (is_admin || principal.kind != PrincipalKind::kUser) return is_admin;
-  // The body of a command that is refused anyway is not decoded: that can cost a GiB.
+  // Check the type first, so that a refused command is never decoded, which can take a GiB.
   const auto type = wire::DecodeCommandType(body, wire::Source::kClient);
   if (!type) return {};
   const auto* row = std::ranges::find(kCommandRows, *type, &CommandRow::type);

@@ -53,7 +53,7 @@ Status CheckIsCurrent(const Call& call, const model::SetData& command) {
       "the metadata changed during the restore; nothing was changed, run the restore again");
 }
 
-/// Keeps frequent and large commands from being decoded once more.
+/// Whether this type has a guard. Other commands, often frequent or large, are not decoded here.
 bool NeedsGuard(const Call& call, int type) {
   switch (type) {
     case model::CreateUser::kType:

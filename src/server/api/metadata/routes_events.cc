@@ -21,7 +21,7 @@ namespace {
 constexpr std::size_t kEventsPerPage = 100;
 /// Such a page takes about 200 KB, and 4 MB at most.
 constexpr std::size_t kEventsPerPageMax = 1000;
-/// Longer pages are encoded on a worker. Followers get short ones, and must not queue there.
+/// Longer pages are encoded on a worker. Clients that follow get short ones, and skip its queue.
 constexpr std::size_t kEventsOnLoopMax = 16;
 constexpr std::chrono::seconds kEventWaitMax{60};
 constexpr std::chrono::milliseconds kEventCheckInterval{100};

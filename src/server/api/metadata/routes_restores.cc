@@ -108,7 +108,7 @@ void ChangeRestore(const CallPtr& call) {
     if (!command) return call->Fail(400, command.error().message);
     ExecuteRestoreCommand(call, *command);
   };
-  // A hold must not expire in a queue.
+  // Small commands skip the worker's queue, in which the renewal of a hold could come too late.
   if (call->request().body.size() <= limits::kKiB) return execute();
   OnBulkWorker(call, execute);
 }

@@ -82,7 +82,7 @@ boost::json::object ShardHealthJson(const CensusReport& report) {
           {"shards", shards}};
 }
 
-/// `shard` is null if the request names none that exists.
+/// The JSON of a dry run. `id` need not be a shard that exists.
 boost::json::object PreviewJson(const Preview& preview, const model::Cluster& cluster, ShardId id) {
   constexpr std::size_t kLastCopiesListed = 20;
   boost::json::array last_copies;

@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
 /// Longer than any host name with a port.
 constexpr std::size_t kReadinessNameBytesMax = 300;
-/// No other cause gives this status, so a probe can treat every other one as yes.
+/// No other cause gives this status, so a probe can treat every other status as ready.
 constexpr int kGetsNoClientsStatus = 409;
 
 void ReplyReadiness(const CallPtr& call, Readiness readiness) {
@@ -40,7 +40,7 @@ void DataReady(const CallPtr& call) {
   if (own != Readiness::kUndecided || leader.empty() || call->Parameter("relayed") == "true") {
     return ReplyReadiness(call, own);
   }
-  // A load balancer follows no redirect.
+  // Ask the leader on the caller's behalf, because a load balancer follows no redirect.
   const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
   const bool is_submitted = context.workers.questions.Submit([call, node, leader, deadline] {
     const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);

@@ -66,7 +66,7 @@ void ShowShards(const CallPtr& call) {
   const Result<ShardSelection> listing = ReadListing(call);
   if (!listing) return call->Fail(listing.error());
   if (call->Parameter("verbose") != "true") return ReplyShards(call, *listing);
-  // Anybody may ask, and each question keeps every data node busy.
+  // These requests go through a bounded queue, because each one keeps every data node busy.
   call->context().data.held.Ask([call, asked = *listing](const auto& held) {
     if (held == nullptr)
       return call->Fail(503, "too many requests to data nodes are queued; retry later");

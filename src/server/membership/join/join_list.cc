@@ -45,7 +45,7 @@ std::vector<ListedServer> SurveyJoinEntry(const std::string& entry, const Resolv
     std::vector<ListedServer> servers;
     for (const std::string& address : family.second) {
       auto status = peers.GetStatusAs(address, entry, clock.Now() + kSurveyTimeout);
-      // The name is this server's own: its other addresses are not other servers.
+      // The entry is this one server's own name, so its other addresses reach the same server.
       if (status && status->http_address == entry) return {{entry, std::move(status)}};
       std::string reached = status ? status->http_address : address;
       servers.push_back({std::move(reached), std::move(status)});

@@ -22,7 +22,7 @@ constexpr std::chrono::seconds kObstacleTimeout{5};
 constexpr std::chrono::milliseconds kPauseWhenBlocked{250};
 /// More than an undisturbed re-admission needs; bounds the time that the sequence lock is held.
 constexpr int kEffectsPerRunMax = 10;
-/// An empty server forgets a call without proof after one bootstrap delay.
+/// Recalls repeat this often, because an empty server forgets one after a bootstrap delay.
 constexpr int kRecallsPerDelay = 6;
 
 bool EndsByItself(ReadmissionAction action) {
@@ -99,7 +99,7 @@ void Readmission::Recall(const std::vector<MemberAddress>& absent) {
     if (!status || status->node_type != "meta") continue;
     const GroupId group = env_.member.identity().group;
     if (status->group == GroupId{}) {
-      // The call itself is the message; it is refused until a Raft handshake succeeds.
+      // The response is ignored: even a refused call tells the server that it is expected.
       static_cast<void>(
           env_.peers.Enlist(member.http, {group, member.id, {}, EnlistStep::kRecall}, deadline));
     } else if (status->group == group && status->leader.empty()) {
@@ -194,7 +194,7 @@ Sighting Readmission::Probe(const AdvertisedNode& place, bool is_requested) {
   if (status->group == GroupId{}) {
     const Status recalled =
         env_.peers.Enlist(place.http, {group, ids.front(), {}, EnlistStep::kRecall}, deadline);
-    // The leader's own proof may be from the process that ran there before.
+    // Ask the server too: this leader's handshake may have been with an earlier process.
     const bool lacks_handshake = !recalled && recalled.error().code == ErrorCode::kUnavailable;
     seen.occupant = recalled || lacks_handshake ? Occupant::kEmpty : Occupant::kUnjoined;
     seen.has_proved_secret = !lacks_handshake && HasProvedSecret(ids.front());
@@ -221,7 +221,7 @@ Status Readmission::Perform(const ReadmissionStep& step, const AdvertisedNode& p
                 {{"http", place.http}, {"raft_id", step.id.value()}});
       return env_.actions.RemoveMember(step.id);
     case ReadmissionAction::kPromote:
-      // First the server records that it must not start without its state: it could vote twice.
+      // The server first records its membership, so that it cannot restart empty and vote twice.
       if (Status held = Tell(place, EnlistStep::kMember, step.id); !held) return held;
       log::Info("Promoting a re-admitted member",
                 {{"http", place.http}, {"raft_id", step.id.value()}});
@@ -255,7 +255,7 @@ Status Readmission::Tell(const AdvertisedNode& place, EnlistStep step, RaftId id
 }
 
 void Readmission::Report(const AdvertisedNode& place, const Result<ReadmissionAction>& outcome) {
-  // Every restart passes through these waits, and a refused handshake is logged where it happens.
+  // Do not log waits that every restart causes; a refused handshake has its own log line.
   if (outcome && *outcome != ReadmissionAction::kAwaitTurn &&
       (*outcome == ReadmissionAction::kNothing || *outcome == ReadmissionAction::kAwaitServer ||
        *outcome == ReadmissionAction::kAwaitSecret || EndsByItself(*outcome))) {

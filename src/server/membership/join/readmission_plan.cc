@@ -70,10 +70,10 @@ ReadmissionStep LaterStep(const consensus::MemberStatus& raft, const Sighting& s
                           RaftId successor) {
   const consensus::Configuration& configuration = raft.configuration;
   if (configuration.HasVoter(successor)) return {Action::kDiscard, lost};
-  // The successor lost its directory too. What it acknowledged is void, so its id is used up.
+  // The successor lost its directory too. It needs a new id, because it forgot what it had stored.
   if (CanBeEnlisted(seen)) return {Action::kEnlist};
   if (seen.occupant != Occupant::kMember || seen.id != successor) {
-    // Nothing is final while the old identity votes; its directory may be back.
+    // While the old identity is a voter, its directory may return; then drop the successor.
     const bool gives_up = configuration.HasVoter(lost) && !ProgressOf(raft, successor).is_active;
     return {gives_up ? Action::kDiscard : Action::kAwaitServer, successor};
   }
@@ -94,7 +94,7 @@ ReadmissionStep NextReadmissionStep(const model::Cluster& cluster,
   const std::vector<RaftId> ids = RecordsAt(cluster, place.http, place.raft);
   if (ids.empty() || IsBeingRemoved(cluster, place.http)) return {Action::kRefuseRemoved};
   if (ids.size() == 1) return FirstStep(cluster, raft, place, seen, ids.front());
-  // Abandoned successors go first. The oldest record stays to the end: it reserves the place.
+  // Discard abandoned successors first. The oldest record stays, because it reserves the address.
   if (ids.size() > 2) return {Action::kDiscard, ids[1]};
   return LaterStep(raft, seen, ids.front(), ids.back());
 }

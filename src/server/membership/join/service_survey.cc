@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::chrono::seconds kServicePause{1};
 constexpr std::chrono::seconds kServiceAnswerTimeout{2};
-/// Twice the time for which CoreDNS caches. By then a Service leads at least to this server.
+/// Twice CoreDNS's cache time. By then, a real Service resolves at least to this server.
 constexpr std::chrono::seconds kServicePatience{60};
 constexpr std::size_t kServiceAddressesMax = 16;
 constexpr std::size_t kServiceAnswerBytesMax = 65536;
@@ -72,7 +72,7 @@ void ServiceSurvey::Tick() {
     env_.member.SetJoinList(found);
     const Instant next = env_.clock.Now() + kServicePause;
     const std::lock_guard done(mutex_);
-    // A new pod stays ready while its neighbours form their cluster.
+    // Stop surveying, so that a new pod stays ready while the other pods form their cluster.
     if (found == JoinList::kHasNoCluster) service_.reset();
     errand_.EndUntil(next);
   };

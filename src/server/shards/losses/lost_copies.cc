@@ -12,7 +12,7 @@
 namespace almanac::server {
 namespace {
 
-/// How long a suspicion alone keeps clients away. By then verification has compared the copies.
+/// How long an unconfirmed loss makes a node unready. By then verification has given a verdict.
 constexpr std::chrono::minutes kSuspicionWeightMax{2};
 
 using CopyKey = std::pair<ShardId, NodeId>;
@@ -42,7 +42,7 @@ bool IsCleared(const LossFacts& facts, const LostCopies::Suspects& suspects, con
       verdict->compared_at > suspect.noticed_wall.unix_nanos) {
     return true;
   }
-  // A copy that is itself lost is no measure.
+  // Do not compare with another copy that is suspected of being lost.
   const std::uint64_t largest = LargestOtherCopy(facts, copy, [&](const DataNodeReport& other) {
     const auto found = suspects.find({copy.first, other.node.id});
     return found == suspects.end() || found->second.has_only_shrunk;
@@ -93,7 +93,7 @@ void LostCopies::Compare(const LossFacts& facts, const DataNodeReport& node,
   for (const ShardId shard : listing.lost) {
     const bool is_new = !std::ranges::binary_search(before.lost, shard);
     if (is_new) ++vanished;
-    // A restart may have cleared a copy that failed to open.
+    // Suspect it again after a restart: a copy that had failed to open may have been removed.
     if (is_new || has_restarted) suspects_.insert_or_assign({shard, id}, suspect);
   }
   if (!has_restarted) return;

@@ -46,7 +46,7 @@ class LostCopies {
   [[nodiscard]] const Suspects& suspects() const { return suspects_; }
   /// By node: how many of its shards lack points that another running owner has.
   [[nodiscard]] std::map<NodeId, std::size_t> CountLacking(const LossFacts& facts) const;
-  /// Ends the suspicions that the job's tasks will settle.
+  /// Ends the suspicions about the copies that `job` refills.
   void Settle(const model::StartJob& job);
 
  private:

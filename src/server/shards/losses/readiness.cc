@@ -37,7 +37,7 @@ Readiness DecideReadiness(const std::vector<NodeFitness>& nodes, NodeId asked) {
   const auto best = std::ranges::min_element(nodes, {}, [](const NodeFitness& node) {
     return std::tuple(ReadinessAlone(node), node.lacking, node.node);
   });
-  // The fault may be the leader's own network, and a new cluster has no nodes yet.
+  // If all nodes seem down, the leader's network may be at fault; a new cluster has none. Keep all.
   if (best == nodes.end() || best->is_down) return Readiness::kLast;
   const auto found = std::ranges::find(nodes, asked, &NodeFitness::node);
   if (found == nodes.end()) return Readiness::kUnknown;

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which data nodes should get clients. The decision covers all nodes together, and keeps one in.
+// Which data nodes a load balancer should use. At least one node always stays ready.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -15,17 +15,17 @@
 
 namespace almanac::server {
 
-/// From kDraining on, the node should get no clients; the later ones would serve them worse.
+/// From kDraining on, a node should get no clients. Those values go from least to most harmful.
 enum class Readiness : std::uint8_t {
   kOk,
-  kLast,       ///< No node is fit.
+  kLast,       ///< No node is fit, so this one gets clients anyway.
   kUndecided,  ///< No leader has decided.
   kDraining,
   kStarting,    ///< The leader has not listed its shards since its start.
   kIncomplete,  ///< It lacks points that another running owner has.
   kHung,
   kDown,
-  kUnknown,  ///< No data node of the cluster, or one that has to be added again.
+  kUnknown,  ///< Not a data node of the cluster, or one that must be added again.
 };
 [[nodiscard]] constexpr bool GetsClients(Readiness readiness) {
   return readiness < Readiness::kDraining;
@@ -45,7 +45,7 @@ struct NodeFitness {
   bool is_detached = false;  ///< It has lost its list of meta servers.
 };
 
-/// `nodes` are all data nodes of the cluster; `asked` may be none of them.
+/// `nodes` are all data nodes of the cluster. `asked` need not be one of them.
 [[nodiscard]] Readiness DecideReadiness(const std::vector<NodeFitness>& nodes, NodeId asked);
 
 }  // namespace almanac::server

@@ -15,7 +15,7 @@ namespace {
 
 /// All tasks of a refill run at once, and the driver visits each of them in every tick.
 constexpr std::size_t kRefillTasksMax = 2000;
-/// A DROP reaches the data nodes one after another, and the metadata last.
+/// Waited before a refill: a DROP reaches nodes one by one, and looks like a loss meanwhile.
 constexpr std::chrono::seconds kDropSpread{2};
 constexpr std::chrono::seconds kDonorListingAgeMax{40};
 
@@ -37,7 +37,7 @@ const DataNodeReport* ListedSince(const LossFacts& facts, NodeId id, Instant sin
   return node->listing->asked_at >= since ? node : nullptr;
 }
 
-/// Its source is 0 if no owner qualifies.
+/// Picks the owner with the largest sound copy as the source, or 0 if no owner qualifies.
 model::ShardTask RefillTask(const LossFacts& facts, const LostCopies::Suspects& suspects,
                             ShardId shard, NodeId node, Instant listed_since) {
   model::ShardTask task{.shard = shard,
@@ -68,7 +68,7 @@ model::StartJob PlanRefills(const LossFacts& facts, const LostCopies::Suspects& 
   model::StartJob job{.kind = model::JobKind::kHeal, .description = "automatic refill"};
   if (facts.cluster.feature_level() < model::FeatureLevel::kShardNotes) return job;
   const Instant recently = facts.now - kDonorListingAgeMax;
-  // By copy: how new the other owner's listing must be.
+  // The copies to refill, each with the time after which its source must have been listed.
   std::map<std::pair<ShardId, NodeId>, Instant> due;
   ForEachRefillTask(facts.cluster, [&](const model::ShardJob&, const model::ShardTask& task) {
     due.erase({task.shard, task.destination});

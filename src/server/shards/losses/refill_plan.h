@@ -11,13 +11,13 @@
 
 namespace almanac::server {
 
-/// A task for each suspected copy of which another owner has just listed an unsuspected one, and
-/// for each refill that a node's failure has ended. The job may have no tasks.
+/// Plans a task for each suspected copy, and for each refill that ended because a node failed, if
+/// another owner has recently listed a sound copy. The job may have no tasks.
 [[nodiscard]] model::StartJob PlanRefills(const LossFacts& facts,
                                           const LostCopies::Suspects& suspects);
 
-/// The records of refills whose nodes have stopped since, or that have failed. Such a node may
-/// return with its old files, which can hold deleted points. Without a record they are a stray.
+/// The copy records to drop because their refill failed or their node has stopped since. The node
+/// may return with old files that hold deleted points; without a record, no sweep merges them.
 [[nodiscard]] model::ForgetCopies OutdatedRefillRecords(const LossFacts& facts);
 
 }  // namespace almanac::server

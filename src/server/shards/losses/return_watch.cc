@@ -16,9 +16,9 @@ namespace almanac::server {
 namespace {
 
 constexpr std::chrono::milliseconds kBetweenLossLooks{400};
-/// A node whose listing takes longer gets clients without it.
+/// A restarted node becomes ready after this time, even if its shards have not been listed.
 constexpr std::chrono::seconds kStartingMax{30};
-/// After a job was rejected, as at the limit of active jobs.
+/// The pause after a refill job was rejected, for example at the limit of active jobs.
 constexpr std::chrono::seconds kRefillJobPause{5};
 
 }  // namespace
@@ -75,7 +75,7 @@ void ReturnWatch::Look() {
     findings_ = std::move(findings);
   }
   if (refills_ && env_.store.leading_term()) Refill(facts);
-  // Followers connect too, so that a new leader knows of a restart.
+  // Followers watch the connections too, so that a new leader knows of earlier restarts.
   links_.Watch(watched);
 }
 

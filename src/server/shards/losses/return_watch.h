@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Follows the census for data nodes that return without their copies. The leader starts their
-// refills, and decides which nodes should get clients. It does nothing until one of the two is
-// used.
+// refills, and decides which nodes should get clients. The watch is idle until `auto-refill` is on
+// or a client asks for a node's readiness.
 //
 // Layer: server/shards.
 #pragma once
@@ -25,7 +25,7 @@ namespace almanac::server {
 
 class Census;
 
-/// Borrowed for the life of the watch.
+/// The referenced objects must outlive the watch.
 struct ReturnWatchEnvironment {
   JobStore& store;
   Census& census;

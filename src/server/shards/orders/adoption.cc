@@ -203,7 +203,7 @@ std::optional<Adopter::Decision> Adopter::Decide(ShardId shard, const Survey& su
       continue;
     }
     if (outcome != copies::Outcome::kDone) return std::nullopt;
-    // `strays merge` needs an owner, so an ownerless shard takes the best copy in any case.
+    // Without an owner, adopt the best copy even if copies differ; `strays merge` needs an owner.
     if (decision.orphan.owners.empty()) {
       decision.adopted = {node};
       return decision;
@@ -223,7 +223,7 @@ std::optional<Adopter::Decision> Adopter::Decide(ShardId shard, const Survey& su
   return decision;
 }
 
-// A value that one copy lacks may have been deleted there.
+// Adopts only the common subset, because a value that one copy lacks may have been deleted there.
 std::optional<Adopter::Nodes> Adopter::FindCommonCopies(const copies::ShardIdentity& shard,
                                                         const Nodes& holders,
                                                         const model::Cluster& cluster) const {
@@ -263,8 +263,8 @@ copies::MergeReport Adopter::Compare(const copies::ShardIdentity& shard, NodeId 
       {.mode = copies::Mode::kCompare}, unobserved, env_.stop);
 }
 
-// An owner without a copy answers queries with nothing, so each is disowned. That records it as a
-// former owner, and the sweep merges the writes that still reach it.
+// Replaces the owners without a copy, which answer queries with nothing. Each is recorded as a
+// former owner, so the sweep merges any writes that still reach it.
 void Adopter::Commit(Decision decision, const Survey& survey) {
   const ShardId shard = decision.shard.id;
   const auto current = env_.store.view()->cluster;
@@ -275,7 +275,7 @@ void Adopter::Commit(Decision decision, const Survey& survey) {
     return;
   }
   std::vector<model::Command> commands;
-  // This command needs no feature level.
+  // CopyShardOwner, unlike ChangeShardOwners, works at every feature level.
   if (empty.empty()) commands.emplace_back(model::CopyShardOwner{shard, decision.adopted.front()});
   Nodes required = empty;
   const std::size_t steps = empty.empty() ? 0 : std::max(empty.size(), decision.adopted.size());

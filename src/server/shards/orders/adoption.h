@@ -24,7 +24,7 @@
 
 namespace almanac::server {
 
-/// Borrowed for the life of the adopter.
+/// The referenced objects must outlive the adopter.
 struct AdopterEnvironment {
   store::Store& store;
   copies::ShardCopies& copies;
@@ -35,9 +35,9 @@ struct AdopterEnvironment {
 /// Thread-safe. Every server observes, so that a new leader knows the outdated copies; only the
 /// leader reads copies and changes owners, on a thread of its own.
 ///
-/// A copy must pass the identity check. For a shard that has owners, adoption must not undo a
-/// delete either, so it needs the listing of every data node, and leaves out a copy that a job has
-/// recorded, that has lain unowned beside an owner's, or that has values which another lacks.
+/// A copy must pass the identity check. If the shard has owners, adoption must also not undo a
+/// delete. It then needs every data node's listing, and skips a copy that a job has recorded, that
+/// was unowned while an owner had the shard, or that has values which another copy lacks.
 class Adopter {
  public:
   explicit Adopter(AdopterEnvironment environment);
@@ -59,7 +59,7 @@ class Adopter {
   struct CopyNote {
     copies::ShardIdentity shard;
     Instant unowned_at;  ///< A time at which it was listed without being owned.
-    /// An owner has listed the shard since. Deletes in that copy may have missed this one.
+    /// An owner has listed the shard since then, so this copy may have missed deletes.
     bool is_outdated = false;
     bool is_refused = false;
   };
@@ -107,8 +107,8 @@ class Adopter {
   mutable std::mutex mutex_;  ///< Guards the next three.
   std::map<std::pair<ShardId, NodeId>, CopyNote> notes_;
   std::map<ShardId, Instant> postponed_;  ///< Until the next attempt.
-  /// Shards whose copies each have values of their own. They are not read again while the holders
-  /// are the same.
+  /// Shards whose copies each have values that another lacks, with the nodes that hold them. They
+  /// are not compared again until those nodes change.
   std::map<ShardId, Nodes> diverged_;
   WorkerPool pool_;
 };

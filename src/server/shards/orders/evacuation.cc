@@ -21,7 +21,7 @@
 namespace almanac::server {
 namespace {
 
-/// A data node walks its queues without a lock, so it is asked seldom.
+/// A data node lists its handoff queues without a lock, which is risky, so polls are infrequent.
 constexpr std::chrono::seconds kBetweenQueueLooks{1};
 /// A further job is needed only if the node received new shards during the previous one.
 constexpr int kEvacuationJobsMax = 4;
@@ -57,7 +57,7 @@ Status CheckNoJobUses(const model::Cluster& cluster, const model::Node& node,
   return {};
 }
 
-/// Adds what a failed evacuation has already changed.
+/// Appends to `error` the shards that the failed evacuation has already disowned.
 Error WithDisownedShards(Error error, const model::Cluster& cluster,
                          const std::vector<model::ShardTask>& tasks) {
   std::vector<ShardId> disowned;
@@ -140,7 +140,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
             ", of which the other owners have no points; start it, or use -force if it is lost");
   }
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
-  // Nothing is deleted on a node that does not respond, nor in the queues for it.
+  // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
   if (survey->unreachable) return {};
   if (!holdings.tasks.empty()) {
     if (Status can = CheckCanRetire(report); !can) return can;
@@ -177,7 +177,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   return {};
 }
 
-// DeleteDataNode gives the group's other shards to the same owner.
+// DeleteDataNode ends a group with no owner left. One new owner saves it, and gets all its shards.
 Status ShardMoves::KeepGroupsAlive(const model::Node& node, const NodeSurvey& survey,
                                    const model::Origin& origin) {
   const auto rank = [&](const DataNodeReport& each) {
@@ -247,10 +247,10 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
                                         node.tcp_address + " first");
 }
 
-// Otherwise DeleteDataNode ends the group or picks an empty owner, and the last copy is deleted.
+// Makes other nodes' unowned copies the replicas of shards that are losing their last owner.
 Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
                                                 const model::Origin& origin) {
-  // Asking the nodes takes seconds if one hangs, so a cluster without jobs and strays skips it.
+  // Skip the census, which takes seconds if a node hangs, unless such a copy can exist.
   const auto view = env_.store.view();
   const auto last = env_.census.report();
   const auto is_clean = [](const DataNodeReport& each) { return each.unowned.empty(); };
@@ -261,7 +261,7 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
   if (!report) return tl::unexpected(report.error());
   std::vector<ShardId> adopted;
   for (const auto& [shard, holder] : FindSpareCopies(**report, node)) {
-    // A stray copy may be that of another cluster's shard.
+    // A copy that no job recorded may be another cluster's shard with the same id, so check it.
     const model::Cluster& cluster = *(*report)->cluster;
     const std::string& address = (*report)->Find(holder)->node.tcp_address;
     if (model::CopyRecordsOf(cluster).Find(shard, holder) == nullptr &&
@@ -295,7 +295,7 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
   for (const auto& [shard, held] : *listed) {
     const auto found = model::FindShard(cluster, shard);
     if (!found || found.database->name == kMonitorDatabaseName) continue;
-    // The removal itself may have ended the group of a new shard.
+    // A new shard matters even in a deleted group, because the removal may have ended that group.
     const bool matters = shard > evacuation.newest_shard || IsKeptShard(cluster, shard);
     if (matters && !evacuation.left_in_place.contains(shard)) written.push_back(shard);
   }
@@ -311,7 +311,7 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
   if (!evacuation.keeps_files_because.empty() || evacuation.newest_shard == ShardId()) {
     return evacuation.keeps_files_because;
   }
-  // Its clients may still be writing through it.
+  // Clients may still write through the removed node, and fill its handoff queues.
   const auto handoff = CheckHandoff(node, {node});
   return handoff ? *handoff : handoff.error().message;
 }

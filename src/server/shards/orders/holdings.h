@@ -24,10 +24,10 @@ using HeldShards = std::map<ShardId, datanode::HeldShard>;
 /// Only shards of kept groups (IsKept) count.
 struct Holdings {
   std::size_t owned = 0;
-  /// No other owner could take over their points.
+  /// Shards that have no other running owner to take over their points.
   std::vector<ShardId> last_copies;
-  /// The node does not respond, and their other running owners hold no points: they were never
-  /// written, or only the node has them.
+  /// Shards of an unreachable node whose other running owners hold no points: either they were
+  /// never written, or only this node has the points.
   std::vector<ShardId> doubtful;
   /// Owned or ownerless but not listed, or listed but not in the metadata. The node's disk may hold
   /// points of them that cannot be merged.
@@ -36,7 +36,7 @@ struct Holdings {
   std::vector<ShardId> strays;
   /// One shard of each group that DeleteDataNode would end, which deletes its files everywhere.
   std::vector<ShardId> in_ending_groups;
-  /// Merges and deletes each of the other listed copies.
+  /// For each remaining listed copy, a task that merges and deletes it.
   std::vector<model::ShardTask> tasks;
 };
 

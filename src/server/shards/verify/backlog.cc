@@ -10,13 +10,13 @@ namespace {
 
 using FractionalSeconds = std::chrono::duration<double>;
 
-/// verify-rate counts like a measurement of this length.
+/// The configured verify-rate seeds the estimate, with the weight of a measurement this long.
 constexpr double kAssumedSeconds = 4;
-/// Measurements fade once they add up to more.
+/// Beyond this much measured time, the totals are halved, so that old measurements fade.
 constexpr double kRememberedSeconds = 3600;
-/// Up to this size, a comparison costs only its calls.
+/// Up to this size, a comparison's time is the overhead of its requests, and shows no speed.
 constexpr std::uint64_t kSmallShardBytes = 1 << 20;
-/// A century, which a Duration can hold.
+/// About a century, so that the estimate cannot overflow a Duration.
 constexpr double kSecondsLeftMax = 3e9;
 
 }  // namespace

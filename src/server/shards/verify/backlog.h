@@ -31,7 +31,7 @@ struct VerificationBacklog {
   }
 };
 
-/// Learns how long comparisons take, for a shard and for a listed byte. Thread-compatible.
+/// Estimates comparison times as a cost per shard plus a cost per byte. Thread-compatible.
 class ComparisonSpeed {
  public:
   /// `rate` is verify-rate, which stands in until large shards have been measured.
@@ -43,7 +43,7 @@ class ComparisonSpeed {
  private:
   std::optional<Duration> per_shard_;  ///< A moving average over small shards.
   double bytes_ = 0;
-  double seconds_ = 0;  ///< Beyond `per_shard_` for each shard.
+  double seconds_ = 0;  ///< The time for `bytes_`, without the cost per shard.
 };
 
 }  // namespace almanac::server

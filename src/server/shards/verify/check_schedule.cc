@@ -14,15 +14,15 @@
 namespace almanac::server {
 namespace {
 
-/// The longest wait after failures and findings, unless verify-interval is set.
+/// Takes the place of verify-interval if that is unset. It caps the back-off between comparisons.
 constexpr Duration kUsualInterval = std::chrono::hours(1);
-/// 10 s by default, and never more: findings must not wait for a longer interval.
+/// A tick is 10 s by default. Only a shorter interval changes it, so that findings stay prompt.
 constexpr int kTicksPerInterval = 360;
 constexpr Duration kShortestTick = std::chrono::milliseconds(50);
 constexpr Duration kLongestTick = std::chrono::seconds(10);
-/// A data node flushes a shard after 10 idle minutes.
+/// By default, a data node flushes a shard after 10 idle minutes; this is one tick more.
 constexpr int kTicksUntilFlushed = 61;
-/// A cache is also empty between a flush and the next write. Most clients write once a minute.
+/// How long a current shard must be unchanged to be at rest. Most clients write once a minute.
 constexpr int kTicksUntilQuiet = 7;
 constexpr unsigned kDoublingsMax = 16;
 
@@ -42,7 +42,7 @@ CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
   return owner;
 }
 
-/// Handoff holds a comparison back, unless an owner without a queue is far too small.
+/// Queued handoff postpones a comparison, unless an owner without a queue has a far smaller copy.
 bool IsHeldBack(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
   if (std::ranges::none_of(check.owners, &CheckedOwner::has_queue)) return false;
   return std::ranges::none_of(check.owners, [&](const CheckedOwner& owner) {
@@ -76,7 +76,7 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
       const std::optional<std::uint64_t> listings = report.ListingsOf(shard);
       const model::ShardVerdict* verdict = verdicts.Find(shard.id);
       if (!listings || busy.contains(shard.id)) continue;
-      // What kept a comparison from ending can pass without a change of the listings.
+      // Skip a shard unchanged since its verdict, unless that comparison failed: it may work now.
       if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty())
         continue;
       ReplicaCheck check{
@@ -107,7 +107,7 @@ CheckSchedule::CheckSchedule(std::optional<Duration> interval)
 
 bool CheckSchedule::IsAtRest(const ReplicaCheck& check, const Watch& watch, WallTime wall) const {
   const Duration quiet = check.listed_at - watch.unchanged_since;
-  // A shard that was just compared gets one more look, because our own flush changed its listing.
+  // A comparison flushes, which changes the listing. That change needs only one quiet tick.
   const bool is_settling = watch.was_compared && watch.unchanged_since <= watch.ended + tick_;
   if (interval_) {
     return std::ranges::all_of(check.owners, &CheckedOwner::is_cold) ||
@@ -118,7 +118,7 @@ bool CheckSchedule::IsAtRest(const ReplicaCheck& check, const Watch& watch, Wall
   return std::ranges::all_of(check.owners, [&](const CheckedOwner& owner) {
     if (owner.is_cold) return true;
     if (owner.cache_bytes == 0U && owner.counted_at >= watch.unchanged_since) return true;
-    // Without recent statistics, trust the node's default. A start fills the cache from the log.
+    // Without recent statistics, wait for the idle flush. A restart begins that wait again.
     const Instant since =
         std::max(watch.unchanged_since, owner.returned_at.value_or(Instant::min()));
     return (!owner.cache_bytes ||
@@ -154,7 +154,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
     const LossSign sign = watch.loss.Observe(check, statistics_at, tick_);
     due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
-    // The verifier forgets a clean verdict from before the drop.
+    // Dropped handoff makes a shard suspect. ForgetVerdicts() removes an earlier clean verdict.
     watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident ||
                        (verdict == nullptr && HasDroppedHandoff(cluster, report, shard));
     check.is_at_rest = IsAtRest(check, watch, wall);
@@ -162,7 +162,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     auto urgency = UrgencyOf(check, watch, verdict, now);
     if (urgency && IsHeldBack(check, verdict)) {
       urgency.reset();
-      // The queue may be gone, and the census may not be asking.
+      // Only statistics show that the queue has drained, and the census may not be reading them.
       due.needs_statistics = due.needs_statistics || statistics_at < now - tick_ * kTicksUntilQuiet;
     }
     watch.due_since = urgency ? std::optional(watch.due_since.value_or(now)) : std::nullopt;
@@ -177,7 +177,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
            !HasSilentOwner(cluster, report, shard);
   });
   watches_.merge(kept);
-  // A new leader finds all shards due at the same time.
+  // The oldest verdict breaks ties, because a new leader finds all shards due at the same time.
   std::ranges::stable_sort(due.checks, {}, [](const ReplicaCheck& check) {
     return std::tuple(check.urgency, check.due_since, check.compared_at);
   });

@@ -34,7 +34,7 @@ struct DueChecks {
   bool needs_statistics = false;
 };
 
-/// Thread-compatible. Its memory belongs to one term.
+/// Thread-compatible. The verifier creates a new one for each term in which it leads.
 class CheckSchedule {
  public:
   /// `interval` is verify-interval, if it is set. One below an hour shortens all other times.
@@ -46,7 +46,7 @@ class CheckSchedule {
   /// `statistics_at` is as for LossWatch::Observe().
   [[nodiscard]] DueChecks Due(const model::Cluster& cluster, const CensusReport& report,
                               Instant statistics_at, Instant now, WallTime wall);
-  /// Makes the shard due at once, if the next call of Due() has it.
+  /// Makes the shard due at once, provided that the next call of Due() finds it changed.
   void Suspect(ShardId shard) { watches_[shard] = {.is_suspect = true}; }
   /// Returns whether to record the verdict. Writes in flight can look like a difference, so a
   /// finding needs a second comparison. `verdict` is null if the comparison failed.

@@ -8,10 +8,10 @@
 namespace almanac::server {
 namespace {
 
-/// Several times what a shard's log holds before a flush.
+/// Several times the size of a shard's log before a flush, so that no flush explains such a gap.
 constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
-/// While handoff explains a gap, each round asks whether it still does, for 3 minutes by default.
-/// After that, statistics of up to a minute ago will do.
+/// While a handoff queue explains a gap, every round requests new statistics for the first 3
+/// minutes (by default). After that, statistics may be up to a minute old.
 constexpr int kTicksOfAttention = 18;
 constexpr int kTicksOfStatistics = 6;
 
@@ -23,13 +23,13 @@ std::uint64_t OtherFileBytes(const ReplicaCheck& check, const CheckedOwner& owne
   return bytes;
 }
 
-/// The node has flushed or compacted its copy at another time than the others, or has logged the
-/// same points in fewer bytes, as it does with the batches of handoff.
+/// Whether storage explains why this copy is smaller: the node has flushed or compacted at another
+/// time than the others, or has logged the same points in fewer bytes, as with handoff.
 bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
   if (!owner.file_bytes || !owner.cache_bytes || IsHollow(check, owner)) return false;
   const CheckedOwner& largest = *std::ranges::max_element(check.owners, {}, &CheckedOwner::bytes);
   if (!largest.file_bytes || !largest.cache_bytes) return false;
-  // A file with few points in each series is larger than their log.
+  // Count the cache as files to come: with few points per series, a file is larger than the log.
   const std::uint64_t unflushed =
       *owner.cache_bytes > *largest.cache_bytes ? *owner.cache_bytes : 0;
   return *owner.file_bytes + unflushed > *largest.file_bytes / 4 ||
@@ -42,7 +42,7 @@ bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner) {
   return owner.bytes < check.largest() / 4 && check.largest() - owner.bytes > kHollowGapBytes;
 }
 
-// A running node keeps its files. Compactions shrink them too, but those of all replicas.
+// Detects files lost in a restart: this copy's files have shrunk, and the others' have not.
 void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) {
   if (!owner.file_bytes) return;
   const std::uint64_t others = OtherFileBytes(check, owner);
@@ -56,12 +56,12 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
   copy->other_file_bytes = others;
 }
 
-// Replicas that get the same writes keep their difference in size, however fast their logs grow.
+// Detects a copy that falls behind. Replicas with the same writes keep their difference in size.
 void LossWatch::ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner,
                             Copy* copy) const {
   const std::uint64_t largest = check.largest();
   const std::uint64_t gap = largest - owner.bytes;
-  // The owners are not listed at the same instant.
+  // Allow for growth between the owners' listings, which are not taken at the same instant.
   const std::uint64_t in_flight = (largest - std::min(largest, largest_.value_or(largest))) / 4;
   if (copy->even_size == 0 || largest < copy->even_size) copy->even_size = largest;
   copy->accepted_gap = std::min(copy->accepted_gap, gap);
@@ -95,7 +95,7 @@ LossSign LossWatch::Observe(const ReplicaCheck& check, Instant statistics_at, Du
         sign = std::max(sign, LossSign::kNeedsStatistics);
       }
     } else if (!copy.unexplained_at) {
-      // The listing may be from before the last delivery, so the next one decides.
+      // The listing may predate the queue's last delivery, so wait for the next listing.
       copy.unexplained_at = std::max(statistics_at, check.listed_at);
     } else if (check.listed_at > *copy.unexplained_at) {
       if (gets_no_writes || !IsStoredDifferently(check, owner)) {

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds evidence that a copy has lost points, without reading it. Sizes alone prove little: one
-// replica's log can be many times the size of the file that another has made of it.
+// Finds evidence that a copy has lost points, without reading it. Sizes alone prove little: the
+// same points can take many times more bytes in one replica's log than in another's TSM file.
 //
 // Layer: server/shards. No I/O.
 #pragma once
@@ -25,24 +25,24 @@ enum class LossSign : std::uint8_t {
   kEvident,
 };
 
-/// Of one shard. Thread-compatible.
+/// Follows the copies of one shard. Thread-compatible.
 class LossWatch {
  public:
   /// `statistics_at`: the running nodes were last asked for their statistics no earlier than this.
   /// `tick` is the usual time between two calls.
   [[nodiscard]] LossSign Observe(const ReplicaCheck& check, Instant statistics_at, Duration tick);
-  /// A comparison has accounted for these sizes.
+  /// Takes the current sizes as normal, because a comparison has examined these copies.
   void Accept(const ReplicaCheck& check);
 
  private:
   struct Copy {
-    std::uint64_t accepted_gap = 0;  ///< To the largest copy.
-    std::uint64_t even_size = 0;     ///< Of the largest copy, when this one last kept up.
+    std::uint64_t accepted_gap = 0;  ///< How much smaller than the largest copy it may be.
+    std::uint64_t even_size = 0;     ///< The largest copy's size when this one last kept up.
     std::optional<Instant> behind_since{};
-    std::uint64_t bytes_then = 0;  ///< Both at `behind_since`.
+    std::uint64_t bytes_then = 0;  ///< Its size at `behind_since`, and the largest copy's.
     std::uint64_t largest_then = 0;
-    std::optional<Instant> unexplained_at{};  ///< By statistics from after `behind_since`.
-    /// As of the last statistics, and the largest of the other copies then.
+    std::optional<Instant> unexplained_at{};  ///< When statistics showed no queue for the gap.
+    /// The TSM bytes of this copy, and of the largest other one, in the last statistics.
     std::optional<std::uint64_t> file_bytes{};
     std::uint64_t other_file_bytes = 0;
     std::optional<Instant> restarted_at{};

@@ -35,7 +35,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
                                                    copies::Progress& progress,
                                                    const std::stop_token& stop) {
   using copies::Outcome;
-  // Whole passes also notice an old file that has gone.
+  // A proof reads every file, even one compared before, so it also notices a file that has gone.
   const copies::MergeOptions options{
       .mode = copies::Mode::kCompare,
       .is_proof =
@@ -45,7 +45,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
   model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
   std::map<NodeId, std::uint64_t> missing;
   const std::size_t count = check.owners.size();
-  std::set<std::pair<std::size_t, std::size_t>> counted;  // As the surplus of the other direction.
+  std::set<std::pair<std::size_t, std::size_t>> counted;  // Counted by the reverse comparison.
   const auto note = [&](std::size_t owner, std::uint64_t values) {
     const NodeId id = check.owners[owner].id;
     if (values > 0) missing[id] = std::max(missing[id], values);

@@ -44,7 +44,7 @@ struct ReplicaCheck {
   std::vector<CheckedOwner> owners;
   std::uint64_t listings = 0;          ///< CensusReport::ListingsOf(), from before the comparison.
   Instant listed_at = Instant::max();  ///< The oldest of those listings.
-  std::int64_t compared_at = 0;        ///< Of its verdict; 0 without one.
+  std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
   bool is_at_rest = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};

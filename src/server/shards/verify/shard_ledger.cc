@@ -18,22 +18,22 @@ namespace {
 
 using model::ShardPresence;
 
-/// One log entry. The next review finds the rest.
+/// Limits the size of one log entry. The next review commits the remaining changes.
 constexpr std::size_t kNotesPerEntry = 10'000;
-/// For statistics on request, and for the periodic ones.
+/// How long a decision waits for statistics that it has requested, and for the periodic ones.
 constexpr std::chrono::seconds kAskedStatisticsPatience{3};
 constexpr std::chrono::seconds kPeriodicStatisticsPatience{45};
-/// No flush or compaction frees this much and fifteen sixteenths of a shard.
+/// A shard that shrinks by this much, and to a sixteenth, has lost files; no compaction does that.
 constexpr std::uint64_t kVanishedBytes = std::uint64_t{256} << 20;
 
-/// What the owners show of one shard.
+/// What the owners' listings and statistics say about one shard.
 struct Sighting {
   bool is_listed = false;
   bool is_complete = true;  ///< Every owner has responded since the shard was noted.
   std::uint64_t bytes = 0;  ///< Of the largest copy.
   std::int64_t modified_at = 0;
-  bool is_listed_after_start = true;    ///< No listing is from an earlier process.
-  Instant counted_at = Instant::max();  ///< The oldest statistics. The next two are from them.
+  bool is_listed_after_start = true;    ///< No listing predates its node's last start.
+  Instant counted_at = Instant::max();  ///< When the oldest of the owners' statistics was read.
   std::int64_t started_at = 0;          ///< The latest start of an owner.
   bool has_files = false;
 };
@@ -87,8 +87,8 @@ Doubt DoubtOf(const model::ShardNote& note, const Sighting& seen) {
   return note.presence == ShardPresence::kLost && has_jumped ? Doubt::kJumped : Doubt::kNone;
 }
 
-// A write creates a lost shard again, often before any listing. Files vanish or return only while
-// their node is stopped.
+// Decides whether a shard is lost or back. A write soon creates a lost shard again, so a shrunken
+// one can be lost too, but only after a restart: files vanish or return while a node is stopped.
 ShardPresence PresenceOf(const model::ShardNote& note, const Sighting& seen, Doubt doubt,
                          bool has_statistics) {
   const bool has_restarted = has_statistics && seen.started_at > note.modified_at;
@@ -118,7 +118,7 @@ model::ShardNote Updated(model::ShardNote note, const Sighting& seen, ShardPrese
     note.modified_at = seen.modified_at;
     note.new_bytes = 0;
   }
-  // The files have outlasted that start, so a later shrinking is the work of a running node.
+  // The files survived that restart. Record it, so that later shrinking is not blamed on it.
   if (presence == ShardPresence::kWritten && seen.bytes > 0 && seen.is_complete &&
       seen.is_listed_after_start) {
     note.modified_at = std::max(note.modified_at, seen.started_at);
@@ -137,7 +137,7 @@ std::set<ShardId> SpareShards(const CensusReport& report) {
   return shards;
 }
 
-// The verifier has forgotten any clean verdict from before the drop.
+// Dropped handoff stays noted until a clean verdict. ForgetVerdicts() removes any older one.
 bool KeepsDroppedHandoff(const model::Cluster& cluster, const CensusReport& report,
                          const model::ShardNote& note) {
   if (!note.has_dropped_handoff && !report.dropped_handoff.contains(note.shard)) return false;
@@ -162,7 +162,7 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
     const auto known = waited.find(shard.id);
     const Instant since = known == waited.end() ? now : known->second;
     const bool has_statistics = seen.counted_at >= since && seen.started_at > 0;
-    // Every flush of a small shard shrinks it, which is no reason for an extra call.
+    // A shard that only shrank waits for the periodic statistics: every flush can cause that.
     const bool asks = doubt != Doubt::kShrunk;
     if (doubt == Doubt::kNone || has_statistics ||
         now - since > (asks ? kAskedStatisticsPatience : kPeriodicStatisticsPatience)) {

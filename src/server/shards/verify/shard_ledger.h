@@ -21,10 +21,10 @@ struct LedgerChanges {
   bool needs_statistics = false;  ///< A decision waits for them.
 };
 
-/// Thread-compatible. Its memory belongs to one term.
+/// Thread-compatible. The verifier creates a new one for each term in which it leads.
 class ShardLedger {
  public:
-  /// Dropped handoff is noted only if comparisons can end it.
+  /// Without verification, dropped handoff is not noted, because only a comparison clears the note.
   explicit ShardLedger(bool verifies) : verifies_(verifies) {}
 
   /// `cluster` is at least as new as the report.
@@ -35,7 +35,7 @@ class ShardLedger {
 
  private:
   bool verifies_;
-  std::map<ShardId, Instant> waiting_since_;  ///< For statistics.
+  std::map<ShardId, Instant> waiting_since_;  ///< Shards whose decision waits for statistics.
 };
 
 }  // namespace almanac::server

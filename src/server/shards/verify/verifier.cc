@@ -15,10 +15,10 @@ namespace {
 
 /// The least time between two rounds, unless verify-interval asks for less.
 constexpr std::chrono::seconds kBetweenRounds{1};
-/// Keeping the notes current takes at most this part of a core.
+/// The pause after updating the notes is this multiple of the time taken: about 5 % of a core.
 constexpr int kNotesShare = 20;
 
-/// Replicated shards whose listings are those of a verdict with a finding.
+/// Counts the shards that have a finding, and whose listings have not changed since.
 std::size_t CountUnchangedFindings(const CensusReport& report) {
   std::size_t count = 0;
   model::ObservationsOf(*report.cluster)
@@ -89,7 +89,7 @@ void Verifier::Round(Term term, bool compares) {
   }
   if (compares) CompareRound();
   const Instant began = env_.clock.Now();
-  // A shard is noted as soon as it is listed, because it can be lost at any time.
+  // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
   if (compares || env_.report()->shards != noted_tally_) UpdateNotes();
   const Instant now = env_.clock.Now();
   const std::lock_guard lock(mutex_);
@@ -151,7 +151,7 @@ bool Verifier::Commit(const model::Command& command) {
 }
 
 void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
-  // The report may be older than the last verdicts, whose shards then count in the next round.
+  // If the report predates the last verdicts, their shards count as verified only next round.
   VerificationBacklog backlog{
       .shards = due.checks.size(),
       .at_rest = report.shards->verified + due.at_rest + CountUnchangedFindings(report),
@@ -196,7 +196,7 @@ void Verifier::Work(Lane& lane) {
     lock.lock();
     const Duration took = finished.ended - finished.began;
     if (finished.verdict) speed_.Add(finished.check.total(), took);
-    // They get half of the time, and so at most half of verify-rate. Short ones share one pause.
+    // Periodic comparisons get half of the time, and so half of verify-rate. They pause in bursts.
     if (finished.check.urgency == CheckUrgency::kPeriodic) {
       next_periodic_ = std::max(next_periodic_, finished.began - tick_) + 2 * took;
     }

@@ -42,7 +42,7 @@ struct VerifierEnvironment {
   std::function<std::shared_ptr<const CensusReport>()> report;
   /// Asks for newer listings in a later report.
   std::function<void()> hurry;
-  /// A report for which the nodes were asked for their statistics after that time. Blocks.
+  /// Blocks until it has a report whose statistics were requested after the given time.
   std::function<Result<std::shared_ptr<const CensusReport>>(Instant)> refresh;
 };
 
@@ -77,7 +77,7 @@ class Verifier {
     Instant began;
     Instant ended;
   };
-  /// A thread and its backlog. Suspects have their own, so that they wait for no routine work.
+  /// A thread and its backlog. Suspected shards have their own, so routine work cannot delay them.
   struct Lane {
     std::deque<ReplicaCheck> backlog;
     bool is_running = false;
@@ -86,7 +86,7 @@ class Verifier {
   static constexpr std::size_t kVerdictsPerEntry = 2000;
 
   void Round(Term term, bool compares);
-  /// These need the turn of Round().
+  /// These run inside Round(), except that MarkFlaws() also calls Commit().
   void CompareRound();
   void UpdateNotes();
   [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before);
@@ -116,10 +116,10 @@ class Verifier {
   std::optional<Term> scheduled_term_;
   CheckSchedule schedule_;
   ShardLedger ledger_;
-  std::shared_ptr<const ShardTally> noted_tally_;  ///< Of the report that the notes agree with.
+  std::shared_ptr<const ShardTally> noted_tally_;  ///< The tally that the notes already reflect.
   Instant refreshed_at_ = Instant::min();
   std::map<ShardId, Instant> repaired_at_;
-  std::set<model::JobId> examined_;  ///< By Contradicted().
+  std::set<model::JobId> examined_;  ///< Jobs that Contradicted() has already read.
   const Duration tick_;
 
   mutable std::mutex mutex_;  ///< Guards the rest.
@@ -131,7 +131,7 @@ class Verifier {
   std::array<Lane, 2> lanes_;
   std::set<ShardId> in_work_;  ///< Being compared, or in `finished_`.
   std::vector<Finished> finished_;
-  Instant next_periodic_ = Instant::min();  ///< No such comparison begins earlier.
+  Instant next_periodic_ = Instant::min();  ///< The earliest start of a periodic comparison.
   ComparisonSpeed speed_;
   std::optional<VerificationBacklog> backlog_;
   std::stop_source heal_stop_;

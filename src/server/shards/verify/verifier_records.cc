@@ -21,7 +21,7 @@ bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& no
                             &model::IncompleteCopy::node);
 }
 
-/// What remains of a finding when handoff explains the rest. Nothing if that is all of it.
+/// Removes from a finding what queued handoff explains. Returns nothing if no finding remains.
 std::optional<model::ShardVerdict> WithoutQueued(
     const ReplicaCheck& check, model::ShardVerdict verdict,
     const std::set<std::pair<ShardId, NodeId>>& queued) {
@@ -29,7 +29,7 @@ std::optional<model::ShardVerdict> WithoutQueued(
     if (!owner.has_queue && !queued.contains({verdict.shard, owner.id})) continue;
     std::erase_if(verdict.incomplete, [&](const auto& copy) { return copy.node == owner.id; });
     verdict.conflicts = 0;
-    verdict.listings = 0;  // It is compared again.
+    verdict.listings = 0;  // Matches no listing, so the shard is compared again.
   }
   return verdict.is_clean() ? std::nullopt : std::optional(std::move(verdict));
 }
@@ -55,8 +55,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   const auto finding = std::ranges::find_if(
       finished.rbegin(), finished.rend(),
       [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
-  // A node that is down or hides its queues counts as having none: otherwise it would stop all
-  // verification, and a value that only it holds is missing from the replica all the same.
+  // A node that is down or hides its queues counts as having none. Otherwise it would block every
+  // finding, and a value that waits in its queue is still missing from the replica.
   if (finding != finished.rend()) queued = RefreshStatistics(finding->ended)->QueuedCopies();
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
@@ -78,7 +78,7 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   if (!command.verdicts.empty()) Commit(command);
 }
 
-// Reading such a shard takes minutes. Its comparison then confirms or replaces this verdict.
+// Reports far smaller copies at once, by size: their comparison takes minutes, and follows.
 void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
   const auto cluster = env_.store.cluster();
   model::RecordVerdicts command;
@@ -98,8 +98,8 @@ void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
   if (!command.verdicts.empty()) Commit(command);
 }
 
-// Only a comparison on request finds damage that leaves a listing unchanged, or a small loss in a
-// shard that takes writes.
+// The shards in which a new `entropy show` job found a fault that no verdict shows. Only such a
+// job finds damage that leaves a listing unchanged, or a small loss in a shard with writes.
 std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
                                          const CensusReport& report) {
   std::set<ShardId> shards;
@@ -130,7 +130,7 @@ void Verifier::ForgetVerdicts(const CensusReport& report) {
   for (const ShardId shard : contradicted) schedule_.Suspect(shard);
   model::RecordVerdicts command;
   const auto commit = [&] {
-    // The next round must find the same contradictions.
+    // If the commit fails, the next round must read the same jobs again.
     if (!Commit(std::exchange(command, {}))) examined_.clear();
   };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {

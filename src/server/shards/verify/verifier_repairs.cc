@@ -13,9 +13,9 @@
 namespace almanac::server {
 namespace {
 
-/// `heal` leaves the shards that remain after this time to its job.
+/// How long `heal` compares shards while it plans. Its job compares those that remain.
 constexpr std::chrono::seconds kHealComparisonTime{8};
-/// One log entry. The background comparisons record the others.
+/// Limits the size of one log entry. Background comparisons record the remaining verdicts.
 constexpr std::size_t kHealVerdictsMax = 2000;
 /// 10 minutes by default between two automatic repairs of one shard.
 constexpr int kTicksBetweenRepairs = 60;
