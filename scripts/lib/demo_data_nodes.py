@@ -1,13 +1,14 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The demo's act with data nodes (fake ones, see data_node.py): they join and write, the leader dies and they go on,
+"""The demo's act with data nodes (fake ones, see fake_data_node.py): they join and write, the leader dies and they go on,
 one is replaced and one leaves."""
 import http.client
 import os
 
 import process_cluster as pc
 import wire
-from data_node import FakeDataNode, RequestError, Settings
+from data_node import RequestError, Settings
+from fake_data_node import FakeDataNode
 
 DAY = 86400 * 10**9
 HOSTS = "127.0.2."

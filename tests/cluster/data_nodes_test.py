@@ -15,7 +15,8 @@ import unittest
 import harness
 import process_cluster as pc
 import wire
-from data_node import FakeDataNode, Settings
+from data_node import Settings
+from fake_data_node import FakeDataNode
 
 DAY = 86400 * 10**9
 AT = 1_700_000_000 * 10**9

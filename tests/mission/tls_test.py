@@ -20,7 +20,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
-from data_node import FakeDataNode, Settings  # noqa: E402
+from data_node import Settings  # noqa: E402
+from fake_data_node import FakeDataNode  # noqa: E402
 
 REFERENCE_TEXT = b"Client sent an HTTP request to an HTTPS server.\n"
 

@@ -20,7 +20,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "cluster"))
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 from document import Document, Problem  # noqa: E402
-from data_node import FakeDataNode, Settings  # noqa: E402
+from data_node import Settings  # noqa: E402
+from fake_data_node import FakeDataNode  # noqa: E402
 
 INTERNAL, SHARED = "the internal secret", "the users' secret"
 GUARDED = {"auth-enabled": True, "internal-shared-secret": INTERNAL, "shared-secret": SHARED}

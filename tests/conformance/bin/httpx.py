@@ -30,7 +30,8 @@ import serverctl
 import wire
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "lib"))
-from data_node import FakeDataNode, Settings  # noqa: E402
+from data_node import Settings  # noqa: E402
+from fake_data_node import FakeDataNode  # noqa: E402
 
 PATTERNS = {
     "uuid": r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}",
