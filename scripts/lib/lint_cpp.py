@@ -21,7 +21,7 @@ TIDY = "clang-tidy-19"
 SCAN = "clang-scan-deps-19"
 HEADER_SUFFIXES = (".h", ".hpp")
 DIAGNOSTIC = re.compile(r"^(?=\S+:\d+:\d+: (?:warning|error): )", re.M)
-PLAIN_COMMENT = re.compile(rb"^ *//(?!.*(?:NOLINT|TODO))[ -[\]-~]*$", re.M)
+PLAIN_COMMENT = re.compile(rb"^ *//(?!.*NOLINT)[ -[\]-~]*$", re.M)
 
 
 def relative(path: str) -> str:
