@@ -13,6 +13,7 @@
 
 #include "backup/sha256.h"
 #include "base/go/go_time.h"
+#include "base/text/lists.h"
 
 namespace almanac::backup {
 namespace {
@@ -48,12 +49,7 @@ std::uint64_t TarBytesOf(const ShardArchives& archives) {
 
 std::string NameShardIds(const std::vector<ShardId>& shards) {
   constexpr std::size_t kNamedMax = 50;
-  std::string text = shards.size() == 1 ? "shard" : "shards";
-  for (std::size_t i = 0; i < std::min(shards.size(), kNamedMax); ++i) {
-    text += (i == 0 ? " " : ", ") + std::to_string(shards[i].value());
-  }
-  if (shards.size() <= kNamedMax) return text;
-  return text + " and " + std::to_string(shards.size() - kNamedMax) + " more";
+  return NameList("shard", shards, kNamedMax);
 }
 
 std::string Describe(const Selection& selection) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "base/text/shell_word.h"
 #include "model/copy_records.h"
 #include "model/lookups.h"
@@ -126,14 +127,7 @@ std::vector<std::string> RescueCommands(const CensusReport& report) {
 }
 
 std::string NameShards(const std::vector<ShardId>& shards) {
-  std::string out = shards.size() == 1 ? "shard " : "shards ";
-  for (std::size_t i = 0; i < shards.size() && i < kShardsNamed; ++i) {
-    out += (i == 0 ? "" : ", ") + std::to_string(shards[i].value());
-  }
-  if (shards.size() > kShardsNamed) {
-    out += " and " + std::to_string(shards.size() - kShardsNamed) + " more";
-  }
-  return out;
+  return NameList("shard", shards, kShardsNamed);
 }
 
 }  // namespace almanac::server

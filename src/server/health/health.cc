@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "server/health/advice_json.h"
 #include "server/health/losses.h"
 #include "server/health/shard_reasons.h"
@@ -39,12 +40,6 @@ HealthReason PeerDown(const HealthFacts& facts, RaftId id) {
   return reason;
 }
 
-std::string Join(const std::vector<std::string>& items) {
-  std::string out;
-  for (const std::string& item : items) out += (out.empty() ? "" : ", ") + item;
-  return out;
-}
-
 /// "no leader; up: a:8091; down: b:8091, c:8091".
 std::string DescribeVoters(const HealthFacts& facts) {
   std::vector<std::string> up = {facts.self_http};
@@ -55,9 +50,9 @@ std::string DescribeVoters(const HealthFacts& facts) {
     auto& list = !member.is_up ? unknown : (*member.is_up ? up : down);
     list.push_back(NameOf(facts, member.id) + (member.is_empty ? " (empty meta directory)" : ""));
   }
-  std::string out = "up: " + Join(up);
-  if (!down.empty()) out += "; down: " + Join(down);
-  if (!unknown.empty()) out += "; not checked: " + Join(unknown);
+  std::string out = "up: " + FormatList(up);
+  if (!down.empty()) out += "; down: " + FormatList(down);
+  if (!unknown.empty()) out += "; not checked: " + FormatList(unknown);
   return out;
 }
 
@@ -181,20 +176,20 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
   if (!facts.nodes_on_previous_secret.empty()) {
     out->push_back({Verdict::kDegraded, "previous-secret",
                     "a secret of previous-shared-secrets is still used by " +
-                        Join(facts.nodes_on_previous_secret),
+                        FormatList(facts.nodes_on_previous_secret),
                     "restart these nodes with the new secret before you remove the old one"});
   }
   if (!facts.refused_nodes.empty()) {
     out->push_back({Verdict::kDegraded, "token-refused",
                     "these nodes run, but their cluster token is missing or refused: " +
-                        Join(facts.refused_nodes),
+                        FormatList(facts.refused_nodes),
                     "give these nodes the servers' internal-shared-secret (on a data node: "
                     "meta-auth-enabled and meta-internal-shared-secret), and check their clocks"});
   }
   if (!facts.silent_nodes.empty()) {
     out->push_back(
         {Verdict::kDegraded, "silent-nodes",
-         "no announcement within announcement-expiration from " + Join(facts.silent_nodes),
+         "no announcement within announcement-expiration from " + FormatList(facts.silent_nodes),
          "start them, or check that they reach this server's HTTP port"});
   }
 }

@@ -7,7 +7,7 @@
 #include <boost/json.hpp>
 
 #include "base/text/valid_utf8.h"
-#include "http/json.h"
+#include "http/json_fields.h"
 #include "model/group_id.h"
 
 namespace almanac::server {
@@ -174,19 +174,9 @@ Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) 
 Result<RemoteStatus> ParseRemoteStatus(std::string_view text) {
   const auto object = ParseObject(text);
   if (!object) return tl::unexpected(object.error());
-  RemoteStatus status{http::JsonText(*object, "nodeType"),
-                      http::JsonText(*object, "leader"),
-                      http::JsonText(*object, "httpAddr"),
-                      http::JsonText(*object, "raftAddr"),
-                      {},
-                      {}};
-  if (const json::value* peers = object->if_contains("peers");
-      peers != nullptr && peers->is_array()) {
-    for (const json::value& peer : peers->as_array()) {
-      if (peer.is_string()) status.peers.emplace_back(peer.as_string());
-    }
-  }
-  return status;
+  return RemoteStatus{http::JsonText(*object, "nodeType"), http::JsonText(*object, "leader"),
+                      http::JsonText(*object, "httpAddr"), http::JsonText(*object, "raftAddr"),
+                      http::JsonTexts(*object, "peers"),   {}};
 }
 
 Result<MetaIndex> ParseStateIndex(std::string_view text) {
