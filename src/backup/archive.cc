@@ -130,7 +130,8 @@ bool IsWholeGzip(std::string_view bytes) {
   return size.has_value();
 }
 
-/// Names the archive, and in place of damage the conversion that it has evidently been through.
+/// Adds the archive's path to `error`. If the file's start shows that a copy has converted it, as a
+/// transfer in text mode does, the error says that instead of reporting damage.
 tl::unexpected<Error> ArchiveError(File& file, const std::string& path, Error error) {
   std::string start(kMemberBytes, '\0');
   start.resize(file.ReadAt(0, start).value_or(0));

@@ -29,8 +29,9 @@ namespace almanac::backup {
 [[nodiscard]] Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry,
                                  const ShardFileOptions& options, const FileVisitor& visit,
                                  NewerArchives* newer = nullptr);
-/// Visits the union of the archives: each name once, in no particular order. kCorrupt also if a
-/// tombstone shows that a backup is missing.
+/// Visits each TSM file of a shard's archives once, from the newest archive that has it, in no
+/// particular order. kCorrupt also if a tombstone's TSM file is in none of them, which means that a
+/// backup is missing.
 [[nodiscard]] Status ReadArchives(const std::string& directory, const ShardArchives& archives,
                                   const ShardFileOptions& options, const FileVisitor& visit);
 /// Compares the archive with its SHA-256, without unpacking it.

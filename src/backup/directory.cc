@@ -101,7 +101,8 @@ Result<std::vector<std::string>> ListManifests(FileSystem& files, const std::str
   };
   const auto is_second_name = [&](const DirectoryEntry& entry) {
     if (TimeOfName(entry.name)) {
-      // Without its .meta file, it is the copy of a backup that has been pruned.
+      // A name such as "<time> (1).manifest" is left out if the original exists. It is also left
+      // out if its .meta file is gone, because that backup has been pruned.
       const std::string stamp = entry.name.substr(0, kStampLength);
       const std::string original = stamp + std::string(kManifestEnding);
       return entry.name != original && (has(original) || !has(stamp + ".meta"));

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads a backup directory as people keep it: copied through other systems, with files that those
-// add, and with symbolic links.
+// Reads a backup directory that may have been copied through other systems. It tolerates the files
+// that those add, and symbolic links.
 //
 // Layer: backup. Every error names its file.
 #pragma once
@@ -26,7 +26,7 @@ inline constexpr std::string_view kManifestEnding = ".manifest";
 /// The time with which a file's name begins, as in "20261224T081400Z.s3.tar.gz".
 [[nodiscard]] std::optional<WallTime> TimeOfName(std::string_view name);
 
-/// A path under which `files`, which follows no link, opens `directory` even if that is a link.
+/// `files` follows no symbolic link. Returns a path that opens `directory` even if it is one.
 [[nodiscard]] std::string ThroughLink(FileSystem& files, const std::string& directory);
 /// Follows a symbolic link.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenToRead(FileSystem& files, const std::string& path);
@@ -41,16 +41,16 @@ inline constexpr std::string_view kManifestEnding = ".manifest";
 /// kNotFound, with what a directory without manifests holds instead, and the way forward.
 [[nodiscard]] Error ExplainMissingManifests(FileSystem& files, const std::string& directory);
 
-/// Takes the databases and policies that InfluxDB has left out from the `.meta` file.
+/// InfluxDB's manifest can omit a shard's database and policy; those come from the `.meta` file.
 [[nodiscard]] Result<Manifest> ReadManifest(FileSystem& files, const std::string& directory,
                                             const std::string& name);
-/// The manifest's `.meta` file, checked against its SHA-256. A conversion as text is undone.
-/// wire::DecodePortableBackup reads it.
+/// The manifest's `.meta` file, checked against its SHA-256, for wire::DecodePortableBackup. If a
+/// copy has treated the file as text, its changes are undone.
 [[nodiscard]] Result<std::string> ReadMetaFile(FileSystem& files, const std::string& directory,
                                                const MetaEntry& meta);
 
-/// How a copy has changed the binary file that begins with `start`, and the way forward; empty if
-/// that is not evident.
+/// How copying has converted the binary file that begins with `start`, and what to do about it;
+/// empty if `start` shows no conversion.
 [[nodiscard]] std::string DescribeConversion(std::string_view start);
 
 /// Where the metadata has a shard. The pointers are into the metadata.

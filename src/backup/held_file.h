@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bytes that are needed again: in memory while they are few, and otherwise in a temporary file.
+// Holds a file for rereading: in memory while it is small, and otherwise in a temporary file.
 //
 // Layer: backup.
 #pragma once
@@ -28,7 +28,7 @@ struct ShardFileOptions {
   std::uint64_t memory_bytes_max = 8 << 20;
 };
 
-/// The file loses its name at once, so that it disappears however the process ends.
+/// Opens a temporary file and unlinks it at once, so that it disappears however the process ends.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Thread-compatible.

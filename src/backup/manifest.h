@@ -24,7 +24,8 @@ namespace almanac::backup {
 /// About 400,000 shards.
 inline constexpr std::uint64_t kManifestBytesMax = 128 << 20;
 
-/// How a data node listed its copy of a shard.
+/// The size and time with which a data node listed its copy of a shard. The next backup compares
+/// them with a new listing to find the shards that have changed.
 struct CopyStamp {
   std::uint64_t bytes = 0;
   WallTime modified;

@@ -144,7 +144,8 @@ Result<json::value> ParseManifestPiece(std::string_view text) {
 /// Holds the result and one piece of the text, never the whole text.
 class ManifestParser {
  public:
-  /// Real manifests need at most 2.3 times their size, when InfluxDB's has lost its indentation.
+  /// The memory budget is 2.5 times the text. The most that a real manifest needs is 2.3 times, for
+  /// one of InfluxDB's without indentation.
   explicit ManifestParser(std::uint64_t size) : budget_(size * 5 / 2 + (8 << 20)), size_(size) {}
 
   Status Add(std::string_view bytes) { return splitter_.Add(bytes); }
@@ -201,7 +202,8 @@ class ManifestParser {
 
   /// This and AddDoubt return the memory that they take.
   std::size_t AddArchive(const json::value& object) {
-    // Growing would hold two copies. The pages that stay unused take no memory.
+    // Reserves for the most entries that the text can have, because a growing vector briefly holds
+    // them twice. Reserved pages take no memory until they are used.
     constexpr std::size_t kEntryTextBytesMin = 32;
     manifest_.files.reserve(std::min(budget_ / sizeof(ArchiveEntry), size_ / kEntryTextBytesMin) +
                             1);

@@ -20,7 +20,7 @@
 
 namespace almanac::backup {
 
-/// Tasks by the node that they load.
+/// Tasks, grouped by the data node that they send requests to. One node's tasks are a lane.
 using Lanes = std::map<NodeId, std::vector<std::function<void()>>>;
 /// Runs each lane's tasks in order, and up to eight lanes at once. Returns when all have run.
 void RunLanes(const Lanes& lanes);
@@ -43,9 +43,9 @@ class Nodes {
   /// A node whose listing has failed once is not asked again, so that it costs one timeout.
   [[nodiscard]] Listings List();
 
-  /// Waits until each handoff queue of `shards` that exists now has once been absent, and so holds
-  /// no earlier write. It does not wait for a queue whose target is down. Calls `on_wait` before
-  /// each pause, which may remove shards that no longer matter.
+  /// Waits until each present handoff queue of `shards` has been seen absent once, which proves
+  /// that its earlier writes were delivered. It does not wait for a queue whose target is down.
+  /// Before each pause it calls `on_wait`, which may remove shards that no longer matter.
   [[nodiscard]] QueueDoubts AwaitQueues(const datanode::HandoffProbe& probe,
                                         std::set<ShardId> shards, Duration patience,
                                         const std::function<void(std::set<ShardId>*)>& on_wait);

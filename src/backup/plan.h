@@ -19,8 +19,8 @@
 
 namespace almanac::backup {
 
-/// The empty write that creates a shard leaves a few bytes of log. Every TSM file is larger, but
-/// the log of one point need not be.
+/// The largest size of a copy that may have no points: creating a shard leaves a few bytes in its
+/// write-ahead log. Every TSM file is larger, but a log with one point need not be.
 inline constexpr std::uint64_t kEmptyCopyBytesMax = 31;
 
 /// One data node's shards.
@@ -46,7 +46,8 @@ struct ShardWork {
   std::vector<NodeId> owners;  ///< Sorted.
   /// What the manifest will list. At first, the earlier archive.
   std::optional<ArchiveEntry> archive = {};
-  /// False: `archive` only stands in if no copy can be read.
+  /// Whether an earlier `archive` may be kept if the shard is unchanged. False, as with -full: it
+  /// is kept only if no copy can be read.
   bool may_reuse = false;
   CopyStamps copies = {};  ///< Of the owners that list it.
   Need need = Need::kNothing;

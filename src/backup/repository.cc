@@ -115,7 +115,8 @@ bool IsPresent(FileSystem& files, const std::string& directory, const ArchiveEnt
 Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
                                                      const std::string& directory) {
   if (Status made = MakeDirectories(files, directory); !made) return tl::unexpected(made.error());
-  // In a copy that consists of links, these two lead to the files of another directory.
+  // If the directory was copied as symbolic links, the lock and the journal are still those of the
+  // original, and must not be used.
   for (const std::string_view name : {kLockName, kJournalName}) {
     const Result<FileStatus> status = files.Stat(JoinPath(directory, name));
     if (!status || status->kind != FileKind::kLink) continue;
@@ -173,7 +174,8 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
     const bool is_archive =
         entry.name.starts_with(run->first + ".s") &&
         (entry.name.ends_with(".tar.gz") || entry.name.ends_with(kPendingEnding));
-    // An only-meta backup may have taken the name, if the run ended before it wrote this file.
+    // The checksum must match: if the run ended before it wrote its .meta file, a later backup with
+    // -strategy only-meta may have used that name.
     const bool is_meta = std::ranges::any_of(run->second, [&](const auto& version) {
       return entry.name == version.second.file_name &&
              ReadMetaFile(files_, directory_, version.second);

@@ -88,7 +88,7 @@ class Repository {
   [[nodiscard]] Status AppendToJournal(const Manifest& record);
   /// Deletes the files of the journal's runs, except `needed`.
   [[nodiscard]] Status SweepJournal(const std::set<std::string>& needed);
-  /// Sweeps and deletes the journal if `newest` is the result of one of its runs.
+  /// If `newest` was written by a run in the journal, deletes the journal and its unneeded files.
   [[nodiscard]] Status CloseJournal(const Manifest& newest);
   [[nodiscard]] Status Remove(const std::string& name);
   [[nodiscard]] Status Sync();

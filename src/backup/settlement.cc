@@ -15,12 +15,14 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::chrono::milliseconds kFirstDropPause{100};
-/// For a DROP that had deleted the files just before a copy was created, and so left no other sign.
+/// The wait after creating copies. A DROP that had just deleted their files needs this long to
+/// appear in the metadata, and nothing else reveals it.
 constexpr std::chrono::seconds kDropCommitLag{1};
 
-/// A copy that was created during a DROP DATABASE can stay listed without its directory, and
-/// without the node's record of the database. Removing it then crashes the node. Such a copy cannot
-/// be streamed, and any new shard of the database brings the record back.
+/// Removes a copy that was created during a DROP DATABASE. Such a copy can stay listed after the
+/// node has deleted its directory and its record of the database, and removing it then crashes the
+/// node. A copy in that state cannot be streamed. For it, a spare shard is created first, which
+/// brings the record back.
 Status RemoveCopyOfDropped(const datanode::Client& client, const std::string& address,
                            const datanode::ShardPath& path) {
   const Result<bool> is_whole = datanode::StreamsShard(client, address, path.id);

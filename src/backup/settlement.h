@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The end of a backup: judges its shards against the metadata of that moment.
+// The last step of a backup: checks its shards against the current metadata.
 //
 // Layer: backup. Blocking. A shard is gone only when the metadata says so. A DROP deletes the files
 // first and changes the metadata last, so a missing copy may mean that one is under way.
@@ -30,10 +30,10 @@ struct SettlementEnvironment {
   Duration patience = kDropPatience;
 };
 
-/// Removes the shards that have been deleted, and returns their ids. Adds a doubt where the owners
-/// have changed. Has each owner in `unlisted` create its copy, which fails if it has one that it
-/// cannot open, and removes it again if a DROP has overtaken that. Fails only as `read_metadata`
-/// does.
+/// Removes from `shards` those that have been deleted, and returns their ids. Adds a doubt where
+/// the owners have changed. To tell an unwritten shard from a broken one, it has each owner in
+/// `unlisted` create its copy, which fails if the owner has one that it cannot open. If the shard
+/// is dropped meanwhile, it removes that copy again. Fails only as `read_metadata` does.
 [[nodiscard]] Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
                                                   std::vector<ShardWork>& shards);
 

@@ -17,7 +17,7 @@
 namespace almanac::backup {
 namespace {
 
-/// A node starts another file at 2 GB.
+/// A generous limit: a data node begins a new TSM file at 2 GB.
 constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 
 /// Writes what remains of `original` to `cut`, which stays empty if nothing does.

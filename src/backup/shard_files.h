@@ -47,8 +47,9 @@ class NewerArchives {
  public:
   /// A newer archive has a file of that name, which replaces this one.
   [[nodiscard]] bool Has(const tsm::FileName& file) const { return files_.contains(file); }
-  /// Adds to `*deleted` what they delete from `file`. The tombstone of a greater name counts too,
-  /// because that file may be a compaction of this one, and no later write has a lesser name.
+  /// Adds to `*deleted` what the newer archives delete from `file`. The tombstones of files with
+  /// greater names count too: such a file may be a compaction of this one, and a write after the
+  /// delete would be in a file with a still greater name.
   void AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const;
   /// Adds to `*deleted` the keys of `file` whose field has another type in a newer archive. A
   /// field changes its type only after all its values were deleted, and a node would hide the new
@@ -57,7 +58,7 @@ class NewerArchives {
   /// The first file that has a tombstone and is in none of the archives.
   [[nodiscard]] std::optional<tsm::FileName> FindMissing() const;
 
-  /// Takes in an archive that has been read.
+  /// Records the files and tombstones of an archive that has been read.
   void Add(std::set<tsm::FileName> files, std::map<tsm::FileName, tsm::Tombstones> tombstones);
 
  private:

@@ -13,8 +13,9 @@ constexpr std::chrono::milliseconds kFileTimeLag{20};
 /// For the first write of a shard to reach all of its owners.
 constexpr std::chrono::milliseconds kFirstWriteLag{500};
 
-/// A flush changes a copy's listing, so changed copies are flushed first: the next backup then
-/// finds the stamps that this one records. Returns whether there were any.
+/// Flushes the caches of changed copies, and returns whether there were any. A flush changes a
+/// copy's size and time, so it must precede the listing that this backup records. Otherwise the
+/// next backup would see a change and copy the shard again.
 bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
   Lanes lanes;
   for (const ShardWork& shard : shards) {

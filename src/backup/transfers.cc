@@ -13,8 +13,8 @@
 namespace almanac::backup {
 namespace {
 
-/// A compaction or the network can cut a stream. Damage and deletion stay, and the client has
-/// already retried a flush.
+/// A stream that a compaction or the network has cut is retried. Damage and deletion are permanent,
+/// and the client has already retried a failed flush.
 int AttemptsFor(const Error& error) {
   const bool is_final = error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kNotFound ||
                         error.code == ErrorCode::kPrecondition;
@@ -98,7 +98,8 @@ tl::expected<ArchiveEntry, Transfers::Fault> Transfers::WriteArchive(
   if (shard.archive) {
     entry.copied_at = std::max(entry.copied_at, {shard.archive->copied_at.unix_nanos + 1});
   }
-  // A stamp says that the archive has all of that copy, so that the next backup may skip it.
+  // The next backup skips a copy whose recorded stamp is unchanged, so the entry keeps only the
+  // stamps of copies whose values are all in the archive.
   entry.copies = shard.copies;
   std::erase_if(entry.copies, [&](const auto& copy) {
     return shard.has_conflicts ||
@@ -113,7 +114,7 @@ tl::expected<ArchiveEntry, Transfers::Fault> Transfers::WriteArchive(
         const datanode::Client& client = env_.nodes.client();
         auto stream = datanode::ShardStream::Open(client, address, shard.path);
         if (!stream && stream.error().code == ErrorCode::kPrecondition) {
-          // Its files are better than nothing.
+          // Saves the copy's files without the cached points, and records a doubt.
           doubts->push_back(address + " did not flush its cache: " + stream.error().message);
           entry.copies.clear();
           stream =

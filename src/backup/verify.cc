@@ -28,7 +28,9 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
     const std::string key = entry.file_name + "/" + entry.sha256 + "/" +
                             ShardPath(entry.database, entry.policy, entry.shard);
     const auto known = verdicts->find(key);
-    NewerArchives none;  // InfluxDB's archive may be an increment. It is never shared.
+    // With `none`, a tombstone may lack its TSM file, as in InfluxDB's backups with -since. Only
+    // Almanac's backups share archives, so only their results are kept.
+    NewerArchives none;
     Status status = known != verdicts->end()
                         ? known->second
                         : ReadArchive(directory, entry, options, ignore,

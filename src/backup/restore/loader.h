@@ -32,8 +32,8 @@ struct LoadProgress {
   std::uint64_t bytes = 0;  ///< Of the archives' tars.
 };
 
-/// Called several times a second on the caller's thread. It returns the time until which copies may
-/// be changed; an error stops the load.
+/// Called several times a second on the caller's thread. It returns when the hold ends: until then
+/// no other process may work on this restore. An error stops the load.
 using LoadSupervisor = std::function<Result<Deadline>(const LoadProgress&)>;
 
 /// Replaces any copy that an owner already has. Stops at the first copy that fails repeatedly.

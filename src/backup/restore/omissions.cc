@@ -98,8 +98,9 @@ class OmissionSearch {
   }
 
  private:
-  /// Almanac has a doubt about each shard that it could not save. InfluxDB records nothing, so only
-  /// a group that it had created in advance is excused.
+  /// Whether the backup should have an archive of the shard, and has none. Almanac's manifest lists
+  /// each such shard among its doubts. InfluxDB's does not, so every shard counts, unless its group
+  /// began after the backup and was therefore probably empty.
   [[nodiscard]] bool LacksArchive(const model::ShardGroup& group, ShardId shard) const {
     const Manifest& manifest = saved_.manifest;
     if (!group.is_live() || saved_.archives.contains(shard)) return false;

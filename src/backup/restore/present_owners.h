@@ -32,8 +32,8 @@ struct KeptOwners {
                                            const model::PublicState& backup,
                                            const AbsentCopies& absent);
 
-/// Removes the nodes that did not own the shard in `before`. A listing taken after `before` says
-/// nothing about them, because a move may have filled them since.
+/// Removes from `absent` the nodes that did not own the shard in `before`, the metadata that
+/// preceded the listing. A move may have filled such a node after it was listed.
 void KeepEarlierOwners(const model::PublicState& before, AbsentCopies& absent);
 
 }  // namespace almanac::backup

@@ -25,7 +25,8 @@ inline constexpr std::uint64_t kRestoreNodeIdGap = 1'000;
 [[nodiscard]] model::PublicState RestoredState(const model::PublicState& live,
                                                const model::PublicState& backup);
 
-/// Gives the data nodes that `kept` adds to `backup` their present labels.
+/// The labels and roles to restore: those in `saved`, and the present labels of the data nodes that
+/// `kept` adds to `backup`.
 [[nodiscard]] std::vector<model::Command> RestoredExtras(std::vector<model::Command> saved,
                                                          const std::vector<model::Command>& live,
                                                          const model::PublicState& backup,

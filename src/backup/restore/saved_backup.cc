@@ -177,7 +177,8 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
     if (status && status->kind == FileKind::kNone) {
       return Fail(ErrorCode::kNotFound, path + " does not exist");
     }
-    // It is a second name, and takes the place of the first.
+    // ListManifests() left out the named file as a link or a copy. It replaces its original, and
+    // the later backups are left out.
     const Result<Manifest> manifest = ReadManifest(files, choices.directory, chosen);
     if (!manifest) return tl::unexpected(manifest.error());
     const std::optional<WallTime> time = TimeOfName(manifest->meta.file_name);

@@ -40,7 +40,8 @@ class RestoreSelector {
       if (database.policies.empty()) return;
       database.default_policy = database.policies.front().name;
     }
-    // The text of a query names its database and policies.
+    // A continuous query names its database and policies in its text, so it is restored only if
+    // none of them is renamed or left out.
     if (database.name == saved.name && options_.policy.empty()) {
       saved.continuous_queries.ForEach([&](const model::ContinuousQuery& query) {
         database.queries.push_back({query.name, query.query});
@@ -75,7 +76,7 @@ class RestoreSelector {
                                  options_.duration ? options_.duration->count() : saved.duration,
                                  saved.shard_group_duration,
                                  options_.replicas.value_or(saved.replica_n)};
-    // A policy cannot be shorter than its future groups.
+    // A policy's duration must not be shorter than that of its shard groups.
     if (policy.duration > 0) {
       policy.shard_group_duration = std::min(policy.shard_group_duration, policy.duration);
     }

@@ -28,7 +28,8 @@ TargetNodes ListTargetNodes(const datanode::Client& client, const std::vector<mo
 void CreateUpcomingShards(const datanode::Client& client, const model::PublicState& state,
                           const TargetNodes& nodes) {
   const auto create = [&](const datanode::ShardPath& path, const model::ShardOwners& owners) {
-    // An empty copy beside one with points would pass for a replica.
+    // Only if no owner has the shard: beside a copy with points, an empty one would count as a
+    // replica.
     std::vector<const TargetNode*> lacking;
     for (const model::ShardOwner owner : owners) {
       const auto node = nodes.find(owner.node_id);
