@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// What subcommands check of their arguments before anything is asked.
+#include "ctl/arguments.h"
+
 #include "base/numbers.h"
-#include "ctl/commands.h"
 #include "http/url.h"
 
 namespace almanac::ctl {
@@ -34,6 +34,26 @@ tl::unexpected<CommandError> ExtraArguments(const Arguments& arguments) {
   std::string all;
   for (const std::string& argument : arguments) all += (all.empty() ? "" : " ") + argument;
   return UsageError("unexpected extra arguments: [" + all + "]");
+}
+
+CommandResult ThenAddresses(CommandResult earlier, const Arguments& arguments, std::size_t count,
+                            std::string_view default_port) {
+  for (std::size_t i = 0; earlier && i < count && i < arguments.size(); ++i) {
+    earlier = CheckAddress(arguments[i], default_port);
+  }
+  return earlier;
+}
+
+CommandResult CheckNoArguments(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                               const Arguments& arguments) {
+  if (!arguments.empty()) return ExtraArguments(arguments);
+  return {};
+}
+
+CommandResult CheckOptionalMetaAddress(const Invocation& /*invocation*/,
+                                       const CommandFlags& /*flags*/, const Arguments& arguments) {
+  if (arguments.size() > 1) return UsageError("unknown argument: " + arguments[1]);
+  return ThenAddresses({}, arguments, 1, kMetaPort);
 }
 
 }  // namespace almanac::ctl

@@ -1,132 +1,25 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The subcommands: one row each, one file for each or for those that belong together. Help and
-// parsing both come from the rows.
+// What defines a command. Parsing, help, completion and the checks that commands share all read
+// these definitions; each command's own file holds its definition.
 //
 // Layer: ctl.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/error.h"
+#include "ctl/arguments.h"
+#include "ctl/command_flags.h"
+#include "ctl/errors.h"
 #include "ctl/flag_table.h"
 #include "ctl/invocation.h"
 
 namespace almanac::ctl {
-
-using Arguments = std::vector<std::string>;
-
-/// An error of the arguments (printed as it is) or of the operation (printed behind "operation
-/// exited with error", and with `next`, what to do about it, on a line of its own).
-struct CommandError {
-  bool is_usage = false;
-  std::string message;
-  std::string next;
-  bool is_recorded = true;     ///< False: not in the original; bare, and 2 for usage.
-  bool is_next_quiet = false;  ///< As recorded there is no such line; people and -o json get it.
-  std::string node = {};       ///< Who said it, or didn't answer; empty: nobody was asked.
-  int status = 0;              ///< Of its answer; 0: there was none.
-  bool names_node = false;     ///< `message` is the tool's own, and names `node` already.
-  int exit_status = 0;         ///< 0: 2 for usage, and otherwise 1.
-};
-using CommandResult = tl::expected<void, CommandError>;
-
-[[nodiscard]] inline tl::unexpected<CommandError> UsageError(std::string message) {
-  return tl::unexpected<CommandError>(CommandError{true, std::move(message), ""});
-}
-[[nodiscard]] inline tl::unexpected<CommandError> OperationError(std::string message) {
-  return tl::unexpected<CommandError>(CommandError{false, std::move(message), ""});
-}
-/// A request that failed. Without `next` there is one for every kind of refusal.
-[[nodiscard]] tl::unexpected<CommandError> Failed(const Invocation& invocation,
-                                                  const Refusal& refusal, std::string next = "");
-/// Failed() for a request to add the node at `address`. If that is the wrong port for `wanted`, the
-/// error says so.
-[[nodiscard]] tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation,
-                                                       const Refusal& refusal,
-                                                       const std::string& address,
-                                                       http::Service wanted);
-/// POSTs a change that may copy or merge shards of any size, and waits until it is done.
-/// Standard error says what a long one waits for.
-[[nodiscard]] Answer PostShardChange(Invocation& invocation, const std::string& server,
-                                     std::string path, FormFields form);
-/// Failed() for POST /remove-data. If the node was removed nevertheless, the error says so.
-[[nodiscard]] tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation,
-                                                              const Refusal& refusal,
-                                                              const std::string& address);
-inline constexpr std::string_view kRaftAddressRequired = "-tcpAddr is required with -force";
-/// The reference's refusal of `remove-meta -force` without -tcpAddr, with the command to run.
-[[nodiscard]] tl::unexpected<CommandError> RaftAddressMissing(Invocation& invocation,
-                                                              const std::string& address);
-/// Of a change that was sent and not answered; a command that shows it follows.
-inline constexpr std::string_view kMayHaveBeenDone =
-    "the change may have been applied; check before you retry: ";
-/// An error of what the original doesn't have: names the node, and what to do.
-[[nodiscard]] tl::unexpected<CommandError> NewError(CommandError error);
-/// Prints it as the command's, and returns the exit status.
-[[nodiscard]] int PrintError(const Invocation& invocation, std::string_view command,
-                             const CommandError& error);
-
-/// As many arguments as complaints, none of them empty: the complaint about the first that is
-/// missing, else "unknown argument: x" for the first one too many.
-[[nodiscard]] CommandResult TakeArguments(const Arguments& arguments,
-                                          const std::vector<std::string>& complaints);
-/// Fails unless `address` is host:port or :port. The hint names `default_port`.
-[[nodiscard]] CommandResult CheckAddress(const std::string& address, std::string_view default_port);
-/// "unexpected extra arguments: [a b]"
-[[nodiscard]] tl::unexpected<CommandError> ExtraArguments(const Arguments& arguments);
-
-/// The flags of all subcommands; each takes those of its row.
-struct CommandFlags {
-  bool as_admin = false;
-  bool cluster_wide = false;
-  std::string new_password_file;
-  bool force = false;
-  bool yes = false;
-  bool verbose = false;
-  bool only_faults = false;
-  bool dry_run = false;
-  std::string tcp_address;
-  std::string strategy;
-  bool full_backup = false;
-  bool estimate = false;
-  bool verify = false;
-  bool only_prune = false;
-  std::string keep;
-  std::string backup_shard;
-  std::string backup_start;
-  std::string backup_end;
-  std::string backup_rate;
-  bool data_tls = false;
-  std::string data_user;
-  std::string data_password_file;
-  std::string node_id;
-  std::string labels;
-  std::string max_moves;
-  bool cancel = false;
-  bool all = false;
-  std::string since;
-  std::string action;
-  std::string database;
-  bool follow = false;
-  std::string shards_policy;
-  std::string shards_node;
-  std::string new_database;
-  std::string new_policy;
-  std::string new_replicas;
-  std::string new_duration;
-  std::string abort_id;
-  bool list = false;
-  bool unite = false;
-  bool grants = false;
-  std::string output = "text";
-  Duration expires = std::chrono::minutes(1);
-  Duration delay = std::chrono::minutes(1);
-  Duration wait{};
-};
 
 using CommandFunction = CommandResult (*)(Invocation& invocation, const CommandFlags& flags,
                                           const Arguments& arguments);
@@ -138,79 +31,74 @@ struct Plan {
   std::vector<std::string> loses = {};  ///< Data that is lost for good if the command succeeds.
 };
 
-/// How a command that changes something is looked at before it runs.
+/// The first arguments of a command that are addresses of the cluster's nodes. After a refusal, the
+/// tool looks for the address under which such a node is registered.
+struct NodeArguments {
+  std::size_t count = 0;
+  bool are_meta = false;
+  bool are_removed = false;  ///< The command takes them out of the cluster.
+};
+
+/// The steps that precede a command which changes something. It gets -dry-run and -wait.
 struct Change {
-  /// The arguments; asks nobody. Called before anything else.
+  /// Checks the arguments, without a request.
   CommandResult (*check)(const Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
+                         const Arguments& arguments) = nullptr;
+  /// Optional. Follows `check`, also in a dry run, and may read from the servers.
+  CommandFunction check_with_servers = nullptr;
   /// For -dry-run: only reads.
   tl::expected<Plan, CommandError> (*plan)(Invocation& invocation, const CommandFlags& flags,
-                                           const Arguments& arguments);
+                                           const Arguments& arguments) = nullptr;
+  /// For -wait: a server of the cluster that is changed. Null: the server of -bind.
+  std::string (*find_server)(Invocation& invocation, const CommandFlags& flags,
+                             const Arguments& arguments) = nullptr;
+  NodeArguments nodes = {};
   /// With -force it can give up points of the data node that its first argument names.
   bool force_loses_points = false;
 };
 
-struct Command {
-  std::string_view name;
-  std::string_view arguments;  ///< As the usage text shows them.
-  std::string_view summary;
-  FlagTable<CommandFlags> flags;
-  CommandFunction run;
-  const Change* change = nullptr;  ///< Null: it changes nothing.
-  bool is_ours = false;            ///< The original has none of that name.
-  bool takes_admin = false;        ///< It asks the admin service too, or nobody at all.
-  bool is_local = false;           ///< It sends no request.
+/// Where a command sends its requests.
+enum class Asks : std::uint8_t {
+  kMetaNode,         ///< One server of -bind, which is chosen before the command runs.
+  kMetaNodeOrAdmin,  ///< The same, or the admin service.
+  kEveryMetaNode,    ///< The command goes through the servers of -bind itself.
+  kNoServer,
 };
 
-[[nodiscard]] const std::vector<Command>& Commands();
-/// A flag that the original has with no command.
-[[nodiscard]] bool IsOurFlag(std::string_view name);
+/// What a command prints.
+enum class Prints : std::uint8_t {
+  kResult,    ///< Text, or JSON with -o json.
+  kDocument,  ///< Text for a file or a shell, so it has no -o.
+  kVerdict,   ///< As a monitoring plugin: every failure ends as an unknown verdict.
+};
 
-CommandResult AddData(Invocation& invocation, const CommandFlags& flags,
-                      const Arguments& arguments);
-CommandResult AddMeta(Invocation& invocation, const CommandFlags& flags,
-                      const Arguments& arguments);
-CommandResult Backup(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
-CommandResult CheckConfig(Invocation& invocation, const CommandFlags& flags,
-                          const Arguments& arguments);
-CommandResult CopyShard(Invocation& invocation, const CommandFlags& flags,
-                        const Arguments& arguments);
-CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
-CommandResult Leave(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
-CommandResult PrintCompletion(Invocation& invocation, const CommandFlags& flags,
-                              const Arguments& arguments);
-CommandResult PrintManual(Invocation& invocation, const CommandFlags& flags,
-                          const Arguments& arguments);
-CommandResult PrintVersion(Invocation& invocation, const CommandFlags& flags,
-                           const Arguments& arguments);
-CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult RemoveMeta(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
-                          const Arguments& arguments);
-CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
-                      const Arguments& arguments);
-CommandResult Show(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
-CommandResult ShowConfig(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult ShowHealth(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult ShowLeases(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult ShowRaft(Invocation& invocation, const CommandFlags& flags,
-                       const Arguments& arguments);
-CommandResult ShowShards(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult Token(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
-CommandResult TransferLeader(Invocation& invocation, const CommandFlags& flags,
-                             const Arguments& arguments);
-CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
-                             const Arguments& arguments);
-CommandResult UpdateData(Invocation& invocation, const CommandFlags& flags,
-                         const Arguments& arguments);
-CommandResult Watch(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments);
+struct Command {
+  std::string_view name;
+  std::string_view arguments = {};  ///< As the usage text shows them.
+  std::string_view summary;
+  /// Its own. Commands() adds -o, and the flags of a change.
+  FlagTable<CommandFlags> flags = {};
+  CommandFunction run = nullptr;
+  const Change* change = nullptr;
+  Asks asks = Asks::kMetaNode;
+  /// Optional. Whether these flags select an action that sends no request.
+  bool (*is_offline)(const CommandFlags& flags) = nullptr;
+  Prints prints = Prints::kResult;
+  bool is_ours = false;  ///< The reference has no command of that name.
+  /// Flags that the reference's command lacks: ours, and those of InfluxDB Enterprise that we do
+  /// not support. A usage error beside one exits with 2, where the reference would exit with 0.
+  std::vector<std::string_view> unrecorded_flags = {};
+  /// An empty value, often an unset shell variable, would make a filter match everything.
+  bool refuses_empty_values = false;
+  /// It prints the same with any settings, and so must work with broken ones.
+  bool ignores_settings = false;
+  /// For completion, where `arguments` does not list the actions.
+  std::vector<std::string_view> actions = {};
+};
+
+/// Sorted by name.
+[[nodiscard]] const std::vector<Command>& Commands();
+/// Whether it is one of the flags that Commands() adds. The reference has none of them.
+[[nodiscard]] bool IsOurFlag(std::string_view name);
 
 }  // namespace almanac::ctl

@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 #include "model/cluster.h"
 
 namespace almanac::ctl {

@@ -1,12 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// Errors as people and as programs read them.
+#include "ctl/errors.h"
+
 #include <algorithm>
 #include <array>
 #include <ostream>
 
 #include "base/text/shell_word.h"
-#include "ctl/commands.h"
 #include "ctl/output/table.h"
 
 namespace almanac::ctl {
@@ -59,8 +59,7 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
   const std::string& line = invocation.command_line();
   const bool is_of_shards = line.substr(0, line.find(' ')).find("shard") != std::string::npos;
-  if (refusal.code == ErrorCode::kUnknownOutcome ||
-      refusal.kind == http::ErrorKind::kUnknownOutcome) {
+  if (refusal.is_outcome_unknown()) {
     return std::string(kMayHaveBeenDone) +
            invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
   }

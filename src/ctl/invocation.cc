@@ -83,14 +83,15 @@ Result<http::ClientResponse> FetchAttended(http::Client& client, http::ClientReq
 }
 
 /// A failed read has changed nothing, whatever the client or the server calls the failure.
-Refusal WithKnownOutcome(const Question& question, Refusal refusal) {
+/// `is_overdue`: Fetch() stopped waiting for the client's thread, which was busy with the response.
+Refusal WithKnownOutcome(const Question& question, Refusal refusal, bool is_overdue = false) {
   const bool is_dry_run = std::ranges::any_of(question.form, [](const auto& field) {
     return field.first == "dry-run" && field.second == "true";
   });
   if (!is_dry_run && (question.method != "GET" || question.changes_something)) return refusal;
   if (refusal.code == ErrorCode::kUnknownOutcome) {
     refusal.code = ErrorCode::kUnavailable;
-    if (refusal.message.ends_with("no outcome before the deadline")) {
+    if (is_overdue) {
       refusal.code = ErrorCode::kTimeout;
       refusal.message = "the response of " + refusal.node + " was not read before the timeout";
     }
@@ -247,7 +248,9 @@ tl::expected<http::ClientResponse, Refusal> Invocation::Attempt(const Question& 
     auto response = SendAuthorized(question, address, path, body, deadline);
     const Destination to{environment_.clock, address, WantedAt(question, address)};
     if (!response) {
-      return tl::unexpected(WithKnownOutcome(question, RefusalOf(to, response.error())));
+      const bool is_overdue = environment_.clock.Now() >= http::OutcomeBy(deadline);
+      return tl::unexpected(
+          WithKnownOutcome(question, RefusalOf(to, response.error()), is_overdue));
     }
     if (response->status != 307 || !response->headers.Get("Location")) {
       if (auto refusal = RefusalOf(to, question, *response)) {

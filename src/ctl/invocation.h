@@ -144,6 +144,11 @@ struct Refusal {
   http::Listener found = {};
   /// `message` says which port to use instead.
   bool is_wrong_port = false;
+
+  /// Whether the change may have been made.
+  [[nodiscard]] bool is_outcome_unknown() const {
+    return code == ErrorCode::kUnknownOutcome || kind == http::ErrorKind::kUnknownOutcome;
+  }
 };
 using Answer = tl::expected<std::string, Refusal>;
 

@@ -7,11 +7,17 @@
 #include <boost/json.hpp>
 
 #include "ctl/shard_reader.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 namespace {
 
 namespace json = boost::json;
+using http::JsonFlag;
+using http::JsonNumber;
+using http::JsonObjects;
+using http::JsonText;
+using http::JsonTexts;
 
 Result<json::value> ParseJson(std::string_view body) {
   boost::system::error_code error;
@@ -27,59 +33,20 @@ Result<json::object> ParseObject(std::string_view body) {
   return std::move(value->as_object());
 }
 
-std::string Text(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->as_string()) : "";
-}
-
-bool Flag(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  return value != nullptr && value->is_bool() && value->as_bool();
-}
-
-/// 0 where there is none that fits.
-template <typename Integer>
-Integer Number(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  if (value == nullptr) return 0;
-  boost::system::error_code error;
-  const Integer number = value->to_number<Integer>(error);
-  return error ? 0 : number;
-}
-
 ShownNode Node(const json::object& object) {
   ShownNode node;
-  node.id = Number<std::uint64_t>(object, "id");
-  node.address = Text(object, object.contains("addr") ? "addr" : "httpAddr");
-  node.tcp_address = Text(object, "tcpAddr");
-  node.version = Text(object, "version");
+  node.id = JsonNumber(object, "id");
+  node.address = JsonText(object, object.contains("addr") ? "addr" : "httpAddr");
+  node.tcp_address = JsonText(object, "tcpAddr");
+  node.version = JsonText(object, "version");
   return node;
-}
-
-std::vector<std::string> Texts(const json::object& object, std::string_view key) {
-  std::vector<std::string> out;
-  const json::value* list = object.if_contains(key);
-  if (list == nullptr || !list->is_array()) return out;
-  for (const json::value& item : list->as_array()) {
-    if (item.is_string()) out.emplace_back(std::string_view(item.get_string()));
-  }
-  return out;
-}
-
-template <typename Visit>
-void ForEachObject(const json::object& object, std::string_view key, const Visit& visit) {
-  const json::value* list = object.if_contains(key);
-  if (list == nullptr || !list->is_array()) return;
-  for (const json::value& item : list->as_array()) {
-    if (item.is_object()) visit(item.as_object());
-  }
 }
 
 }  // namespace
 
 std::string ErrorTextOf(std::string_view body) {
   const auto object = ParseObject(body);
-  return object ? Text(*object, "error") : "";
+  return object ? JsonText(*object, "error") : "";
 }
 
 std::string QuotedStart(std::string_view body) {
@@ -99,18 +66,20 @@ Result<ShownCluster> ParseCluster(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
   ShownCluster cluster;
-  ForEachObject(*object, "data",
-                [&](const json::object& item) { cluster.data.push_back(Node(item)); });
-  ForEachObject(*object, "meta",
-                [&](const json::object& item) { cluster.meta.push_back(Node(item)); });
+  for (const json::object& item : JsonObjects(*object, "data")) {
+    cluster.data.push_back(Node(item));
+  }
+  for (const json::object& item : JsonObjects(*object, "meta")) {
+    cluster.meta.push_back(Node(item));
+  }
   return cluster;
 }
 
 Result<ShownStatus> ParseStatus(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
-  return ShownStatus{Text(*object, "nodeType"), Text(*object, "leader"),
-                     Texts(*object, "metaAddrs"), Texts(*object, "peers")};
+  return ShownStatus{JsonText(*object, "nodeType"), JsonText(*object, "leader"),
+                     JsonTexts(*object, "metaAddrs"), JsonTexts(*object, "peers")};
 }
 
 Result<std::vector<ShownShard>> ParseShards(std::string_view body) {
@@ -124,18 +93,18 @@ Result<std::vector<ShownShard>> ParseShards(std::string_view body) {
 Result<std::vector<std::string>> ParseWarnings(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
-  return Texts(*object, "warnings");
+  return JsonTexts(*object, "warnings");
 }
 
 Result<std::vector<ShownLease>> ParseLeases(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
   std::vector<ShownLease> leases;
-  ForEachObject(*object, "leases", [&](const json::object& item) {
-    leases.push_back(ShownLease{Text(item, "name"), Number<std::uint64_t>(item, "owner"),
-                                Number<std::uint64_t>(item, "token"), Text(item, "expiration"),
-                                Flag(item, "held")});
-  });
+  for (const json::object& item : JsonObjects(*object, "leases")) {
+    leases.push_back(ShownLease{JsonText(item, "name"), JsonNumber(item, "owner"),
+                                JsonNumber(item, "token"), JsonText(item, "expiration"),
+                                JsonFlag(item, "held")});
+  }
   return leases;
 }
 
@@ -143,24 +112,19 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
   ShownPreview preview;
-  preview.refusal = Text(*object, "refusal");
-  if (const json::value* shard = object->if_contains("shard"); shard && shard->is_object()) {
+  preview.refusal = JsonText(*object, "refusal");
+  if (const json::object* shard = http::FindJsonObject(*object, "shard")) {
     preview.has_shard = true;
-    preview.database = Text(shard->get_object(), "database");
-    preview.policy = Text(shard->get_object(), "retention-policy");
-    preview.owners = Texts(shard->get_object(), "owners");
+    preview.database = JsonText(*shard, "database");
+    preview.policy = JsonText(*shard, "retention-policy");
+    preview.owners = JsonTexts(*shard, "owners");
   }
-  preview.owned = Number<std::size_t>(*object, "owned");
-  preview.merged = Number<std::size_t>(*object, "merged");
-  preview.last_copy_count = Number<std::size_t>(*object, "last-copy-count");
-  if (const json::value* ids = object->if_contains("last-copies"); ids && ids->is_array()) {
-    for (const json::value& id : ids->get_array()) {
-      boost::system::error_code error;
-      preview.last_copies.push_back(id.to_number<std::uint64_t>(error));
-    }
-  }
-  preview.doubtful_count = Number<std::size_t>(*object, "doubtful-count");
-  preview.keeps_files_because = Text(*object, "keeps-files-because");
+  preview.owned = JsonNumber(*object, "owned");
+  preview.merged = JsonNumber(*object, "merged");
+  preview.last_copy_count = JsonNumber(*object, "last-copy-count");
+  preview.last_copies = http::JsonNumbers(*object, "last-copies");
+  preview.doubtful_count = JsonNumber(*object, "doubtful-count");
+  preview.keeps_files_because = JsonText(*object, "keeps-files-because");
   return preview;
 }
 
@@ -168,12 +132,12 @@ Result<ShownHealth> ParseHealth(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
   ShownHealth health;
-  health.verdict = Text(*object, "verdict");
+  health.verdict = JsonText(*object, "verdict");
   if (health.verdict.empty()) {
-    const std::string error = Text(*object, "error");
+    const std::string error = JsonText(*object, "error");
     return Fail(ErrorCode::kInvalid, error.empty() ? "the response is not a health report" : error);
   }
-  health.is_ready = Flag(*object, "ready");
+  health.is_ready = JsonFlag(*object, "ready");
   return health;
 }
 
@@ -181,17 +145,17 @@ Result<ShownState> ParseState(std::string_view body) {
   const auto object = ParseObject(body);
   if (!object) return tl::unexpected(object.error());
   ShownState state;
-  const std::string name = Text(*object, "state");
+  const std::string name = JsonText(*object, "state");
   state.is_member = name == "member" || name == "joining";
-  state.leader = Text(*object, "leader");
+  state.leader = JsonText(*object, "leader");
   // The metadata's own term rises with commands only.
-  state.term = Number<std::uint64_t>(*object, object->contains("raft_term") ? "raft_term" : "term");
-  state.index = Number<std::uint64_t>(*object, "index");
-  state.applied = Number<std::uint64_t>(*object, "applied");
-  ForEachObject(*object, "members", [&](const json::object& item) {
-    state.members.push_back(ShownMember{Number<std::uint64_t>(item, "raft_id"), Text(item, "http"),
-                                        Text(item, "raft"), Flag(item, "voter")});
-  });
+  state.term = JsonNumber(*object, object->contains("raft_term") ? "raft_term" : "term");
+  state.index = JsonNumber(*object, "index");
+  state.applied = JsonNumber(*object, "applied");
+  for (const json::object& item : JsonObjects(*object, "members")) {
+    state.members.push_back(ShownMember{JsonNumber(item, "raft_id"), JsonText(item, "http"),
+                                        JsonText(item, "raft"), JsonFlag(item, "voter")});
+  }
   return state;
 }
 

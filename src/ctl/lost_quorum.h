@@ -6,7 +6,7 @@
 // Layer: ctl.
 #pragma once
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 
 namespace almanac::ctl {
 

@@ -14,7 +14,8 @@
 
 namespace almanac::ctl {
 
-/// The server would replace other bytes in a JSON string, and so store another name or password.
+/// Whether `text` is valid UTF-8. The server replaces invalid bytes in a JSON string, and would so
+/// store another name or password.
 [[nodiscard]] bool IsUtf8Text(std::string_view text);
 
 /// Why a credential from a file may not be what its author typed, such as "has more than one line";

@@ -22,7 +22,8 @@ Refusal WrongPort(const Destination& to, int status, http::Listener found) {
   return refusal;
 }
 
-/// What sent a response that does not look like the wanted service's; kNone if it does.
+/// Identifies the service behind a response that does not look like the wanted service's. kNone for
+/// an ordinary response.
 http::Listener SenderOfOdd(const Destination& to, const http::ClientResponse& response,
                            bool is_expected) {
   const auto has = [&](std::string_view name) { return response.headers.Get(name).has_value(); };

@@ -3,7 +3,6 @@
 #include "ctl/run.h"
 
 #include <algorithm>
-#include <array>
 #include <ostream>
 #include <string_view>
 #include <utility>
@@ -12,7 +11,6 @@
 #include "base/text/nearest_word.h"
 #include "base/text/shell_word.h"
 #include "ctl/commands.h"
-#include "ctl/commands/local_nodes.h"
 #include "ctl/connection/server_choice.h"
 #include "ctl/connection/settings.h"
 #include "ctl/dry_run/confirm_loss.h"
@@ -31,26 +29,10 @@ namespace {
 constexpr std::string_view kAdminName = "influxd_ctl";
 constexpr std::string_view kAdminAddress = "localhost:8084";
 
-/// Flags that the reference lacks: ours, and those of the closed product that we do not support.
-/// Whoever uses one must not take an exit status of 0 for its effect.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kUnrecordedFlags = {
-    {{"add-data", "-p"},
-     {"join", "-p"},
-     {"remove-data", "-y"},
-     {"remove-shard", "-y"},
-     {"show", "-v"},
-     {"show-shards", "-e"},
-     {"show-shards", "-m"},
-     {"show-shards", "-db"},
-     {"show-shards", "-rp"},
-     {"show-shards", "-node"}}};
-
 bool HasUnrecordedFlag(const Command& command, const Arguments& rest) {
-  return std::ranges::any_of(kUnrecordedFlags, [&](const auto& flag) {
-    return flag.first == command.name && std::ranges::any_of(rest, [&](std::string_view word) {
-             if (word.starts_with("--")) word.remove_prefix(1);
-             return word.substr(0, word.find('=')) == flag.second;
-           });
+  return std::ranges::any_of(rest, [&command](std::string_view word) {
+    if (word.starts_with("--")) word.remove_prefix(1);
+    return std::ranges::count(command.unrecorded_flags, word.substr(0, word.find('='))) > 0;
   });
 }
 
@@ -100,50 +82,22 @@ std::string CommandLine(const Command& command, const Arguments& rest) {
   return line;
 }
 
-/// This machine's meta node, or, where none runs, that of its data node.
-std::string WhomLeavesAsk(Invocation& invocation) {
-  const std::string meta = LocalMetaAddress(invocation);
-  if (const auto found = FindNode(invocation, meta, "meta"); found && *found) return meta;
-  const auto data = FindNode(invocation, LocalDataAddress(invocation), "data");
-  const std::string& bind = invocation.flags().bind;
-  if (!data || !*data || (*data)->meta_addresses.empty()) return bind;
-  const std::string& named = (*data)->meta_addresses.front();
-  return invocation.MayAuthorize(bind, named) ? named : bind;
-}
-
-/// A server of the cluster that is changed: most go by -bind.
-std::string WhomToAsk(const Command& command, const CommandFlags& flags, const Arguments& arguments,
-                      Invocation& invocation) {
-  if (command.name == "remove-meta" && !flags.force && !invocation.uses_admin()) {
-    return arguments[0];
-  }
-  if (command.name == "join") return JoinTarget(arguments);
-  if (command.name == "leave") return WhomLeavesAsk(invocation);
-  return invocation.flags().bind;
-}
-
 /// Adds the registered address to the error of a command that named a known host with a wrong port.
-void HintAtRegisteredAddress(const Command& command, const Arguments& arguments,
+void HintAtRegisteredAddress(const NodeArguments& nodes, const Arguments& arguments,
                              Invocation& invocation, CommandError* error) {
-  const bool is_meta = command.name == "remove-meta";
-  const bool is_copy = command.name == "copy-shard";
-  const bool is_data_removal = command.name == "remove-data";
-  if (!is_meta && !is_copy && !is_data_removal && command.name != "remove-shard" &&
-      command.name != "update-data") {
-    return;
-  }
+  if (nodes.count == 0) return;
   const auto survey = Look(invocation, invocation.flags().bind);
   if (!survey) return;
-  for (std::size_t i = 0; i < (is_copy ? 2U : 1U); ++i) {
-    std::string hint = survey->HintAtPort(arguments[i], is_meta);
+  for (std::size_t i = 0; i < nodes.count; ++i) {
+    std::string hint = survey->HintAtPort(arguments[i], nodes.are_meta);
     if (!hint.empty()) {
       error->next = std::move(hint);
       error->is_next_quiet = false;
       return;
     }
     // A removal that failed with 500 or later may have taken the node off the list.
-    if ((is_meta || is_data_removal) && error->status >= 500) return;
-    hint = survey->HintAtHost(arguments[i], is_meta);
+    if (nodes.are_removed && error->status >= 500) return;
+    hint = survey->HintAtHost(arguments[i], nodes.are_meta);
     if (!hint.empty()) error->next = hint + (error->next.empty() ? "" : "; " + error->next);
   }
 }
@@ -154,13 +108,20 @@ CommandResult RunChange(const Command& command, const CommandFlags& flags,
                         const Arguments& arguments, Invocation& invocation) {
   CommandResult done = command.run(invocation, flags, arguments);
   if (!done && done.error().status != 0) {
-    HintAtRegisteredAddress(command, arguments, invocation, &done.error());
+    HintAtRegisteredAddress(command.change->nodes, arguments, invocation, &done.error());
   }
   const bool is_answered = !done && done.error().status != 0 && !invocation.uses_admin();
   const bool is_read = invocation.environment().has_reader || invocation.output() == Output::kJson;
   if (!is_answered || !is_read) return done;
   if (auto led = CheckIsLed(invocation); !led) done.error().next = std::move(led.error().message);
   return done;
+}
+
+bool NeedsOneServer(const Command& command, const CommandFlags& flags,
+                    const Invocation& invocation) {
+  if (command.is_offline != nullptr && command.is_offline(flags)) return false;
+  return command.asks == Asks::kMetaNode ||
+         (command.asks == Asks::kMetaNodeOrAdmin && !invocation.uses_admin());
 }
 
 /// The checks that every command has in common, its own, and then it or what it would do.
@@ -170,37 +131,38 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
     return NewError(CommandError{true, "invalid -o: " + flags.output, "use text or json"});
   }
   const auto& sources = invocation.flags().sources;
-  if (!command.takes_admin && sources.contains("admin") && !sources.contains("bind")) {
+  const bool takes_admin =
+      command.asks == Asks::kMetaNodeOrAdmin || command.asks == Asks::kNoServer;
+  if (!takes_admin && sources.contains("admin") && !sources.contains("bind")) {
     return NewError(CommandError{
         true, "the admin service does not support this command",
         "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
   }
-  const bool is_local = command.is_local || flags.verify || flags.only_prune;
-  // `status` chooses its server itself, because it falls back on the others.
-  const bool has_own_choice = is_local || command.name == kStatusName;
-  if (!has_own_choice && !(command.takes_admin && invocation.uses_admin())) {
+  if (NeedsOneServer(command, flags, invocation)) {
     if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
   if (flags.wait < Duration::zero()) {
     return NewError(CommandError{true, "invalid -wait: must not be negative", ""});
   }
-  if (auto checked = command.change->check(invocation, flags, arguments); !checked) return checked;
-  if (command.name == "remove-meta" && flags.force && flags.tcp_address.empty() &&
-      !invocation.uses_admin()) {
-    return RaftAddressMissing(invocation, arguments[0]);
+  const Change& change = *command.change;
+  CommandResult checked = change.check(invocation, flags, arguments);
+  if (checked && change.check_with_servers != nullptr) {
+    checked = change.check_with_servers(invocation, flags, arguments);
   }
+  if (!checked) return checked;
   if (flags.dry_run) {
-    const auto plan = command.change->plan(invocation, flags, arguments);
+    const auto plan = change.plan(invocation, flags, arguments);
     return plan ? PrintPlan(invocation, command.name, *plan)
                 : CommandResult(NewError(plan.error()));
   }
-  if (auto agreed = ConfirmLoss(invocation, *command.change, flags, arguments); !agreed) {
+  if (auto agreed = ConfirmLoss(invocation, change, flags, arguments); !agreed) {
     return agreed;
   }
   if (flags.wait == Duration::zero()) return RunChange(command, flags, arguments, invocation);
-  const auto witnesses =
-      FindWitnesses(invocation, WhomToAsk(command, flags, arguments, invocation));
+  const auto witnesses = FindWitnesses(
+      invocation, change.find_server == nullptr ? invocation.flags().bind
+                                                : change.find_server(invocation, flags, arguments));
   if (auto done = RunChange(command, flags, arguments, invocation); !done) return done;
   if (!invocation.has_changed()) return {};
   return AwaitEverywhere(invocation, witnesses, flags.wait);
@@ -220,11 +182,9 @@ std::string WithFlagsFirst(const Command& command, const Arguments& rest,
   return "flags go before arguments; run: " + invocation.Repeat(CommandLine(command, ordered));
 }
 
-/// An empty filter, often an unset shell variable, would match everything.
 CommandResult CheckFilters(const Command& command, const CommandFlags& flags,
                            const std::vector<std::string>& named) {
-  constexpr std::array kWithFilters = {"show-shards", "events", "backup", "restore"};
-  if (std::ranges::find(kWithFilters, command.name) == kWithFilters.end()) return {};
+  if (!command.refuses_empty_values) return {};
   for (const FlagSpec<CommandFlags>& flag : command.flags) {
     const auto* text = std::get_if<std::string CommandFlags::*>(&flag.target);
     if (text == nullptr || flag.name == "o" || !(flags.**text).empty()) continue;
@@ -253,7 +213,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
     if (!is_help && environment.has_reader) {
       environment.err << "\nnothing was done: " << parsed.error().message << "\n";
     }
-    if (command.name == kStatusName) {
+    if (command.prints == Prints::kVerdict) {
       return ReportNoVerdict(environment, OutputNamedIn(rest), parsed.error().message);
     }
     // The original swallows this error.
@@ -271,7 +231,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   if (result && !environment.out.flush()) {
     result = NewError(CommandError{false, "cannot write to standard output", ""});
   }
-  if (command.name == kStatusName) return FinishStatus(invocation, result);
+  if (command.prints == Prints::kVerdict) return FinishStatus(invocation, result);
   return result ? 0 : PrintError(invocation, command.name, result.error());
 }
 
@@ -291,7 +251,8 @@ bool IsHelpAboutOne(const Arguments& arguments, std::size_t at) {
 /// Whether the command prints the same with any settings, and so must work with broken ones.
 bool IgnoresSettings(const Arguments& words, std::size_t at) {
   if (at == words.size() || IsNoName(words[at])) return true;
-  return words[at] == "version" || words[at] == "manual" || words[at] == "completion";
+  const Command* command = FindCommand(words[at]);
+  return command != nullptr && command->ignores_settings;
 }
 
 Status CheckServerFlags(const GlobalFlags& flags) {

@@ -186,7 +186,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
     const std::string name(command.name);
     // What asks nobody, and what looks for nodes at this machine's own ports.
     // restore reads its file first; tests/cluster/restore_test.py covers its errors.
-    if (command.is_local || name == "leave" || name == "restore") continue;
+    if (command.asks == Asks::kNoServer || name == "leave" || name == "restore") continue;
     std::vector<std::string> line = {"-bind", kNobody, name, "-o", "json"};
     if (name == "remove-meta") line.emplace_back("-y");
     if (const auto more = arguments.find(name); more != arguments.end()) {

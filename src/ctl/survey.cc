@@ -3,8 +3,10 @@
 #include "ctl/survey.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "ctl/shard_reader.h"
 #include "datanode/fixed_texts.h"
 
@@ -153,11 +155,8 @@ CommandResult VisitShards(Invocation& invocation, const std::string& address,
 
 std::string ListOf(const std::vector<std::uint64_t>& ids) {
   constexpr std::size_t kShown = 10;
-  std::string out;
-  for (std::size_t i = 0; i < std::min(ids.size(), kShown); ++i) {
-    out += (i == 0 ? "" : ", ") + std::to_string(ids[i]);
-  }
-  return out + (ids.size() > kShown ? ", .." : "");
+  return FormatList(std::span(ids).first(std::min(ids.size(), kShown))) +
+         (ids.size() > kShown ? ", .." : "");
 }
 
 std::string NameShards(const std::vector<std::uint64_t>& ids) {

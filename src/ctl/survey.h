@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 #include "ctl/invocation.h"
 #include "ctl/json_answers.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 
 namespace almanac::ctl {
 

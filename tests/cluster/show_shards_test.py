@@ -60,6 +60,11 @@ class ShowShards(unittest.TestCase):
             self.assertEqual((done.returncode, done.stdout), (1, ""))
             self.assertIn(error, done.stderr)
 
+    def test_the_next_step_fits_the_filter_that_is_wrong(self):
+        for db, node, command in (("none", "100", "show-shards"), ("none", "7", "show-shards"), ("db1", "7", "show")):
+            error = json.loads(self.cluster.ctl("show-shards", "-db", db, "-node", node, "-o", "json").stderr)["error"]
+            self.assertEqual(error["next"].split()[-1], command, error)
+
     def test_json_when_nothing_matches(self):
         self.node.execute(harness.wire.encode_command(harness.wire.command("CreateDatabase", Name="small")))
         self.assertEqual(self.cluster.ctl("show-shards", "-db", "small", "-o", "json").stdout, "[]\n")

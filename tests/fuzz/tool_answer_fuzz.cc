@@ -5,11 +5,11 @@
 #include <sstream>
 #include <string_view>
 
-#include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/json_answers.h"
 #include "ctl/status/screen.h"
 #include "fuzz_target.h"
+#include "http/json_fields.h"
 
 namespace almanac::fuzz {
 namespace {
@@ -21,8 +21,8 @@ void PrintAsJob(std::string_view input) {
   std::ostringstream out;
   ctl::PrintJobPlan(value.get_object(), out);
   ctl::PrintWrapped(ctl::ProgressText(value.get_object()), out);
-  ctl::PrintTasks(ctl::JsonObjects(value.get_object(), "tasks"), out);
-  ctl::PrintEntropy(ctl::JsonObjects(value.get_object(), "tasks"), out);
+  ctl::PrintTasks(http::JsonObjects(value.get_object(), "tasks"), out);
+  ctl::PrintEntropy(http::JsonObjects(value.get_object(), "tasks"), out);
   out << ctl::ProgressOfJob(value.get_object()).brief << ctl::ComparisonText(value.get_object());
   ctl::PrintStatusScreen(value.get_object(), {false, [](const std::string& line) { return line; }},
                          out);

@@ -70,7 +70,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
   }
   const JsonReply result = client.GetJob(job, "all", model::kTasksPerJobMax);
   if (!result) return tl::unexpected(result.error());
-  for (const boost::json::object& task : JsonObjects(*result, "tasks")) {
+  for (const boost::json::object& task : http::JsonObjects(*result, "tasks")) {
     const auto shard = by_id.find(http::JsonNumber(task, "shard"));
     if (shard == by_id.end()) continue;
     shard->second->are_copies_equal =

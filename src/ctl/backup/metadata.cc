@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "backup/plan.h"
+#include "http/json_fields.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::ctl {
@@ -26,7 +27,7 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
   }
   const auto extras = ReadBackupExtras(invocation, *current);
   if (!extras) return tl::unexpected(extras.error());
-  // In front, because a truncated file is recognized by its missing end.
+  // The extras go first, because a truncated file is detected only if the metadata lacks its end.
   current->bytes.insert(0, *extras);
   if (!current->is_confirmed) {
     invocation.Warn(current->server + " knows no leader, so its metadata may be out of date");
@@ -34,7 +35,7 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
   return current;
 }
 
-// Outdated metadata could lack a shard, and the backup would not know.
+// Outdated metadata could lack a shard, which the backup would then omit without a doubt.
 tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
                                                            const backup::Selection& selection) {
   auto metadata = FetchMetadata(invocation);
@@ -64,11 +65,8 @@ std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& 
   options.allow_invalid_utf8 = true;
   boost::json::error_code error;
   const boost::json::value health = boost::json::parse(*body, error, {}, options);
-  const boost::json::value* list = health.find_pointer("/lost", error);
-  if (list == nullptr || !list->is_array()) return lost;
-  for (const boost::json::value& id : list->get_array()) {
-    lost.emplace(id.to_number<std::uint64_t>(error));
-  }
+  if (!health.is_object()) return lost;
+  for (const std::uint64_t id : http::JsonNumbers(health.get_object(), "lost")) lost.emplace(id);
   return lost;
 }
 

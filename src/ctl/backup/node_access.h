@@ -10,7 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "ctl/command_flags.h"
+#include "ctl/errors.h"
 #include "http/client/byte_stream.h"
 #include "http/client/identify.h"
 #include "model/node.h"

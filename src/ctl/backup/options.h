@@ -11,7 +11,7 @@
 #include <string>
 
 #include "backup/manifest.h"
-#include "ctl/commands.h"
+#include "ctl/arguments.h"
 
 namespace almanac::ctl {
 

@@ -13,6 +13,7 @@
 
 #include "backup/verify.h"
 #include "base/go/go_duration.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/output/table.h"
 #include "wire/portable_backup.h"
@@ -43,10 +44,7 @@ void RecordEvent(Invocation& invocation, const std::string& server, const Backup
 
 void ReportSavedShard(Invocation& invocation, const backup::ShardWork& shard,
                       const std::vector<std::string>& sources, Duration elapsed) {
-  std::string addresses;
-  for (const std::string& source : sources)
-    addresses += (addresses.empty() ? "" : " and ") + source;
-  invocation.out() << "Backing up node " << addresses << ", db "
+  invocation.out() << "Backing up node " << FormatList(sources, " and ") << ", db "
                    << PrintableText(shard.path.database) << ", rp "
                    << PrintableText(shard.path.policy) << ", shard " << shard.path.id
                    << "... Done. Backed up in " << FormatGoDuration(elapsed) << ", "
@@ -90,11 +88,7 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       invocation.out() << "Doubt about shard " << shard << ": " << PrintableText(reason) << "\n";
     }
   }
-  std::string deleted;
-  for (const ShardId id : summary.deleted) {
-    deleted += (deleted.empty() ? "" : ",") + std::to_string(id.value());
-  }
-  if (!deleted.empty()) {
+  if (!summary.deleted.empty()) {
     invocation.out() << "Left out " << backup::NameShardIds(summary.deleted)
                      << ", deleted during the backup\n";
   }
@@ -111,7 +105,7 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Number("shards", summary.shards)
       .Number("copied", summary.copied)
       .Raw("doubts", "[" + doubts + "]")
-      .Raw("deleted", "[" + deleted + "]")
+      .Raw("deleted", "[" + FormatList(summary.deleted, ",") + "]")
       .Texts("unseen-queues", manifest.unseen_queues);
   invocation.SetAnswer(answer.ToString());
   return answer;

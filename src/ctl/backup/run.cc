@@ -44,7 +44,8 @@ tl::unexpected<CommandError> BackupError(const Error& error, std::string next = 
   return tl::unexpected(CommandError{false, error.message, std::move(next)});
 }
 
-/// With wrong settings every shard would be a doubt, and the cause would be hard to find.
+/// Fails if no data node could be listed. Wrong connection settings would otherwise show only as a
+/// doubt about every shard.
 CommandResult CheckAnyListed(Invocation& invocation, const backup::Listings& listings) {
   const auto is_listed = [](const auto& node) { return node.second.failure.empty(); };
   if (listings.empty() || std::ranges::any_of(listings, is_listed)) return {};
@@ -69,7 +70,7 @@ class PointBackup {
                metadata.state.data_nodes->nodes),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
-  /// Later calls take precedence.
+  /// Gives the shards their archives from an earlier run. A later call replaces those of this one.
   void Offer(const std::map<ShardId, backup::ArchiveEntry>& archives, bool may_reuse) {
     for (backup::ShardWork& shard : shards_) {
       const auto found = archives.find(shard.path.id);
@@ -211,11 +212,13 @@ class PointBackup {
     for (backup::ShardWork& shard : shards_) {
       if (!lost.contains(shard.path.id)) continue;
       shard.doubts.emplace_back("the cluster has recorded its files as lost");
-      shard.unlisted.clear();  // An empty copy would stand in the way of those files.
+      // Settle() must not create an empty copy where the operator may put the files back.
+      shard.unlisted.clear();
     }
   }
 
-  /// With the metadata of the start, a restore would create a dropped database without its points.
+  /// If shards were deleted during the backup, replaces the saved metadata with the current one.
+  /// Otherwise a restore would create a dropped database without its points.
   tl::expected<std::vector<ShardId>, CommandError> Settle(backup::Repository& repository,
                                                           CurrentMetadata* saved) {
     tl::expected<CurrentMetadata, CommandError> current;

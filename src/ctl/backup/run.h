@@ -24,12 +24,12 @@ struct BackupSummary {
   std::vector<ShardId> deleted;  ///< During the run. The other numbers leave them out.
 };
 
-/// If shards are deleted meanwhile, it saves the metadata of its end, and puts that in `*metadata`.
+/// If shards are deleted during the run, it saves newer metadata, and returns that in `*metadata`.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> BackUpPoints(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     CurrentMetadata* metadata, backup::Repository& repository);
 
-/// From the nodes' listings alone, so a shard that was only restarted counts as changed.
+/// Uses only the nodes' listings, so it counts a shard as changed if its node has only restarted.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     const CurrentMetadata& metadata);

@@ -11,6 +11,7 @@
 #include <boost/json.hpp>
 
 #include "base/text/nearest_word.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/new_password.h"
 #include "ctl/output/access_tables.h"
 #include "http/url.h"
@@ -40,6 +41,15 @@ constexpr auto kAccessVerbs = std::to_array<AccessVerb>({
     {"role", "add-users", "add-users", AccessOperands::kUsers, "Added the users to"},
     {"role", "remove-users", "remove-users", AccessOperands::kUsers, "Removed the users from"},
 });
+
+/// `kind` is "user" or "role".
+std::vector<std::string_view> AccessActions(std::string_view kind) {
+  std::vector<std::string_view> words = {"list", "show"};
+  for (const AccessVerb& verb : kAccessVerbs) {
+    if (verb.kind.empty() || verb.kind == kind) words.push_back(verb.word);
+  }
+  return words;
+}
 
 /// "; did you mean x?", or nothing. It never repeats `typed`, which may be a misplaced password.
 std::string AccessSuggestion(std::string_view typed, const std::vector<std::string_view>& known) {
@@ -95,8 +105,7 @@ class AccessRun {
 
   [[nodiscard]] tl::unexpected<CommandError> Refused(const Refusal& refusal) const {
     std::string next;
-    if (refusal.code == ErrorCode::kUnknownOutcome ||
-        refusal.kind == http::ErrorKind::kUnknownOutcome) {
+    if (refusal.is_outcome_unknown()) {
       next = std::string(kMayHaveBeenDone) + invocation_.RunHere(kind_ + " list");
     } else if (refusal.kind == http::ErrorKind::kOther &&
                (refusal.status == 400 || refusal.status == 404)) {
@@ -105,7 +114,8 @@ class AccessRun {
     return NewError(Failed(invocation_, refusal, std::move(next)).value());
   }
 
-  /// Only a server without roles responds with 200: the name is longer than the limit.
+  /// Asks for a role that cannot exist, because its name exceeds the limit. A server with roles
+  /// responds with 404, and one without them with 200.
   Answer AskAbsentRole() {
     const std::string absent(limits::kNameBytesMax + 1, 'x');
     return invocation_.Get(invocation_.flags().bind, "/role?name=" + absent);
@@ -165,7 +175,8 @@ class AccessRun {
                                                   : CommandResult();
   }
 
-  /// The first release and the reference respond with 200 and make an admin, or do nothing.
+  /// Fails if the server has no permissions and roles. The first release and the reference would
+  /// respond to such a change with 200, and create an admin or do nothing.
   CommandResult CheckServerEnforces() {
     const auto body = AskAbsentRole();
     if (!body) return body.error().status == 404 ? CommandResult() : Refused(body.error());
@@ -211,6 +222,16 @@ class AccessRun {
   const std::string kind_;
 };
 
+CommandResult ManageUsers(Invocation& invocation, const CommandFlags& flags,
+                          const Arguments& arguments) {
+  return AccessRun(invocation, flags, "user").Run(arguments);
+}
+
+CommandResult ManageRoles(Invocation& invocation, const CommandFlags& flags,
+                          const Arguments& arguments) {
+  return AccessRun(invocation, flags, "role").Run(arguments);
+}
+
 FlagTable<CommandFlags> ScopeFlags() {
   return {
       {"database", "name", "the database that the permissions apply to", &CommandFlags::database},
@@ -219,14 +240,6 @@ FlagTable<CommandFlags> ScopeFlags() {
 }
 
 }  // namespace
-
-std::vector<std::string_view> AccessActions(std::string_view kind) {
-  std::vector<std::string_view> words = {"list", "show"};
-  for (const AccessVerb& verb : kAccessVerbs) {
-    if (verb.kind.empty() || verb.kind == kind) words.push_back(verb.word);
-  }
-  return words;
-}
 
 bool TakesPermissions(std::string_view action) {
   const auto* verb = std::ranges::find(kAccessVerbs, action, &AccessVerb::word);
@@ -240,20 +253,24 @@ Command UserCommand() {
   table.push_back({"new-pwd-file", "path",
                    "read the new password here, instead of INFLUXD_CTL_NEW_PWD or a prompt",
                    &CommandFlags::new_password_file});
-  return {"user", "<action> [name] [permission...]",
-          "manage users: list, show, create, delete, passwd, grant, revoke", std::move(table),
-          [](Invocation& invocation, const CommandFlags& flags, const Arguments& arguments) {
-            return AccessRun(invocation, flags, "user").Run(arguments);
-          }};
+  return {.name = "user",
+          .arguments = "<action> [name] [permission...]",
+          .summary = "manage users: list, show, create, delete, passwd, grant, revoke",
+          .flags = std::move(table),
+          .run = ManageUsers,
+          .is_ours = true,
+          .actions = AccessActions("user")};
 }
 
 Command RoleCommand() {
-  return {"role", "<action> [name] [permission|user...]",
-          "manage roles: list, show, create, delete, grant, revoke, add-users, remove-users",
-          ScopeFlags(),
-          [](Invocation& invocation, const CommandFlags& flags, const Arguments& arguments) {
-            return AccessRun(invocation, flags, "role").Run(arguments);
-          }};
+  return {
+      .name = "role",
+      .arguments = "<action> [name] [permission|user...]",
+      .summary = "manage roles: list, show, create, delete, grant, revoke, add-users, remove-users",
+      .flags = ScopeFlags(),
+      .run = ManageRoles,
+      .is_ours = true,
+      .actions = AccessActions("role")};
 }
 
 }  // namespace almanac::ctl

@@ -1,22 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// influxd-ctl user and influxd-ctl role.
+// What completion needs to know about influxd-ctl user and influxd-ctl role.
 //
 // Layer: ctl.
 #pragma once
 
-#include "ctl/commands.h"
+#include <string_view>
 
 namespace almanac::ctl {
 
-/// The actions of `kind`, which is "user" or "role".
-[[nodiscard]] std::vector<std::string_view> AccessActions(std::string_view kind);
-/// Whether permissions follow the name.
+/// Whether permissions follow the name of the user or role.
 [[nodiscard]] bool TakesPermissions(std::string_view action);
-
-/// Their rows of the command table.
-[[nodiscard]] Command UserCommand();
-[[nodiscard]] Command RoleCommand();
 
 }  // namespace almanac::ctl

@@ -3,10 +3,12 @@
 // influxd-ctl add-meta <httpAddr>: adds a meta node to the cluster of -bind.
 #include <ostream>
 
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
 
 namespace almanac::ctl {
+namespace {
 
 CommandResult AddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
                       const Arguments& arguments) {
@@ -18,6 +20,23 @@ CommandResult AddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
   invocation.Report("Added meta node " + std::to_string(node->id) + " at " + node->address,
                     JsonObject().Number("id", node->id).Text("addr", node->address));
   return {};
+}
+
+CommandResult CheckAddMeta(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                           const Arguments& arguments) {
+  return ThenAddresses(TakeArguments(arguments, {"httpAddr value is empty"}), arguments, 1,
+                       kMetaPort);
+}
+
+}  // namespace
+
+Command AddMetaCommand() {
+  static constexpr Change kChange{.check = CheckAddMeta, .plan = PlanAddMeta};
+  return {.name = "add-meta",
+          .arguments = "<httpAddr>",
+          .summary = "add a meta node to the cluster",
+          .run = AddMeta,
+          .change = &kChange};
 }
 
 }  // namespace almanac::ctl

@@ -13,7 +13,7 @@
 #include "ctl/backup/options.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/run.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/current_metadata.h"
 
 namespace almanac::ctl {
@@ -98,8 +98,6 @@ CommandResult RunBackupAction(Invocation& invocation, const CommandFlags& flags,
   return SavePoints(invocation, flags, options);
 }
 
-}  // namespace
-
 CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
                      const Arguments& arguments) {
   CHECK(invocation.environment().files != nullptr);
@@ -108,6 +106,21 @@ CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
         return RunBackupAction(invocation, flags, options);
       });
   return done ? done : CommandResult(NewError(done.error()));
+}
+
+bool ReadsOnlyTheDirectory(const CommandFlags& flags) { return flags.verify || flags.only_prune; }
+
+}  // namespace
+
+Command BackupCommand() {
+  return {.name = "backup",
+          .arguments = "<directory>",
+          .summary = "save the metadata and the points; exit 3 if a shard may lack points",
+          .flags = BackupFlags(),
+          .run = Backup,
+          .is_offline = ReadsOnlyTheDirectory,
+          .is_ours = true,
+          .refuses_empty_values = true};
 }
 
 }  // namespace almanac::ctl

@@ -15,7 +15,7 @@
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
-#include "http/json.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 namespace {
@@ -70,15 +70,12 @@ tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation
                                                           std::string_view list) {
   const auto body = invocation.Get(invocation.flags().bind, path + "?refresh=true");
   if (!body) return Failed(invocation, body.error());
-  boost::system::error_code error;
-  boost::json::value value = boost::json::parse(*body, error);
-  const boost::json::value* items =
-      !error && value.is_object() ? value.get_object().if_contains(list) : nullptr;
-  if (items == nullptr || !items->is_array() ||
-      !std::ranges::all_of(items->get_array(), &boost::json::value::is_object)) {
+  boost::json::object response = http::ParseJsonObject(*body);
+  const boost::json::array* items = http::FindJsonArray(response, list);
+  if (items == nullptr || !std::ranges::all_of(*items, &boost::json::value::is_object)) {
     return OperationError("unexpected response to " + path + QuotedStart(*body));
   }
-  return std::move(value.get_object());
+  return response;
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 #include "ctl/json_answers.h"
 
 namespace almanac::ctl {

@@ -15,7 +15,7 @@
 #include "base/os/named_file.h"
 #include "config/config.h"
 #include "config/risks.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "http/url.h"
 #include "tls/context.h"
 #include "tls/expiry.h"
@@ -179,8 +179,6 @@ std::string OneOrMany(std::size_t count, const std::string& noun) {
   return count == 1 ? "a " + noun : std::to_string(count) + " " + noun + "s";
 }
 
-}  // namespace
-
 CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
                           const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"the path of a configuration file is required"});
@@ -209,6 +207,17 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
       << (warnings.empty() ? "good" : "usable, with " + OneOrMany(warnings.size(), "warning"))
       << "\n";
   return {};
+}
+
+}  // namespace
+
+Command CheckConfigCommand() {
+  return {.name = "check-config",
+          .arguments = "<path>",
+          .summary = "check a configuration file of influxd-meta without starting it",
+          .run = CheckConfig,
+          .asks = Asks::kNoServer,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

@@ -11,8 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "base/text/lists.h"
 #include "ctl/commands/access.h"
+#include "ctl/commands/definitions.h"
 #include "model/permissions.h"
 
 namespace almanac::ctl {
@@ -69,13 +70,6 @@ compdef _influxd_ctl influxd-ctl influxd_ctl
 if [[ $funcstack[1] == _influxd-ctl && $zsh_eval_context[-1] != file ]]; then _influxd_ctl; fi
 )sh";
 
-template <typename Words>
-std::string SpaceJoined(const Words& words) {
-  std::string text;
-  for (const auto& word : words) text += (text.empty() ? "" : " ") + std::string(word);
-  return text;
-}
-
 /// "text json" for "text|json" and "[text|json]"; empty if `usage` starts with no choice.
 std::string ChoiceWords(std::string_view usage) {
   std::string words(usage.substr(0, usage.find(' ')));
@@ -89,7 +83,7 @@ template <typename Values>
 std::string FlagWords(const FlagTable<Values>& table) {
   std::vector<std::string> words;
   for (const FlagSpec<Values>& flag : table) words.push_back("-" + std::string(flag.name));
-  return SpaceJoined(words);
+  return FormatList(words, " ");
 }
 
 template <typename Values>
@@ -113,9 +107,9 @@ void PrintValueCases(std::string_view verb, const FlagTable<Values>& table, std:
 }
 
 void PrintCommandCase(const Command& command, std::ostream& out) {
-  const bool is_access = command.name == "user" || command.name == "role";
+  const bool is_access = !command.actions.empty();
   const std::string actions =
-      is_access ? SpaceJoined(AccessActions(command.name)) : ChoiceWords(command.arguments);
+      is_access ? FormatList(command.actions, " ") : ChoiceWords(command.arguments);
   out << "    " << command.name << ") flags='" << FlagWords(command.flags) << "'";
   if (!actions.empty()) out << "; (( operands )) || offered='" << actions << "'";
   for (const std::string_view operand : {"<path", "<file", "<dir"}) {
@@ -123,11 +117,11 @@ void PrintCommandCase(const Command& command, std::ostream& out) {
   }
   if (is_access) {
     std::string pattern;
-    for (const std::string_view action : AccessActions(command.name)) {
+    for (const std::string_view action : command.actions) {
       if (TakesPermissions(action)) pattern += (pattern.empty() ? "" : "|") + std::string(action);
     }
     out << "\n      (( operands < 2 )) || case $action in " << pattern << ") offered='all "
-        << SpaceJoined(model::PermissionNames(model::kAllPermissions)) << "' ;; esac";
+        << FormatList(model::PermissionNames(model::kAllPermissions), " ") << "' ;; esac";
   }
   out << " ;;\n";
 }
@@ -140,17 +134,15 @@ void PrintChoices(std::ostream& out) {
     AddValuedFlags(command.flags, &valued);
     names.push_back(command.name);
   }
-  out << "typeset -g _influxd_ctl_valued='" << SpaceJoined(valued) << "'\n" << kChoicesStart;
+  out << "typeset -g _influxd_ctl_valued='" << FormatList(valued, " ") << "'\n" << kChoicesStart;
   PrintValueCases("*", GlobalFlagTable(), out);
   for (const Command& command : Commands()) PrintValueCases(command.name, command.flags, out);
-  out << "    esac\n    return 0\n  fi\n  case $verb in\n    '') offered='" << SpaceJoined(names)
-      << " help'; flags='" << FlagWords(GlobalFlagTable()) << "' ;;\n"
-      << "    help) (( operands )) || offered='" << SpaceJoined(names) << "' ;;\n";
+  out << "    esac\n    return 0\n  fi\n  case $verb in\n    '') offered='"
+      << FormatList(names, " ") << " help'; flags='" << FlagWords(GlobalFlagTable()) << "' ;;\n"
+      << "    help) (( operands )) || offered='" << FormatList(names, " ") << "' ;;\n";
   for (const Command& command : Commands()) PrintCommandCase(command, out);
   out << kChoicesEnd;
 }
-
-}  // namespace
 
 CommandResult PrintCompletion(Invocation& invocation, const CommandFlags& /*flags*/,
                               const Arguments& arguments) {
@@ -163,6 +155,19 @@ CommandResult PrintCompletion(Invocation& invocation, const CommandFlags& /*flag
   PrintChoices(out);
   out << (is_zsh ? kForZsh : kForBash);
   return {};
+}
+
+}  // namespace
+
+Command CompletionCommand() {
+  return {.name = "completion",
+          .arguments = "[bash|zsh]",
+          .summary = "print a completion script (default bash)",
+          .run = PrintCompletion,
+          .asks = Asks::kNoServer,
+          .prints = Prints::kDocument,
+          .is_ours = true,
+          .ignores_settings = true};
 }
 
 }  // namespace almanac::ctl

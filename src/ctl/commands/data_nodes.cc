@@ -1,7 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl add-data, remove-data, update-data: data nodes by their TCP address.
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
+#include "ctl/jobs/shard_change.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"
 
@@ -9,7 +11,6 @@ namespace almanac::ctl {
 namespace {
 
 constexpr int kConflict = 409;
-constexpr int kInternalError = 500;
 
 /// The node that the server answers with.
 tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
@@ -25,29 +26,6 @@ tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::s
 
 JsonObject FieldsOf(const ShownNode& node) {
   return JsonObject().Number("id", node.id).Text("tcpAddr", node.tcp_address);
-}
-
-/// Whether the node is off the list although its removal failed: one that can't be told to leave is
-/// an error, as recorded. Without a leader the list is empty.
-bool IsOut(Invocation& invocation, const Refusal& refusal, const std::string& address) {
-  if (refusal.status != kInternalError) return false;
-  const auto survey = Look(invocation, refusal.node);
-  return survey && !survey->cluster.meta.empty() && survey->FindData(address) == nullptr;
-}
-
-}  // namespace
-
-tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Refusal& refusal,
-                                                const std::string& address) {
-  if (!IsOut(invocation, refusal, address)) return Failed(invocation, refusal);
-  Refusal removed = refusal;
-  removed.message =
-      "data node " + address +
-      " was removed from the cluster, but did not delete its data: " + refusal.message;
-  return Failed(invocation, removed,
-                "do not repeat the removal yet; the node may hold points that no other node has: "
-                "start it, then run add-data and remove-data to merge them, or else clear its "
-                "directories before you reuse it");
 }
 
 CommandResult AddData(Invocation& invocation, const CommandFlags& /*flags*/,
@@ -100,6 +78,67 @@ CommandResult UpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
   invocation.Report("Updated data node " + std::to_string(node->id) + " to " + node->tcp_address,
                     FieldsOf(*node));
   return {};
+}
+
+CommandResult CheckAddData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                           const Arguments& arguments) {
+  return ThenAddresses(TakeArguments(arguments, {"tcpAddr value is empty"}), arguments, 1,
+                       kDataPort);
+}
+
+CommandResult CheckRemoveData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                              const Arguments& arguments) {
+  return ThenAddresses(TakeArguments(arguments, {"addr value is empty"}), arguments, 1, kDataPort);
+}
+
+CommandResult CheckUpdateData(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                              const Arguments& arguments) {
+  if (auto taken = TakeArguments(arguments, {"old-addr value is empty", "new-addr value is empty"});
+      !taken) {
+    return taken;
+  }
+  if (arguments[0] == arguments[1]) return UsageError("new-addr and old-addr are the same");
+  return ThenAddresses({}, arguments, 2, kDataPort);
+}
+
+}  // namespace
+
+Command AddDataCommand() {
+  static constexpr Change kChange{.check = CheckAddData, .plan = PlanAddData};
+  return {.name = "add-data",
+          .arguments = "<tcpAddr>",
+          .summary = "add a data node to the cluster",
+          .run = AddData,
+          .change = &kChange,
+          .unrecorded_flags = {"-p"}};
+}
+
+Command RemoveDataCommand() {
+  static constexpr Change kChange{.check = CheckRemoveData,
+                                  .plan = PlanRemoveData,
+                                  .nodes = {.count = 1, .are_removed = true},
+                                  .force_loses_points = true};
+  return {.name = "remove-data",
+          .arguments = "<tcpAddr>",
+          .summary = "remove a data node from the cluster",
+          .flags = {{"force", "",
+                     "remove it without a merge, even if it is unreachable or has an only copy",
+                     &CommandFlags::force},
+                    {"y", "", "with -force on a terminal, do not ask for confirmation",
+                     &CommandFlags::yes}},
+          .run = RemoveData,
+          .change = &kChange,
+          .unrecorded_flags = {"-y"}};
+}
+
+Command UpdateDataCommand() {
+  static constexpr Change kChange{
+      .check = CheckUpdateData, .plan = PlanUpdateData, .nodes = {.count = 1}};
+  return {.name = "update-data",
+          .arguments = "<oldTcpAddr> <newTcpAddr>",
+          .summary = "replace a data node's address, keeping its id and shards",
+          .run = UpdateData,
+          .change = &kChange};
 }
 
 }  // namespace almanac::ctl

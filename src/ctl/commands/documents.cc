@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/text/roff.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/connection/layers.h"
 #include "ctl/help.h"
 
@@ -28,8 +28,6 @@ void PrintManualCommand(const Command& command, std::ostream& out) {
   out << "\n" << RoffText(command.summary) << "\n";
   PrintManualFlags(command.flags, out);
 }
-
-}  // namespace
 
 CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
                           const Arguments& arguments) {
@@ -76,6 +74,27 @@ CommandResult PrintVersion(Invocation& invocation, const CommandFlags& /*flags*/
                            .Text("build", environment.build)
                            .ToString());
   return {};
+}
+
+}  // namespace
+
+Command ManualCommand() {
+  return {.name = "manual",
+          .summary = "print the manual page in roff format",
+          .run = PrintManual,
+          .asks = Asks::kNoServer,
+          .prints = Prints::kDocument,
+          .is_ours = true,
+          .ignores_settings = true};
+}
+
+Command VersionCommand() {
+  return {.name = "version",
+          .summary = "print the version of this tool",
+          .run = PrintVersion,
+          .asks = Asks::kNoServer,
+          .is_ours = true,
+          .ignores_settings = true};
 }
 
 }  // namespace almanac::ctl

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl events: prints who changed what, and when.
 #include <algorithm>
+#include <iterator>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -12,8 +13,11 @@
 #include "base/go/go_time.h"
 #include "base/os/await.h"
 #include "client/cache/snapshot_answer.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/connection/server_choice.h"
+#include "ctl/connection/server_ring.h"
 #include "ctl/output/table.h"
+#include "http/json_fields.h"
 #include "http/url.h"
 
 namespace almanac::ctl {
@@ -52,7 +56,7 @@ class EventReader {
         filter_("&since=" + http::Escape(flags.since) + "&database=" +
                 http::Escape(flags.database) + "&action=" + http::Escape(flags.action)),
         action_(flags.action),
-        server_(invocation.flags().bind) {}
+        servers_(invocation.flags().bind) {}
 
   /// Prints everything up to the present.
   [[nodiscard]] CommandResult PrintHistory() {
@@ -80,13 +84,13 @@ class EventReader {
     if (!read && (read.error().status == 401 || read.error().status == 403)) {
       return NewError(Failed(invocation_, read.error()).value());
     }
-    if (events_.empty()) NextServer();
+    if (events_.empty()) servers_.Advance();
     failures_ = read ? 0 : failures_ + 1;
     if (read) {
       Print({});
       return {};
     }
-    if (failures_ == 2 * std::max<std::size_t>(members_.size(), 1)) {
+    if (failures_ == 2 * std::max<std::size_t>(servers_.size(), 1)) {
       invocation_.Warn("no server responds; last error: " + read.error().node + ": " +
                        read.error().message);
     }
@@ -98,56 +102,41 @@ class EventReader {
  private:
   [[nodiscard]] tl::expected<void, Refusal> Read(Duration wait) {
     Question question;
-    question.address = server_;
+    question.address = servers_.current();
     question.path = "/events?limit=1000&after=" + std::to_string(after_) +
                     "&wait=" + http::Escape(FormatGoDuration(wait)) + filter_;
     question.patience = kEventsPatience;
     const auto response = invocation_.Send(question);
     if (!response) return tl::unexpected(response.error());
     if (group_ != model::GroupId{} && client::GroupOf(*response) != group_) {
-      return tl::unexpected(Refusal{200, "the server is not a member of this cluster", server_});
+      return tl::unexpected(
+          Refusal{200, "the server is not a member of this cluster", servers_.current()});
     }
     if (!TakePage(response->body)) {
-      return tl::unexpected(Refusal{200, "the response is not a page of events", server_});
+      return tl::unexpected(
+          Refusal{200, "the response is not a page of events", servers_.current()});
     }
     group_ = client::GroupOf(*response);
-    LearnMembers(client::MembersOf(*response));
+    if (const std::string_view members = client::MembersOf(*response); !members.empty()) {
+      servers_.SetMembers(SplitServers(members));
+    }
     return {};
   }
 
   [[nodiscard]] bool TakePage(std::string_view body) {
-    boost::json::error_code error;
-    const boost::json::value value = boost::json::parse(body, error);
-    const boost::json::object* page = value.if_object();
-    if (page == nullptr) return false;
-    const auto* events = page->if_contains("events");
-    const auto* next = page->if_contains("next");
-    const auto* more = page->if_contains("more");
-    if (events == nullptr || !events->is_array() || next == nullptr || more == nullptr)
+    const boost::json::object page = http::ParseJsonObject(body);
+    const auto* next = page.if_contains("next");
+    if (http::FindJsonArray(page, "events") == nullptr || next == nullptr ||
+        !page.contains("more")) {
       return false;
+    }
+    boost::json::error_code error;
     const auto after = next->to_number<std::uint64_t>(error);
     if (error) return false;
-    for (const boost::json::value& event : events->get_array()) {
-      if (event.is_object()) events_.push_back(event.get_object());
-    }
-    has_more_ = more->is_bool() && more->get_bool() && after > after_;
+    std::ranges::move(http::JsonObjects(page, "events"), std::back_inserter(events_));
+    has_more_ = http::JsonFlag(page, "more") && after > after_;
     after_ = after;
     return true;
-  }
-
-  void LearnMembers(std::string_view list) {
-    if (!list.empty()) members_.clear();
-    while (!list.empty()) {
-      const std::string_view member = list.substr(0, list.find(','));
-      members_.emplace_back(member);
-      list.remove_prefix(std::min(list.size(), member.size() + 1));
-    }
-  }
-
-  void NextServer() {
-    if (members_.empty()) return;
-    const auto at = std::ranges::find(members_, server_);
-    server_ = at == members_.end() || at + 1 == members_.end() ? members_.front() : *(at + 1);
   }
 
   /// Prints the events read so far: as a table after `rows`, or one JSON object per line.
@@ -168,8 +157,7 @@ class EventReader {
   Invocation& invocation_;
   const std::string filter_;
   const std::string action_;
-  std::string server_;
-  std::vector<std::string> members_;
+  ServerRing servers_;
   model::GroupId group_{};
   std::vector<boost::json::object> events_;  ///< Read and not yet printed.
   std::uint64_t after_ = 0;
@@ -181,8 +169,6 @@ bool IsSince(const std::string& text) {
   const auto age = ParseGoDuration(text);
   return text.empty() || (age && age->count() >= 0) || ParseGoTime(text).has_value();
 }
-
-}  // namespace
 
 CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
@@ -200,6 +186,24 @@ CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
     if (auto followed = reader.Follow(); !followed) return followed;
   }
   return NewError(OperationError("cannot write to standard output").value());
+}
+
+}  // namespace
+
+Command EventsCommand() {
+  return {.name = "events",
+          .summary = "show who changed what, oldest first; -o json prints one line per event",
+          .flags = {{"since", "duration|time",
+                     "only events of the last 24h, for example, or from an RFC 3339 time on",
+                     &CommandFlags::since},
+                    {"database", "name", "only events of this database", &CommandFlags::database},
+                    {"action", "name",
+                     "only events of this action (user.drop) or kind of object (user)",
+                     &CommandFlags::action},
+                    {"follow", "", "then print new events, until Ctrl-C", &CommandFlags::follow}},
+          .run = ShowEvents,
+          .is_ours = true,
+          .refuses_empty_values = true};
 }
 
 }  // namespace almanac::ctl

@@ -5,21 +5,14 @@
 #include <ostream>
 #include <string>
 
-#include "ctl/commands.h"
-#include "ctl/jobs/job_client.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
 #include "ctl/output/table.h"
 #include "ctl/status/advice.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 namespace {
-
-std::vector<boost::json::object> HealthReasons(const std::string& body) {
-  boost::json::error_code error;
-  const boost::json::value report = boost::json::parse(body, error);
-  if (!report.is_object()) return {};
-  return JsonObjects(report.get_object(), "reasons");
-}
 
 void Print(const ShownHealth& health, const std::vector<boost::json::object>& reasons,
            Invocation& invocation) {
@@ -38,8 +31,6 @@ void Print(const ShownHealth& health, const std::vector<boost::json::object>& re
   }
 }
 
-}  // namespace
-
 CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
@@ -54,7 +45,8 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
     return NewError(OperationError(question.address + ": " + health.error().message).value());
   }
   invocation.SetAnswer(*body);
-  const std::vector<boost::json::object> reasons = HealthReasons(*body);
+  const std::vector<boost::json::object> reasons =
+      http::JsonObjects(http::ParseJsonObject(*body), "reasons");
   Print(*health, reasons, invocation);
   if (health->is_ready) return {};
   if (reasons.empty()) {
@@ -63,6 +55,15 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
          "authenticate to see the reason: " + invocation.RunHereAs(kByClusterToken, "health")});
   }
   return NewError(OperationError(invocation.flags().bind + " is not ready").value());
+}
+
+}  // namespace
+
+Command HealthCommand() {
+  return {.name = "health",
+          .summary = "show a meta node's health and advice; exit 0 if it is ready",
+          .run = ShowHealth,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

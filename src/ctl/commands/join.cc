@@ -3,8 +3,9 @@
 // influxd-ctl join [httpAddr]: brings the nodes of this machine into the cluster of a meta node.
 #include <ostream>
 
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/commands/local_nodes.h"
+#include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
 
 namespace almanac::ctl {
@@ -117,8 +118,6 @@ CommandResult Conclude(Invocation& invocation, const Added& meta, const Added& d
                                "add each node by its address with add-meta or add-data"});
 }
 
-}  // namespace
-
 CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments) {
   const std::string target = JoinTarget(arguments);
   std::ostream& out = invocation.out();
@@ -149,6 +148,27 @@ CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Argu
   const auto data = Add(invocation, kData, data_address, target, flags.verbose);
   Summarize(out, meta, data, target);
   return Conclude(invocation, meta, data);
+}
+
+std::string FindJoinedServer(Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                             const Arguments& arguments) {
+  return JoinTarget(arguments);
+}
+
+}  // namespace
+
+Command JoinCommand() {
+  static constexpr Change kChange{
+      .check = CheckOptionalMetaAddress, .plan = PlanJoin, .find_server = FindJoinedServer};
+  return {
+      .name = "join",
+      .arguments = "[httpAddr]",
+      .summary =
+          "join the nodes of this machine to the cluster of a meta node (default localhost:8091)",
+      .flags = {{"v", "", "explain why a node was not added", &CommandFlags::verbose}},
+      .run = Join,
+      .change = &kChange,
+      .unrecorded_flags = {"-p"}};
 }
 
 }  // namespace almanac::ctl

@@ -4,11 +4,12 @@
 #include <ostream>
 #include <string>
 
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
 #include "ctl/output/table.h"
 
 namespace almanac::ctl {
+namespace {
 
 CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
@@ -26,6 +27,15 @@ CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
   invocation.out() << "Leases\n==========\n";
   PrintSpaceTable(rows, invocation.out());
   return {};
+}
+
+}  // namespace
+
+Command LeasesCommand() {
+  return {.name = "leases",
+          .summary = "show each lease and the data node that holds it or held it last",
+          .run = ShowLeases,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

@@ -4,8 +4,10 @@
 #include <ostream>
 
 #include "base/text/shell_word.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/commands/local_nodes.h"
+#include "ctl/dry_run/plans.h"
+#include "ctl/jobs/shard_change.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"
 
@@ -120,8 +122,6 @@ void Summarize(Invocation& invocation, const std::string& data, const std::strin
   SummarizeOne(out, "meta", meta);
 }
 
-}  // namespace
-
 CommandResult Leave(Invocation& invocation, const CommandFlags& flags,
                     const Arguments& /*arguments*/) {
   invocation.out().setf(std::ios::unitbuf);  // As Join().
@@ -147,6 +147,30 @@ CommandResult Leave(Invocation& invocation, const CommandFlags& flags,
   }
   Summarize(invocation, removed_data, *meta, "Successfully left cluster");
   return {};
+}
+
+/// This machine's meta node, or, where none runs, that of its data node.
+std::string FindLeftServer(Invocation& invocation, const CommandFlags& /*flags*/,
+                           const Arguments& /*arguments*/) {
+  const std::string meta = LocalMetaAddress(invocation);
+  if (const auto found = FindNode(invocation, meta, "meta"); found && *found) return meta;
+  const auto data = FindNode(invocation, LocalDataAddress(invocation), "data");
+  const std::string& bind = invocation.flags().bind;
+  if (!data || !*data || (*data)->meta_addresses.empty()) return bind;
+  const std::string& named = (*data)->meta_addresses.front();
+  return invocation.MayAuthorize(bind, named) ? named : bind;
+}
+
+}  // namespace
+
+Command LeaveCommand() {
+  static constexpr Change kChange{
+      .check = CheckNoArguments, .plan = PlanLeave, .find_server = FindLeftServer};
+  return {.name = "leave",
+          .summary = "remove this machine's nodes from their cluster",
+          .flags = {{"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+          .run = Leave,
+          .change = &kChange};
 }
 
 }  // namespace almanac::ctl

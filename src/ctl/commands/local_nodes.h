@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 
-#include "ctl/commands.h"
 #include "ctl/invocation.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"

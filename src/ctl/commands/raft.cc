@@ -5,7 +5,7 @@
 #include <ostream>
 #include <string>
 
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
 #include "ctl/output/table.h"
 #include "ctl/survey.h"
@@ -69,8 +69,6 @@ void Print(const std::vector<MemberView>& views, std::ostream& out) {
   PrintSpaceTable(rows, out);
 }
 
-}  // namespace
-
 CommandResult ShowRaft(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
@@ -92,6 +90,15 @@ CommandResult ShowRaft(Invocation& invocation, const CommandFlags& /*flags*/,
   if (!asked->leader.empty()) return {};
   return NewError(CommandError{false, bind + " has no leader",
                                "to see why, run: " + invocation.Run(bind, "health")});
+}
+
+}  // namespace
+
+Command RaftCommand() {
+  return {.name = "raft",
+          .summary = "show the Raft members and their replication lag",
+          .run = ShowRaft,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

@@ -4,8 +4,10 @@
 // themselves, or by the admin service of one of them.
 #include <algorithm>
 
+#include "base/numbers.h"
 #include "base/text/shell_word.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
 #include "ctl/survey.h"
 #include "http/url.h"
@@ -13,12 +15,13 @@
 namespace almanac::ctl {
 namespace {
 
+constexpr std::string_view kRaftAddressRequired = "-tcpAddr is required with -force";
+
 /// What to do about a refusal of the admin service.
 std::string NextStep(const Refusal& refusal, const Invocation& invocation,
                      const std::string& address) {
   const std::string program = invocation.environment().program + invocation.Given(kTlsFlags);
-  if (refusal.code == ErrorCode::kUnknownOutcome ||
-      refusal.kind == http::ErrorKind::kUnknownOutcome) {
+  if (refusal.is_outcome_unknown()) {
     return std::string(kMayHaveBeenDone) + invocation.RunHere("show");
   }
   if (refusal.is_wrong_port) return "";
@@ -125,10 +128,11 @@ CommandResult CheckByList(Invocation& invocation, const CommandFlags& flags,
   return {};
 }
 
-}  // namespace
-
-tl::unexpected<CommandError> RaftAddressMissing(Invocation& invocation,
-                                                const std::string& address) {
+/// The reference's refusal of -force without -tcpAddr, with the command to run instead.
+CommandResult RequireRaftAddress(Invocation& invocation, const CommandFlags& flags,
+                                 const Arguments& arguments) {
+  if (!flags.force || !flags.tcp_address.empty() || invocation.uses_admin()) return {};
+  const std::string& address = arguments[0];
   std::string raft = "<its Raft address>";
   const auto survey = Look(invocation, invocation.flags().bind);
   // Without a leader the list of nodes is empty, but the server still knows its members.
@@ -160,6 +164,47 @@ CommandResult RemoveMeta(Invocation& invocation, const CommandFlags& flags,
   if (!removed) return removed;
   invocation.Report("Removed meta node at " + address, JsonObject().Text("addr", address));
   return {};
+}
+
+CommandResult CheckRemoveMeta(const Invocation& invocation, const CommandFlags& flags,
+                              const Arguments& arguments) {
+  if (auto taken = TakeArguments(arguments, {"addr is required"}); !taken) return taken;
+  if (!invocation.uses_admin() && flags.force && flags.tcp_address.empty()) {
+    const CommandResult valid = CheckAddress(arguments[0], kMetaPort);
+    if (valid) return {};  // RequireRaftAddress() refuses it, after a look at the cluster.
+    CommandError error{true, std::string(kRaftAddressRequired), valid.error().message};
+    error.is_next_quiet = !ParseUnsigned(arguments[0]);
+    return tl::unexpected(std::move(error));
+  }
+  if (auto checked = CheckAddress(arguments[0], kMetaPort); !checked) return checked;
+  return flags.tcp_address.empty() ? CommandResult() : CheckAddress(flags.tcp_address, kRaftPort);
+}
+
+/// Without -force the request goes to the node that is removed.
+std::string FindRemovingServer(Invocation& invocation, const CommandFlags& flags,
+                               const Arguments& arguments) {
+  return flags.force || invocation.uses_admin() ? invocation.flags().bind : arguments[0];
+}
+
+}  // namespace
+
+Command RemoveMetaCommand() {
+  static constexpr Change kChange{.check = CheckRemoveMeta,
+                                  .check_with_servers = RequireRaftAddress,
+                                  .plan = PlanRemoveMeta,
+                                  .find_server = FindRemovingServer,
+                                  .nodes = {.count = 1, .are_meta = true, .are_removed = true}};
+  return {.name = "remove-meta",
+          .arguments = "<httpAddr>",
+          .summary = "remove a meta node from the cluster",
+          .flags = {{"force", "", "remove it even if it is unreachable", &CommandFlags::force},
+                    {"tcpAddr", "host:port",
+                     "the node's Raft address; required with -force, except with -admin",
+                     &CommandFlags::tcp_address},
+                    {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+          .run = RemoveMeta,
+          .change = &kChange,
+          .asks = Asks::kMetaNodeOrAdmin};
 }
 
 }  // namespace almanac::ctl

@@ -37,14 +37,15 @@ namespace {
 constexpr std::chrono::seconds kRestoreWait{30};
 constexpr std::chrono::milliseconds kRestorePollInterval{100};
 constexpr std::chrono::seconds kRestoreProbeTimeout{3};
-/// A dry run and JSON list all.
+/// A dry run and -o json list every loss.
 constexpr std::size_t kLossesListedPerKind = 10;
 
 tl::unexpected<CommandError> NotRestored(const std::string& reason, std::string next = "") {
   return tl::unexpected(CommandError{false, reason + "; nothing was restored", std::move(next)});
 }
 
-/// Whether the extras hold roles or accounts. Emptying them, before SetData, takes one Index.
+/// Whether the extras hold roles or accounts. A restore then clears those before it writes the
+/// metadata, which raises the Index by one more.
 bool HasAccess(std::string_view extras) {
   const auto commands = wire::DecodeBackupExtras(extras);
   return commands && std::ranges::any_of(*commands, [](const model::Command& command) {
@@ -144,7 +145,8 @@ class RestoreRun {
     return ReadLive();
   }
 
-  /// Asks the data nodes only if the result can depend on them.
+  /// Finds the owners that lack their copies. It asks the data nodes only if owners or nodes have
+  /// changed since the backup.
   void ListCopies() {
     const backup::KeptOwners most = backup::KeepPresentOwners(live_.state, backup_, {});
     if (most.shards > 0 || !most.nodes.empty()) absent_ = ReadAbsentCopies(invocation_, live_);
@@ -262,7 +264,8 @@ class RestoreRun {
   /// Nothing if the server does not respond.
   std::optional<MetaIndex> IndexAt(const std::string& server) {
     if (!http::ParseHostPort(server)) return std::nullopt;
-    // The restore may have changed the caller's password. Both servers name their Index anyway.
+    // The restore may have changed the caller's password. Almanac and the reference both send their
+    // Index with a refusal too.
     Question question;
     question.address = server;
     question.path = "/status";
@@ -308,8 +311,10 @@ class RestoreRun {
   std::map<std::string, std::size_t> summary_;
 };
 
-CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
-                             const Arguments& arguments) {
+}  // namespace
+
+CommandResult RestoreMetadata(Invocation& invocation, const CommandFlags& flags,
+                              const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"the backup file is required"}); !taken) return taken;
   if (auto checked = CheckMetadataRestoreFlags(flags); !checked) return checked;
   CHECK(invocation.environment().files != nullptr);
@@ -322,15 +327,6 @@ CommandResult ReadAndRestore(Invocation& invocation, const CommandFlags& flags,
   auto backup = wire::DecodeBackup(*bytes, path);
   if (!backup) return NotRestored(backup.error().message);
   return RestoreRun(invocation, flags, std::move(*backup)).Run();
-}
-
-}  // namespace
-
-CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
-                      const Arguments& arguments) {
-  const CommandResult done = flags.force ? ReadAndRestore(invocation, flags, arguments)
-                                         : RestorePoints(invocation, flags, arguments);
-  return done ? done : CommandResult(NewError(done.error()));
 }
 
 }  // namespace almanac::ctl

@@ -3,7 +3,9 @@
 // influxd-ctl copy-shard, remove-shard, truncate-shards.
 #include "base/go/go_duration.h"
 #include "base/numbers.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
+#include "ctl/jobs/shard_change.h"
 #include "ctl/survey.h"
 
 namespace almanac::ctl {
@@ -34,8 +36,6 @@ void ExplainTlsMismatch(const Clock& clock, const std::string& from, const std::
                 "data-use-tls of the meta nodes";
   error->is_next_quiet = false;
 }
-
-}  // namespace
 
 CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
                         const Arguments& arguments) {
@@ -80,6 +80,72 @@ CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
   if (!truncated) return Failed(invocation, truncated.error());
   invocation.Report("Truncated shards.", JsonObject().Text("delay", delay));
   return {};
+}
+
+CommandResult CheckShardId(const std::string& text) {
+  const auto id = ParseUnsigned(text);
+  if (!id) return UsageError("error converting shardID to int: " + text);
+  if (*id == 0) return UsageError("shardID must be greater than 0");
+  return {};
+}
+
+CommandResult CheckCopyShard(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                             const Arguments& arguments) {
+  if (auto taken = TakeArguments(
+          arguments, {"srcAddr is required", "destAddr is required", "shardID is required"});
+      !taken) {
+    return taken;
+  }
+  if (arguments[0] == arguments[1]) return UsageError("destAddr and srcAddr are the same");
+  return ThenAddresses(CheckShardId(arguments[2]), arguments, 2, kDataPort);
+}
+
+CommandResult CheckRemoveShard(const Invocation& /*invocation*/, const CommandFlags& /*flags*/,
+                               const Arguments& arguments) {
+  if (auto taken = TakeArguments(arguments, {"srcAddr is required", "shardID is required"});
+      !taken) {
+    return taken;
+  }
+  return ThenAddresses(CheckShardId(arguments[1]), arguments, 1, kDataPort);
+}
+
+}  // namespace
+
+Command CopyShardCommand() {
+  static constexpr Change kChange{
+      .check = CheckCopyShard, .plan = PlanCopyShard, .nodes = {.count = 2}};
+  return {.name = "copy-shard",
+          .arguments = "<srcAddr> <destAddr> <shardID>",
+          .summary = "copy a shard to another data node and make that node an owner",
+          .run = CopyShard,
+          .change = &kChange};
+}
+
+Command RemoveShardCommand() {
+  static constexpr Change kChange{.check = CheckRemoveShard,
+                                  .plan = PlanRemoveShard,
+                                  .nodes = {.count = 1},
+                                  .force_loses_points = true};
+  return {.name = "remove-shard",
+          .arguments = "<srcAddr> <shardID>",
+          .summary = "merge a data node's copy of a shard into the other owners, then delete it",
+          .flags = {{"force", "", "delete it without a merge, even if it is the only copy",
+                     &CommandFlags::force},
+                    {"y", "", "with -force on a terminal, do not ask for confirmation",
+                     &CommandFlags::yes}},
+          .run = RemoveShard,
+          .change = &kChange,
+          .unrecorded_flags = {"-y"}};
+}
+
+Command TruncateShardsCommand() {
+  static constexpr Change kChange{.check = CheckNoArguments, .plan = PlanTruncateShards};
+  return {.name = "truncate-shards",
+          .summary = "end the current shard groups, so that later writes go to new ones",
+          .flags = {{"delay", "duration", "end them this long from now (default 1m0s)",
+                     &CommandFlags::delay}},
+          .run = TruncateShards,
+          .change = &kChange};
 }
 
 }  // namespace almanac::ctl

@@ -4,8 +4,8 @@
 #include <ostream>
 #include <string>
 
-#include "ctl/commands.h"
 #include "ctl/commands/census.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
@@ -24,8 +24,6 @@ void PrintNodes(std::string_view title, const std::vector<ShownNode>& nodes, boo
   out << title << "\n==========\n";
   PrintTabTable(rows, out);
 }
-
-}  // namespace
 
 CommandResult Show(Invocation& invocation, const CommandFlags& flags, const Arguments& arguments) {
   if (!arguments.empty()) return ExtraArguments(arguments);
@@ -50,6 +48,19 @@ CommandResult Show(Invocation& invocation, const CommandFlags& flags, const Argu
   invocation.out() << "\n";
   PrintNodes("Meta Nodes", cluster->meta, true, invocation.out());
   return {};
+}
+
+}  // namespace
+
+Command ShowCommand() {
+  return {
+      .name = "show",
+      .summary = "show the nodes of the cluster",
+      .flags = {{"v", "", "also show each data node's state, last contact, shards, size and labels",
+                 &CommandFlags::verbose}},
+      .run = Show,
+      .asks = Asks::kMetaNodeOrAdmin,
+      .unrecorded_flags = {"-v"}};
 }
 
 }  // namespace almanac::ctl

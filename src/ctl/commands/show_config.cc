@@ -5,7 +5,7 @@
 #include <ostream>
 
 #include "base/go/go_duration.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/connection/layers.h"
 #include "ctl/output/table.h"
 
@@ -46,8 +46,6 @@ std::vector<Setting> Settings(const Invocation& invocation) {
   return out;
 }
 
-}  // namespace
-
 CommandResult ShowConfig(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
@@ -64,6 +62,16 @@ CommandResult ShowConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   invocation.SetAnswer(JsonObject().Raw("settings", "[" + list + "]").ToString());
   PrintSpaceTable(rows, invocation.out());
   return {};
+}
+
+}  // namespace
+
+Command ConfigCommand() {
+  return {.name = "config",
+          .summary = "show this tool's settings and their sources",
+          .run = ShowConfig,
+          .asks = Asks::kNoServer,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

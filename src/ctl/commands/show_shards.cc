@@ -11,13 +11,14 @@
 
 #include "base/go/go_time.h"
 #include "base/text/utf8.h"
-#include "ctl/commands.h"
 #include "ctl/commands/census.h"
+#include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/spool.h"
 #include "ctl/output/table.h"
 #include "ctl/shard_reader.h"
+#include "ctl/survey.h"
 #include "http/form.h"
 #include "http/url.h"
 
@@ -105,11 +106,22 @@ std::string SpoolDirectory(const Environment& environment) {
   return named.empty() ? "/tmp" : named;
 }
 
+bool IsBadFilter(const Refusal& refusal) {
+  return refusal.status == 400 && refusal.kind == http::ErrorKind::kOther && !refusal.is_wrong_port;
+}
+
 /// What helps if the server does not know the database or policy of a filter; else empty.
-std::string StepAfterBadFilter(const Invocation& invocation, const Refusal& refusal) {
-  const bool is_unknown = refusal.message.starts_with("database not found") ||
-                          refusal.message.starts_with("retention policy not found");
-  if (!is_unknown) return "";
+std::string StepAfterBadFilter(Invocation& invocation, CommandFlags flags, const Refusal& refusal) {
+  if (!IsBadFilter(refusal) || (flags.database + flags.shards_policy).empty()) return "";
+  if (!flags.shards_node.empty()) {
+    // An unknown node gets the same status, so the other filters are tried without it.
+    flags.shards_node.clear();
+    flags.verbose = false;
+    Question question = ProbeQuestion(refusal.node, ShardsPath(flags));
+    question.on_body = [](std::string_view /*bytes*/) { return false; };
+    const Answer answer = invocation.Ask(question);
+    if (answer || !IsBadFilter(answer.error())) return "";
+  }
   return "to list the shards of all databases and policies, run: " +
          invocation.Run(refusal.node, "show-shards");
 }
@@ -193,8 +205,6 @@ class ShardsPrinter {
   bool is_unfiltered_ = false;
 };
 
-}  // namespace
-
 CommandResult ShowShards(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
   if (!arguments.empty()) return ExtraArguments(arguments);
@@ -215,13 +225,35 @@ CommandResult ShowShards(Invocation& invocation, const CommandFlags& flags,
                           " does not filter shards; upgrade it, or leave out -o json");
   }
   if (!answer) {
-    return Failed(invocation, answer.error(), StepAfterBadFilter(invocation, answer.error()));
+    return Failed(invocation, answer.error(),
+                  StepAfterBadFilter(invocation, flags, answer.error()));
   }
   if (!read) return OperationError(read.error().message);
   // Without a leader a member answers with what it has, however old that is.
   if (auto led = CheckIsLed(invocation); !led) return led;
   printer.PrintRest();
   return {};
+}
+
+}  // namespace
+
+Command ShowShardsCommand() {
+  return {
+      .name = "show-shards",
+      .summary = "show the shards of the cluster and the data nodes that own them",
+      .flags = {{"v", "", "also show each copy's state, modification time and size",
+                 &CommandFlags::verbose},
+                {"m", "",
+                 "show only under-replicated, unavailable and ownerless shards; takes no filter",
+                 &CommandFlags::only_faults},
+                {"db", "name", "only the shards of this database", &CommandFlags::database},
+                {"rp", "name", "only the shards of this retention policy",
+                 &CommandFlags::shards_policy},
+                {"node", "id|host:port", "only the shards that this data node owns",
+                 &CommandFlags::shards_node}},
+      .run = ShowShards,
+      .unrecorded_flags = {"-e", "-m", "-db", "-rp", "-node"},
+      .refuses_empty_values = true};
 }
 
 }  // namespace almanac::ctl

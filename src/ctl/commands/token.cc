@@ -5,9 +5,10 @@
 
 #include "base/numbers.h"
 #include "credentials/token.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
 
 namespace almanac::ctl {
+namespace {
 
 CommandResult Token(Invocation& invocation, const CommandFlags& flags,
                     const Arguments& /*arguments*/) {
@@ -21,6 +22,17 @@ CommandResult Token(Invocation& invocation, const CommandFlags& flags,
   invocation.out() << token << "\n";
   invocation.SetAnswer(JsonObject().Text("token", token).ToString());
   return {};
+}
+
+}  // namespace
+
+Command TokenCommand() {
+  return {
+      .name = "token",
+      .summary = "print a token signed with -secret (with -auth-type jwt)",
+      .flags = {{"exp", "duration", "lifetime of the token (default 1m)", &CommandFlags::expires}},
+      .run = Token,
+      .asks = Asks::kNoServer};
 }
 
 }  // namespace almanac::ctl

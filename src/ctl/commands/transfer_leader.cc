@@ -1,10 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl transfer-leader [httpAddr]: another meta node leads. Not in the original.
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
 
 namespace almanac::ctl {
+namespace {
 
 CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags*/,
                              const Arguments& arguments) {
@@ -17,6 +19,24 @@ CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags
   invocation.Report("Meta node " + leader->address + " leads",
                     JsonObject().Number("id", leader->id).Text("addr", leader->address));
   return {};
+}
+
+CommandResult CheckTransferLeader(const Invocation& invocation, const CommandFlags& flags,
+                                  const Arguments& arguments) {
+  const CommandResult checked = CheckOptionalMetaAddress(invocation, flags, arguments);
+  return checked ? checked : CommandResult(NewError(checked.error()));
+}
+
+}  // namespace
+
+Command TransferLeaderCommand() {
+  static constexpr Change kChange{.check = CheckTransferLeader, .plan = PlanTransferLeader};
+  return {.name = "transfer-leader",
+          .arguments = "[httpAddr]",
+          .summary = "make another meta node the leader (default: the most up-to-date one)",
+          .run = TransferLeader,
+          .change = &kChange,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

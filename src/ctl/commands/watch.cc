@@ -8,7 +8,8 @@
 #include "client/cache/snapshot_answer.h"
 #include "client/cache/snapshot_cell.h"
 #include "client/rpc/server_list.h"
-#include "ctl/commands.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/connection/server_ring.h"
 #include "ctl/output/metadata_changes.h"
 #include "ctl/output/table.h"
 
@@ -28,13 +29,13 @@ class Watcher {
   explicit Watcher(Invocation& invocation)
       : invocation_(invocation),
         servers_(cell_, {invocation.flags().bind}),
-        server_(invocation.flags().bind) {}
+        ring_(invocation.flags().bind) {}
 
   /// The first version; afterwards nothing ends it but the process.
   [[nodiscard]] CommandResult Start() {
     const auto first = Poll(kFirstPatience);
     if (!first) return NewError(Failed(invocation_, first.error()).value());
-    Print(cell_.Load()->index(), {"metadata", server_, "watched", ""});
+    Print(cell_.Load()->index(), {"metadata", ring_.current(), "watched", ""});
     return {};
   }
 
@@ -45,7 +46,8 @@ class Watcher {
     if (polled) {
       failures_ = 0;
       if (*polled == client::Installed::kReset) {
-        Print(cell_.Load()->index(), {"metadata", server_, "replaced", "by another history"});
+        Print(cell_.Load()->index(),
+              {"metadata", ring_.current(), "replaced", "by another history"});
       }
       PrintChanges(before->public_state(), cell_.Load()->public_state());
       return;
@@ -57,22 +59,24 @@ class Watcher {
   /// An answer that is not older than what is known here; anything else is a failure of the server.
   tl::expected<client::Installed, Refusal> Poll(Duration patience) {
     Question question;
-    question.address = server_;
+    question.address = ring_.current();
     question.path = "/?index=" + std::to_string(is_first_ ? 0 : cell_.Load()->index().value());
     question.patience = patience;
     question.max_response_bytes = client::kSnapshotBytesMax;
     auto response = invocation_.Send(question);
     if (!response) return tl::unexpected(response.error());
     auto answer = client::ParseSnapshot(*response);
-    if (!answer) return tl::unexpected(Refusal{200, answer.error().message, server_});
+    if (!answer) return tl::unexpected(Refusal{200, answer.error().message, ring_.current()});
     const auto installed =
         cell_.Install(std::move(answer->cluster), invocation_.environment().clock.Now(),
                       /*is_from_member=*/true);
     if (installed == client::Installed::kOlder) {
-      return tl::unexpected(Refusal{200, "the server is behind the last index seen", server_});
+      return tl::unexpected(
+          Refusal{200, "the server is behind the last index seen", ring_.current()});
     }
     if (installed == client::Installed::kOtherGroup) {
-      return tl::unexpected(Refusal{200, "the server is not a member of this cluster", server_});
+      return tl::unexpected(
+          Refusal{200, "the server is not a member of this cluster", ring_.current()});
     }
     servers_.LearnMembers(client::GroupOf(*response), client::MembersOf(*response));
     is_first_ = false;
@@ -83,7 +87,7 @@ class Watcher {
   [[nodiscard]] bool IsQuiet(const Refusal& refusal) {
     if (refusal.code != ErrorCode::kTimeout) return false;
     Question question;
-    question.address = server_;
+    question.address = ring_.current();
     question.path = "/ping";
     question.or_expected = 204;  // To who shows no credentials.
     question.patience = kPingPatience;
@@ -94,10 +98,9 @@ class Watcher {
   /// To the next server; after each round of failures a pause, and once a warning.
   void MoveOn(const Refusal& refusal) {
     failures_ = IsQuiet(refusal) ? 0 : failures_ + 1;
-    const std::vector<std::string> all = servers_.All();
-    const auto at = std::ranges::find(all, server_);
-    server_ = at == all.end() || at + 1 == all.end() ? all.front() : *(at + 1);
-    const auto round = static_cast<int>(all.size());
+    ring_.SetMembers(servers_.All());
+    ring_.Advance();
+    const auto round = static_cast<int>(ring_.size());
     if (failures_ == 0 || failures_ % round != 0) return;
     if (failures_ == 2 * round) {
       invocation_.Warn("no server responds; last error: " + refusal.node + ": " + refusal.message);
@@ -131,12 +134,10 @@ class Watcher {
   Invocation& invocation_;
   client::SnapshotCell cell_;
   client::ServerList servers_;  ///< Whom credentials may be shown to.
-  std::string server_;
+  ServerRing ring_;
   bool is_first_ = true;
   int failures_ = 0;
 };
-
-}  // namespace
 
 CommandResult Watch(Invocation& invocation, const CommandFlags& /*flags*/,
                     const Arguments& arguments) {
@@ -146,6 +147,15 @@ CommandResult Watch(Invocation& invocation, const CommandFlags& /*flags*/,
   if (auto started = watcher.Start(); !started) return started;
   while (invocation.environment().out.good()) watcher.Step();
   return NewError(OperationError("cannot write to standard output").value());
+}
+
+}  // namespace
+
+Command WatchCommand() {
+  return {.name = "watch",
+          .summary = "print metadata changes as they happen, until Ctrl-C",
+          .run = Watch,
+          .is_ours = true};
 }
 
 }  // namespace almanac::ctl

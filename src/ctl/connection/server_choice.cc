@@ -11,7 +11,8 @@
 namespace almanac::ctl {
 namespace {
 
-/// What a frozen server adds to every command. A first password check takes a fraction of it.
+/// The delay that a frozen server adds to every command. It leaves ample time for a server's first
+/// check of a password.
 constexpr std::chrono::seconds kChoiceTimeout{3};
 
 }  // namespace

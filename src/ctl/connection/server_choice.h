@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 
 namespace almanac::ctl {
 

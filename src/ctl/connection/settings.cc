@@ -55,7 +55,8 @@ void ChooseMethod(Layers& layers) {
   for (std::size_t rank = 0; rank < layers.size(); ++rank) {
     const std::string method = MethodOf(layers, rank);
     if (method.empty() && !layers[rank].contains("auth-type")) continue;
-    // A user that goes with a password would turn the cluster token into that user's token.
+    // A layer of lower precedence has a user for its password. With that user, the secret would
+    // sign a user's token instead of the cluster token.
     if (user_rank > rank && user_rank != kFromNowhere && http::EqualsIgnoreCase(method, "jwt") &&
         MethodOf(layers, user_rank) == "basic") {
       for (Layer& layer : layers) layer.erase("user");
@@ -105,7 +106,7 @@ Result<std::vector<std::string>> ApplySettings(const Environment& environment, G
   if (!gathered) return tl::unexpected(gathered.error());
   Layers& layers = *gathered;
   std::vector<std::string> warnings = ProfileWarnings(layers, environment);
-  // Both name the server, and the admin service would be preferred.
+  // -admin wins over -bind, so an -admin of lower precedence must not remain.
   HideBelow(layers, "bind", "admin");
   ChooseMethod(layers);
   HideBelow(layers, "pwd", "pwd-file");
@@ -121,7 +122,8 @@ Result<std::vector<std::string>> ApplySettings(const Environment& environment, G
       if (!set) return Annotate(set.error(), value.source);
     }
   }
-  // A suggested command may name a server, which would turn the default profile off.
+  // Suggested commands repeat -profile: they may name a server, which turns the default profile
+  // off.
   if (layers[kFromProfile].contains("profile")) flags->named.emplace_back("profile");
   return warnings;
 }

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/output/table.h"
@@ -29,19 +29,14 @@ void PrintLostShards(const std::vector<boost::json::object>& shards, std::ostrea
 CommandResult RunGiveUpShards(JobClient& client, const CommandFlags& flags,
                               const Arguments& words) {
   if (flags.all != words.empty()) return JobUsageError("give either shard ids or -all");
-  std::string ids;
-  for (const std::string& word : words) {
-    if (ParseUnsigned(word).value_or(0) == 0) {
-      return JobUsageError("shardID must be a number above 0, not \"" + word + "\"");
-    }
-    ids += (ids.empty() ? "" : ",") + word;
-  }
+  if (auto valid = CheckShardIds(words); !valid) return valid;
+  std::string ids = FormatList(words, ",");
   Invocation& invocation = client.invocation();
   JsonReply reply =
       client.Post("/give-up-shards",
                   {{flags.all ? "all" : "shards", flags.all ? "true" : ids}, {"dry-run", "true"}});
   if (!reply) return tl::unexpected(reply.error());
-  const std::vector<boost::json::object> shards = JsonObjects(*reply, "shards");
+  const std::vector<boost::json::object> shards = http::JsonObjects(*reply, "shards");
   if (shards.empty() || flags.dry_run) {
     invocation.SetAnswer(boost::json::serialize(*reply));
     if (!shards.empty()) PrintLostShards(shards, invocation.out());

@@ -8,7 +8,6 @@
 #include "base/go/go_duration.h"
 #include "base/os/await.h"
 #include "ctl/jobs/job_text.h"
-#include "ctl/wait.h"
 
 namespace almanac::ctl {
 namespace {
@@ -23,26 +22,16 @@ bool MayPass(const Refusal& refusal) {
   return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503;
 }
 
-bool IsInDoubt(const Refusal& refusal) {
-  return refusal.code == ErrorCode::kUnknownOutcome ||
-         refusal.kind == http::ErrorKind::kUnknownOutcome;
-}
-
 JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
   if (!answer) {
     const Refusal& refusal = answer.error();
     if (refusal.status == 400 || refusal.status == 409 ||
         (refusal.status == 404 && refusal.message.find("page not found") == std::string::npos)) {
-      // The message names the next step.
-      CommandError error{false, refusal.message, ""};
-      error.node = refusal.node;
-      error.status = refusal.status;
-      error.names_node = true;
-      return NewError(std::move(error));
+      return NewError(ExplainedError(refusal));
     }
     std::string next;
     if (refusal.status == 404) next = "this server has no shard jobs; upgrade every meta node";
-    if (IsInDoubt(refusal)) {
+    if (refusal.is_outcome_unknown()) {
       next = std::string(kMayHaveBeenDone) + invocation.Run("<host:8091>", "jobs");
     }
     return NewError(Failed(invocation, refusal, std::move(next)).value());
@@ -62,47 +51,16 @@ bool HasJobEnded(const boost::json::object& job) {
 
 }  // namespace
 
-std::vector<boost::json::object> JsonObjects(const boost::json::object& object,
-                                             std::string_view key) {
-  std::vector<boost::json::object> out;
-  const boost::json::value* list = object.if_contains(key);
-  if (list == nullptr || !list->is_array()) return out;
-  for (const boost::json::value& element : list->get_array()) {
-    if (element.is_object()) out.push_back(element.get_object());
-  }
-  return out;
-}
+JobClient::JobClient(Invocation& invocation)
+    : invocation_(invocation),
+      leader_(invocation, {.patience = kLeaderPatience, .may_pass = MayPass}) {}
 
-Answer JobClient::Attempt(Question question) {
-  if (servers_.empty()) servers_ = FindWitnesses(invocation_, invocation_.flags().bind);
-  question.address = servers_[current_];
-  Answer answer = invocation_.Ask(question);
-  if (!answer && MayPass(answer.error())) current_ = (current_ + 1) % servers_.size();
-  return answer;
+JsonReply JobClient::Get(const std::string& path) {
+  return ReplyOf(invocation_, leader_.Ask(Question{"GET", "", path, {}}));
 }
-
-JsonReply JobClient::Ask(Question question) {
-  const Clock& clock = invocation_.environment().clock;
-  const Duration timeout = invocation_.flags().timeout;
-  const Duration patience = timeout > Duration::zero() ? timeout : Duration(kLeaderPatience);
-  Answer answer = Attempt(question);
-  const auto is_final = [&answer] { return answer || !MayPass(answer.error()); };
-  // Without a list of servers, -bind itself is wrong or down.
-  if (is_final() || servers_.size() == 1) return ReplyOf(invocation_, answer);
-  Answer reported = answer;
-  const bool has_ended = PollUntil(clock, clock.Now() + patience, kJobPollInterval, [&] {
-    answer = Attempt(question);
-    // A later error must not hide that the change may have been made.
-    if (!answer && IsInDoubt(answer.error())) reported = answer;
-    return is_final();
-  });
-  return ReplyOf(invocation_, has_ended ? answer : reported);
-}
-
-JsonReply JobClient::Get(const std::string& path) { return Ask(Question{"GET", "", path, {}}); }
 
 JsonReply JobClient::Post(const std::string& path, FormFields form) {
-  return Ask(Question{"POST", "", path, std::move(form)});
+  return ReplyOf(invocation_, leader_.Ask(Question{"POST", "", path, std::move(form)}));
 }
 
 JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size_t limit) {
@@ -113,7 +71,8 @@ JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size
                         "&offset=" + std::to_string(offset) +
                         "&limit=" + std::to_string(std::min(limit - tasks.size(), kPageMax)));
     if (!job) return job;
-    for (boost::json::object& task : JsonObjects(*job, "tasks")) tasks.push_back(std::move(task));
+    for (boost::json::object& task : http::JsonObjects(*job, "tasks"))
+      tasks.push_back(std::move(task));
     const std::uint64_t next = http::JsonNumber(*job, "next-offset");
     if (next <= offset || tasks.size() >= limit) {
       (*job)["tasks"] = std::move(tasks);
@@ -132,7 +91,7 @@ JsonReply JobClient::Await(const Watch& watch) {
   JsonReply job;
   Progress progress{.text = "Job " + id};
   const auto poll = [&] {
-    const Answer answer = Attempt(question);
+    const Answer answer = leader_.Attempt(question);
     if (!answer && MayPass(answer.error())) {
       progress.activity = "waiting for a leader: " + answer.error().message;
     } else {

@@ -10,12 +10,12 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <boost/json.hpp>
 
-#include "ctl/commands.h"
-#include "http/json.h"
+#include "ctl/connection/leader_client.h"
+#include "ctl/errors.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 
@@ -24,9 +24,6 @@ using JsonReply = tl::expected<boost::json::object, CommandError>;
 /// The most moves, refusals or tasks that a server lists in one response.
 inline constexpr std::size_t kPageMax = 10'000;
 
-/// Empty if the key is missing or no array. Elements that are not objects are left out.
-[[nodiscard]] std::vector<boost::json::object> JsonObjects(const boost::json::object& object,
-                                                           std::string_view key);
 [[nodiscard]] inline std::string NumberText(const boost::json::object& object,
                                             std::string_view key) {
   return std::to_string(http::JsonNumber(object, key));
@@ -35,7 +32,7 @@ inline constexpr std::size_t kPageMax = 10'000;
 /// Thread-compatible.
 class JobClient {
  public:
-  explicit JobClient(Invocation& invocation) : invocation_(invocation) {}
+  explicit JobClient(Invocation& invocation);
 
   [[nodiscard]] Invocation& invocation() { return invocation_; }
 
@@ -60,13 +57,8 @@ class JobClient {
   [[nodiscard]] JsonReply Await(const Watch& watch);
 
  private:
-  [[nodiscard]] JsonReply Ask(Question question);
-  /// One attempt. After a failure that may pass, the next attempt goes to another server.
-  [[nodiscard]] Answer Attempt(Question question);
-
   Invocation& invocation_;
-  std::vector<std::string> servers_;  ///< As the server of -bind lists them; itself first.
-  std::size_t current_ = 0;
+  LeaderClient leader_;
 };
 
 }  // namespace almanac::ctl

@@ -85,11 +85,7 @@ CommandResult UndoDrain(JobClient& client, const CommandFlags& flags, const std:
   if (!undone) return tl::unexpected(undone.error());
   invocation.SetAnswer(boost::json::serialize(*undone));
   PrintWrapped(node + (flags.dry_run ? " would take" : " takes") + " new shards", invocation.out());
-  const boost::json::value* jobs = undone->if_contains("cancelled-jobs");
-  if (jobs == nullptr || !jobs->is_array()) return {};
-  for (const boost::json::value& job : jobs->get_array()) {
-    if (!job.is_int64()) continue;
-    const auto id = static_cast<std::uint64_t>(job.get_int64());
+  for (const std::uint64_t id : http::JsonNumbers(*undone, "cancelled-jobs")) {
     invocation.out() << (flags.dry_run ? "Would cancel job " : "Cancelling job ") << id << "\n";
     if (flags.dry_run || flags.wait == Duration::zero()) continue;
     if (auto ended = client.Await({id, flags.wait}); !ended) return tl::unexpected(ended.error());
@@ -101,15 +97,16 @@ CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Argum
   if (auto valid = Expect(words, {"tcpAddr"}); !valid) return valid;
   const std::string& node = words[0];
   if (flags.cancel) return UndoDrain(client, flags, node);
-  CommandResult drained = RunJobRequest(client, flags,
-                                        {.path = "/drain",
-                                         .form = {{"node", node}},
-                                         .nothing_to_do = "Nothing to move",
-                                         .other_effect = "Give " + node + " no new shards"});
-  if (!drained && !flags.dry_run && drained.error().message.starts_with("the plan leaves out")) {
-    drained.error().next = node + " gets no new shards; to undo that, run: " +
-                           client.invocation().RunHere("drain " + ShellWord(node) + " -cancel");
+  JobRequest request{.path = "/drain",
+                     .form = {{"node", node}},
+                     .nothing_to_do = "Nothing to move",
+                     .other_effect = "Give " + node + " no new shards"};
+  if (!flags.dry_run) {
+    request.step_after_refusals =
+        node + " gets no new shards; to undo that, run: " +
+        client.invocation().RunHere("drain " + ShellWord(node) + " -cancel");
   }
+  CommandResult drained = RunJobRequest(client, flags, request);
   if (!drained || flags.dry_run || flags.wait == Duration::zero()) return drained;
   // An older job may have put a shard there in the meantime.
   const auto rest = client.Post("/drain", {{"node", node}, {"dry-run", "true"}, {"limit", "0"}});
@@ -131,7 +128,7 @@ CommandResult KillOneTask(JobClient& client, const CommandFlags& flags, const st
   JsonReply job = client.Post(path, WithDryRun(std::move(form), flags));
   if (!job) return tl::unexpected(job.error());
   const auto task_of = [](const boost::json::object& reply) {
-    const auto tasks = JsonObjects(reply, "tasks");
+    const auto tasks = http::JsonObjects(reply, "tasks");
     return tasks.empty() ? boost::json::object() : tasks.front();
   };
   const boost::json::object task = task_of(*job);
@@ -168,7 +165,7 @@ CommandResult RunCopyStatus(JobClient& client, const CommandFlags& /*flags*/,
   if (auto valid = Expect(words, {}); !valid) return valid;
   JsonReply copies = client.Get("/copy-shard-status");
   if (!copies) return tl::unexpected(copies.error());
-  PrintCopies(JsonObjects(*copies, "items"), client.invocation().out());
+  PrintCopies(http::JsonObjects(*copies, "items"), client.invocation().out());
   client.invocation().SetAnswer(boost::json::serialize((*copies)["items"]));
   return {};
 }
@@ -188,7 +185,7 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
     (*plan)["result"] = *result;
   }
   invocation.SetAnswer(boost::json::serialize(*plan));
-  PrintEntropy(JsonObjects(*result, "tasks"), invocation.out());
+  PrintEntropy(http::JsonObjects(*result, "tasks"), invocation.out());
   (*plan)["move-count"] = 0;  // Leaves the refusals to print.
   PrintJobPlan(*plan, invocation.out());
   PrintWrapped(ComparisonText(*result), invocation.out());
@@ -228,7 +225,7 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
   if (!reply) return tl::unexpected(reply.error());
   client.invocation().SetAnswer(boost::json::serialize(*reply));
   std::ostream& out = client.invocation().out();
-  const auto jobs = JsonObjects(*reply, "jobs");
+  const auto jobs = http::JsonObjects(*reply, "jobs");
   std::vector<boost::json::object> shown;
   for (const boost::json::object& job : jobs) {
     const bool is_active = http::JsonText(job, "finished").empty();
@@ -249,14 +246,14 @@ CommandResult ShowOneJob(JobClient& client, const CommandFlags& flags, std::uint
   JsonReply job = client.GetJob(id, "all", limit);
   if (!job) return tl::unexpected(job.error());
   client.invocation().SetAnswer(boost::json::serialize(*job));
-  std::vector<boost::json::object> tasks = JsonObjects(*job, "tasks");
+  std::vector<boost::json::object> tasks = http::JsonObjects(*job, "tasks");
   const std::uint64_t count = http::JsonNumber(*job, "shards");
   if (tasks.size() < count) {
     tasks.clear();
     for (const char* filter : {"running", "notable"}) {
       const JsonReply part = client.GetJob(id, filter, limit);
       if (!part) return tl::unexpected(part.error());
-      std::ranges::move(JsonObjects(*part, "tasks"), std::back_inserter(tasks));
+      std::ranges::move(http::JsonObjects(*part, "tasks"), std::back_inserter(tasks));
     }
   }
   std::ostream& out = client.invocation().out();
@@ -349,7 +346,7 @@ FlagTable<CommandFlags> JobFlags(FlagTable<CommandFlags> own = {}) {
 }  // namespace
 
 std::vector<Command> JobCommands() {
-  return {
+  std::vector<Command> commands = {
       {"clear-full",
        "<tcpAddr>",
        "use a data node again after its disk was full",
@@ -396,6 +393,8 @@ std::vector<Command> JobCommands() {
       {"strays", "[merge|delete <tcpAddr> [ID...]]",
        "list, merge or delete copies that no query reads", JobFlags(), WithJobClient<RunStrays>},
   };
+  for (Command& command : commands) command.is_ours = true;
+  return commands;
 }
 
 }  // namespace almanac::ctl

@@ -12,7 +12,6 @@
 
 namespace almanac::ctl {
 
-/// Their rows for the table of subcommands.
 [[nodiscard]] std::vector<Command> JobCommands();
 
 }  // namespace almanac::ctl

@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ctl/connection/server_ring.h"
 #include "ctl/jobs/job_commands.h"
 #include "testing/answering_node.h"
 #include "testing/kits/run_test_kit.h"
@@ -101,6 +102,43 @@ TEST_F(CtlJobs, RetriesAtAnotherServerWithTheSameRequestId) {
   EXPECT_EQ(ran.status, 0) << ran.err;
   EXPECT_THAT(node_.posted(), ::testing::ElementsAre(::testing::HasSubstr("&request=")));
   EXPECT_EQ(node_.posted(), lost.posted());
+}
+
+TEST_F(CtlJobs, ALaterFailureDoesNotHideAnUnknownOutcome) {
+  testing::AnsweringNode first;
+  first.Set("/rebalance", 503, R"({"error":"no leader"})");
+  first.Set("/debug/state", 200, R"({"members":[{"http":")" + node_.address() + "\"}]}");
+  node_.Set("/rebalance", 503, R"({"error":"outcome unknown: leadership was lost"})");
+  const Ran ran =
+      Call("influxd-ctl", {"-bind", first.address(), "-timeout", "2s", "rebalance", "-y"});
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_THAT(ran.err, ::testing::HasSubstr("the change may have been applied"));
+}
+
+TEST(ServerRing, GoesRoundFromTheCurrentServer) {
+  ServerRing ring("b");
+  std::string visited;
+  const auto advance = [&](int steps) {
+    for (int step = 0; step < steps; ++step) {
+      ring.Advance();
+      visited += ring.current();
+    }
+  };
+  advance(1);
+  ring.SetMembers({"a", "b", "c"});
+  advance(3);
+  ring.SetMembers({"x", "y"});
+  EXPECT_EQ(ring.current(), "b");
+  advance(3);
+  EXPECT_EQ(visited, "bcabxyx");
+}
+
+TEST_F(CtlJobs, ADrainWithRefusalsSaysHowToUndoItUnlessItIsADryRun) {
+  node_.Set("/drain", 200, R"({"refusal-count":1,"refusals":[{"shard":9,"reason":"no room"}]})");
+  const Ran ran = Ctl({"drain", "a:1", "-y"});
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_THAT(ran.err, ::testing::EndsWith(" drain a:1 -cancel\n"));
+  EXPECT_EQ(Ctl({"drain", "a:1", "-dry-run"}).err, "drain: the plan leaves out 1 shard\n");
 }
 
 TEST_F(CtlJobs, MistakenArgumentsSendNothing) {

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/random.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_text.h"
@@ -17,18 +18,16 @@ constexpr std::size_t kScreenful = 20;
 void ShowJobPlan(Invocation& invocation, const boost::json::object& plan) {
   PrintJobPlan(plan, invocation.out());
   invocation.out().flush();
-  const boost::json::value* warnings = plan.if_contains("warnings");
-  if (warnings == nullptr || !warnings->is_array()) return;
-  for (const boost::json::value& warning : warnings->get_array()) {
-    if (!warning.is_string()) continue;
-    PrintWrapped("warning: " + std::string(warning.get_string()), invocation.err());
+  for (const std::string& warning : http::JsonTexts(plan, "warnings")) {
+    PrintWrapped("warning: " + warning, invocation.err());
   }
 }
 
 /// Fails if the plan has refusals, or was cut.
-CommandResult CheckPlanIsWhole(const boost::json::object& plan) {
+CommandResult CheckPlanIsWhole(const JobRequest& request, const boost::json::object& plan) {
   if (const std::uint64_t refused = http::JsonNumber(plan, "refusal-count"); refused > 0) {
-    return NewError({false, "the plan leaves out " + FormatCount(refused, "shard"), ""});
+    return NewError({false, "the plan leaves out " + FormatCount(refused, "shard"),
+                     request.step_after_refusals});
   }
   if (const std::uint64_t omitted = http::JsonNumber(plan, "omitted-count"); omitted > 0) {
     return NewError(
@@ -41,7 +40,7 @@ CommandResult CheckPlanIsWhole(const boost::json::object& plan) {
 CommandResult FinishWithoutJob(Invocation& invocation, const JobRequest& request,
                                const boost::json::object& plan) {
   invocation.SetAnswer(boost::json::serialize(plan));
-  CommandResult whole = CheckPlanIsWhole(plan);
+  CommandResult whole = CheckPlanIsWhole(request, plan);
   if (whole && http::JsonNumber(plan, "move-count") == 0) {
     PrintWrapped(request.nothing_to_do, invocation.out());
   }
@@ -49,15 +48,14 @@ CommandResult FinishWithoutJob(Invocation& invocation, const JobRequest& request
 }
 
 bool WasStartedEarlier(const boost::json::object& plan) {
-  const boost::json::value* flag = plan.if_contains("started-earlier");
-  return flag != nullptr && *flag == true;
+  return http::JsonFlag(plan, "started-earlier");
 }
 
 /// Whether the job that was started differs from the plan that the operator saw.
 bool HasPlanChanged(const boost::json::object& shown, const boost::json::object& started) {
   const auto routes = [](const boost::json::object& plan) {
     std::string text = NumberText(plan, "move-count") + "/" + NumberText(plan, "refusal-count");
-    for (const boost::json::object& move : JsonObjects(plan, "moves")) {
+    for (const boost::json::object& move : http::JsonObjects(plan, "moves")) {
       text += " " + NumberText(move, "shard") + http::JsonText(move, "src") +
               http::JsonText(move, "dest");
     }
@@ -86,6 +84,15 @@ tl::unexpected<CommandError> JobUsageError(std::string message) {
   return NewError(UsageError(std::move(message)).value());
 }
 
+CommandResult CheckShardIds(const Arguments& words) {
+  for (const std::string& word : words) {
+    if (ParseUnsigned(word).value_or(0) == 0) {
+      return JobUsageError("shardID must be a number above 0, not \"" + word + "\"");
+    }
+  }
+  return {};
+}
+
 CommandResult AwaitSuccess(JobClient& client, std::uint64_t job, Duration patience,
                            boost::json::object* answer) {
   Invocation& invocation = client.invocation();
@@ -94,7 +101,7 @@ CommandResult AwaitSuccess(JobClient& client, std::uint64_t job, Duration patien
   if (!ended) return tl::unexpected(ended.error());
   (*answer)["result"] = *ended;
   const std::string state = http::JsonText(*ended, "state");
-  PrintTasks(JsonObjects(*ended, "tasks"), invocation.out());
+  PrintTasks(http::JsonObjects(*ended, "tasks"), invocation.out());
   PrintWrapped(ProgressText(*ended) + "; " + state, invocation.out());
   if (state == "done" && http::JsonNumber(*ended, "shards-cancelled") == 0) return {};
   const std::string id = std::to_string(job);
@@ -142,7 +149,7 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
   const CommandResult done =
       waits ? AwaitSuccess(client, job, flags.wait, &*plan) : CommandResult();
   invocation.SetAnswer(boost::json::serialize(*plan));
-  return done ? CheckPlanIsWhole(*plan) : done;
+  return done ? CheckPlanIsWhole(request, *plan) : done;
 }
 
 }  // namespace almanac::ctl

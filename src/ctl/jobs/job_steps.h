@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 
+#include "ctl/arguments.h"
 #include "ctl/jobs/job_client.h"
 
 namespace almanac::ctl {
@@ -23,6 +24,8 @@ struct JobRequest {
   std::string nothing_to_do = "Nothing to do";
   /// What the request changes even with an empty plan, such as "drain X". Empty: nothing.
   std::string other_effect = {};
+  /// The next step of the error if the plan refuses shards; may be empty.
+  std::string step_after_refusals = {};
 };
 
 /// Prints the plan, asks, starts the job, and waits for it, as the flags say. Fails if the plan
@@ -44,5 +47,6 @@ struct JobRequest {
 [[nodiscard]] std::size_t ListLimit(const CommandFlags& flags, std::size_t all);
 
 [[nodiscard]] tl::unexpected<CommandError> JobUsageError(std::string message);
+[[nodiscard]] CommandResult CheckShardIds(const Arguments& words);
 
 }  // namespace almanac::ctl

@@ -16,6 +16,7 @@ namespace almanac::ctl {
 namespace {
 
 using http::JsonNumber;
+using http::JsonObjects;
 using http::JsonText;
 
 constexpr std::size_t kLineWidth = 100;

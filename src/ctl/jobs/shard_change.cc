@@ -1,14 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-//
-// copy-shard, remove-shard and remove-data send one request, which returns when the leader's job
-// has ended. Meanwhile this reports what the job does or waits for.
-//
-// Layer: ctl.
+#include "ctl/jobs/shard_change.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "ctl/commands.h"
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/progress_report.h"
@@ -19,7 +15,7 @@ namespace {
 
 /// The server responds when it has moved the data, which may have any size.
 constexpr std::chrono::hours kMovePatience{24};
-/// A person hears of a wait sooner than a log does.
+/// The delay of the first line of progress on a terminal. A log gets it later.
 constexpr std::chrono::seconds kSilenceOnTerminal{3};
 
 class ChangeObserver {
@@ -37,19 +33,20 @@ class ChangeObserver {
   void Observe() {
     if (!report_.is_due()) return;
     const bool is_copy = change_.path == "/copy-shard";
-    for (const boost::json::object& listed : JsonObjects(Get("/jobs"), "jobs")) {
+    for (const boost::json::object& listed : http::JsonObjects(Get("/jobs"), "jobs")) {
       if (http::JsonText(listed, "kind") != (is_copy ? "copy" : "remove") ||
           !http::JsonText(listed, "finished").empty()) {
         continue;
       }
       const auto job = Get("/jobs?id=" + NumberText(listed, "id") + "&limit=1");
-      const auto tasks = JsonObjects(job, "tasks");
+      const auto tasks = http::JsonObjects(job, "tasks");
       if (!tasks.empty() && IsOurs(tasks.front())) return report_.Show(ProgressOfJob(job));
     }
   }
 
  private:
-  /// One job at a time works on a shard, and remove-data does not start beside a job of its node.
+  /// Whether the task belongs to this request. Its shard or node identifies it: only one job works
+  /// on a shard, and remove-data does not start while a job works on its node.
   [[nodiscard]] bool IsOurs(const boost::json::object& task) const {
     return std::ranges::any_of(change_.form, [&task](const auto& field) {
       return (field.first == "shard" && field.second == NumberText(task, "shard")) ||
@@ -65,9 +62,7 @@ class ChangeObserver {
     const Answer answer = invocation_.Ask(question);
     // The reference has no jobs, and a user may lack the right to see them.
     is_refused_ = !answer && answer.error().status / 100 == 4;
-    boost::json::error_code error;
-    boost::json::value value = boost::json::parse(answer.value_or(""), error);
-    return value.is_object() ? std::move(value.get_object()) : boost::json::object();
+    return http::ParseJsonObject(answer.value_or(""));
   }
 
   Invocation& invocation_;
@@ -75,6 +70,14 @@ class ChangeObserver {
   ProgressReport report_;
   bool is_refused_ = false;
 };
+
+/// Whether the node has left the metadata although its removal failed, as happens when the node
+/// cannot be told to leave. Without a leader the list of nodes is empty, which proves nothing.
+bool IsOut(Invocation& invocation, const Refusal& refusal, const std::string& address) {
+  if (refusal.status != 500) return false;
+  const auto survey = Look(invocation, refusal.node);
+  return survey && !survey->cluster.meta.empty() && survey->FindData(address) == nullptr;
+}
 
 }  // namespace
 
@@ -86,6 +89,19 @@ Answer PostShardChange(Invocation& invocation, const std::string& server, std::s
   if (invocation.output() == Output::kText)
     question.meanwhile = [&observer] { observer.Observe(); };
   return invocation.Ask(question);
+}
+
+tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Refusal& refusal,
+                                                const std::string& address) {
+  if (!IsOut(invocation, refusal, address)) return Failed(invocation, refusal);
+  Refusal removed = refusal;
+  removed.message =
+      "data node " + address +
+      " was removed from the cluster, but did not delete its data: " + refusal.message;
+  return Failed(invocation, removed,
+                "do not repeat the removal yet; the node may hold points that no other node has: "
+                "start it, then run add-data and remove-data to merge them, or else clear its "
+                "directories before you reuse it");
 }
 
 }  // namespace almanac::ctl

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/jobs/strays.h"
 
-#include "base/numbers.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
@@ -21,7 +21,7 @@ CommandResult ListStrays(JobClient& client) {
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
   std::vector<TableRow> rows = {{"Node", "Shard", "Database", "Size", "Origin", "Cleared by"}};
-  for (const boost::json::object& copy : JsonObjects(*reply, "copies")) {
+  for (const boost::json::object& copy : http::JsonObjects(*reply, "copies")) {
     const std::string database = http::JsonText(copy, "database");
     const boost::json::value* is_stray = copy.if_contains("stray");
     rows.push_back({http::JsonText(copy, "node"), NumberText(copy, "shard"),
@@ -40,24 +40,21 @@ CommandResult ListStrays(JobClient& client) {
   if (const std::uint64_t total = http::JsonNumber(*reply, "total"); total >= rows.size()) {
     invocation.out() << "... and " << total - (rows.size() - 1) << " more\n";
   }
-  if (const boost::json::array* unlisted = (*reply)["unlisted-nodes"].if_array()) {
-    for (const boost::json::value& node : *unlisted) {
-      if (!node.is_string()) continue;
-      PrintWrapped("warning: " + std::string(node.get_string()) +
-                       " could not be listed, so its copies may be missing here",
-                   invocation.err());
-    }
+  for (const std::string& node : http::JsonTexts(*reply, "unlisted-nodes")) {
+    PrintWrapped("warning: " + node + " could not be listed, so its copies may be missing here",
+                 invocation.err());
   }
   return {};
 }
 
-/// Several nodes often hold strays of the same shard, and only one job may work on a shard. So
-/// that one command can follow another, this waits for the earlier ones if they are in the way.
+/// Waits for the running jobs that clear strays, if they block this request. Several nodes often
+/// hold strays of the same shard, and only one job may work on a shard, so the second of two
+/// consecutive commands would otherwise be refused.
 CommandResult AwaitEarlierStrayJobs(JobClient& client, const CommandFlags& flags,
                                     const JobRequest& request) {
   const JsonReply list = client.Get("/jobs");
   if (!list) return tl::unexpected(list.error());
-  for (boost::json::object& job : JsonObjects(*list, "jobs")) {
+  for (boost::json::object& job : http::JsonObjects(*list, "jobs")) {
     if (job["clears-strays"] != true || job["state"] != "running") continue;
     FormFields form = request.form;
     form.insert(form.end(), {{"dry-run", "true"}, {"limit", "0"}});
@@ -84,14 +81,9 @@ CommandResult RunStrays(JobClient& client, const CommandFlags& flags, const Argu
   JobRequest request{.path = "/strays/" + words[0],
                      .form = {{"node", words[1]}},
                      .nothing_to_do = "Nothing to do: " + words[1] + " has no stray copy"};
-  std::string shards;
-  for (std::size_t i = 2; i < words.size(); ++i) {
-    if (ParseUnsigned(words[i]).value_or(0) == 0) {
-      return JobUsageError("shardID must be a number above 0, not \"" + words[i] + "\"");
-    }
-    shards += (shards.empty() ? "" : ",") + words[i];
-  }
-  if (!shards.empty()) request.form.emplace_back("shards", shards);
+  const Arguments shards(words.begin() + 2, words.end());
+  if (auto valid = CheckShardIds(shards); !valid) return valid;
+  if (!shards.empty()) request.form.emplace_back("shards", FormatList(shards, ","));
   if (!flags.dry_run) {
     if (auto waited = AwaitEarlierStrayJobs(client, flags, request); !waited) return waited;
   }

@@ -6,6 +6,7 @@
 // Layer: ctl.
 #pragma once
 
+#include "ctl/arguments.h"
 #include "ctl/jobs/job_client.h"
 
 namespace almanac::ctl {

@@ -123,42 +123,6 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   return RestoreSelected(invocation, flags, client, *saved, *selection);
 }
 
-}  // namespace
-
-Command RestoreCommand() {
-  return {"restore",
-          "<directory>|<manifest>",
-          "restore databases and their points from the newest backup, or from the named one",
-          {{"db", "name", "only this database, and no users", &CommandFlags::database},
-           {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
-           {"newdb", "name", "give -db this name", &CommandFlags::new_database},
-           {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
-           {"newrf", "number", "replication factor of the restored policies",
-            &CommandFlags::new_replicas},
-           {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
-            &CommandFlags::new_duration},
-           {"grants", "", "also give existing users and roles their rights on the databases",
-            &CommandFlags::grants},
-           {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
-            &CommandFlags::unite},
-           {"list", "", "list the backups in the directory", &CommandFlags::list},
-           {"abort", "id", "abandon an interrupted restore; takes no directory",
-            &CommandFlags::abort_id},
-           DataTlsFlag(),
-           {"meta-only-overwrite-force", "",
-            "replace all metadata with that of a .meta file, and restore no points",
-            &CommandFlags::force},
-           {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
-           {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
-          Restore};
-}
-
-CommandResult CheckMetadataRestoreFlags(const CommandFlags& flags) {
-  if (!SelectsForRestore(flags) && !flags.list && flags.abort_id.empty()) return {};
-  return UsageError(
-      "-meta-only-overwrite-force replaces all metadata; it takes only -dry-run and -y");
-}
-
 CommandResult RestorePoints(Invocation& invocation, const CommandFlags& flags,
                             const Arguments& arguments) {
   CHECK(invocation.environment().files != nullptr);
@@ -174,6 +138,52 @@ CommandResult RestorePoints(Invocation& invocation, const CommandFlags& flags,
     return UsageError("-abort takes only the number of the restore, which health shows");
   }
   return AbandonRestore(invocation, flags, client, *id);
+}
+
+CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
+                      const Arguments& arguments) {
+  const CommandResult done = flags.force ? RestoreMetadata(invocation, flags, arguments)
+                                         : RestorePoints(invocation, flags, arguments);
+  return done ? done : CommandResult(NewError(done.error()));
+}
+
+}  // namespace
+
+Command RestoreCommand() {
+  return {
+      .name = "restore",
+      .arguments = "<directory>|<manifest>",
+      .summary = "restore databases and their points from the newest backup, or from the named one",
+      .flags = {{"db", "name", "only this database, and no users", &CommandFlags::database},
+                {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
+                {"newdb", "name", "give -db this name", &CommandFlags::new_database},
+                {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
+                {"newrf", "number", "replication factor of the restored policies",
+                 &CommandFlags::new_replicas},
+                {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
+                 &CommandFlags::new_duration},
+                {"grants", "", "also give existing users and roles their rights on the databases",
+                 &CommandFlags::grants},
+                {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
+                 &CommandFlags::unite},
+                {"list", "", "list the backups in the directory", &CommandFlags::list},
+                {"abort", "id", "abandon an interrupted restore; takes no directory",
+                 &CommandFlags::abort_id},
+                DataTlsFlag(),
+                {"meta-only-overwrite-force", "",
+                 "replace all metadata with that of a .meta file, and restore no points",
+                 &CommandFlags::force},
+                {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
+                {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+      .run = Restore,
+      .is_ours = true,
+      .refuses_empty_values = true};
+}
+
+CommandResult CheckMetadataRestoreFlags(const CommandFlags& flags) {
+  if (!SelectsForRestore(flags) && !flags.list && flags.abort_id.empty()) return {};
+  return UsageError(
+      "-meta-only-overwrite-force replaces all metadata; it takes only -dry-run and -y");
 }
 
 }  // namespace almanac::ctl

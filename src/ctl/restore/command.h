@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// influxd-ctl restore for backups of points: its flags, and the choice between listing, restoring
-// and abandoning.
+// influxd-ctl restore: its flags, and the choice between listing backups, restoring points,
+// restoring only the metadata, and abandoning a restore.
 //
 // Layer: ctl.
 #pragma once
@@ -16,7 +16,8 @@ namespace almanac::ctl {
 /// Fails if a flag is set that only a restore of points takes.
 [[nodiscard]] CommandResult CheckMetadataRestoreFlags(const CommandFlags& flags);
 
-[[nodiscard]] CommandResult RestorePoints(Invocation& invocation, const CommandFlags& flags,
-                                          const Arguments& arguments);
+/// With -meta-only-overwrite-force; in commands/restore.cc.
+[[nodiscard]] CommandResult RestoreMetadata(Invocation& invocation, const CommandFlags& flags,
+                                            const Arguments& arguments);
 
 }  // namespace almanac::ctl

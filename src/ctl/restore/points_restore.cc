@@ -9,6 +9,7 @@
 #include "backup/restore/loader.h"
 #include "base/os/await.h"
 #include "base/random.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/current_metadata.h"
@@ -301,7 +302,7 @@ class PointsRestoreRun {
     const CommandResult finished = meta_.Finish(selection_.finish);
     if (finished) return {};
     CommandError error = finished.error();
-    // A repeated request finds the restore gone, because the first one was applied.
+    // 404 can mean that an earlier attempt was applied, and only its response was lost.
     if (error.status == 404 && IsInMetadata()) return {};
     if (error.status / 100 == 4 && error.status != 404) return Interrupted(error);
     error.next = "the restore may have finished; if the databases are missing, repeat the command";
@@ -322,11 +323,12 @@ class PointsRestoreRun {
             model::ShardIndex::Build(databases).Find(databases, reserved_shard_));
   }
 
-  /// The restore cannot be repeated now, so an error lists the commands that remain.
+  /// Applies the saved grants. The databases exist now, so the restore cannot be repeated; an error
+  /// therefore lists the commands for the remaining grants.
   CommandResult Grant() {
     CommandError error{.message = "", .next = "", .names_node = true};
     for (const backup::SavedGrant& grant : grants_) {
-      // After a failure that is not this grant's own, the others would only wait and fail too.
+      // A 4xx concerns only one grant. After any other failure, the rest would time out too.
       if (error.message.empty() || error.status / 100 == 4) {
         const CommandResult granted = meta_.Grant(grant);
         if (granted) continue;
@@ -359,8 +361,6 @@ class PointsRestoreRun {
     names.reserve(selection_.databases.size());
     for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
     const std::vector<ShardId>& lacking = review_.omissions.shards;
-    std::string ids;
-    for (const ShardId id : lacking) ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
     invocation_.Report(
         "Restored " + FormatCount(names.size(), "database") + " with " +
             FormatCount(review_.archives.size(), "shard") + " (" + FormatBytes(review_.bytes) +
@@ -375,7 +375,7 @@ class PointsRestoreRun {
             .Texts("kept_users", review_.kept_users)
             .Texts("kept_roles", review_.kept_roles)
             .Number("grants", grants_.size())
-            .Raw("shards_without_archive", "[" + ids + "]")
+            .Raw("shards_without_archive", "[" + FormatList(lacking, ",") + "]")
             .Texts("left_out", left_out_));
   }
 

@@ -10,7 +10,8 @@
 
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
-#include "ctl/commands.h"
+#include "ctl/command_flags.h"
+#include "ctl/errors.h"
 #include "datanode/client.h"
 
 namespace almanac::ctl {

@@ -7,8 +7,7 @@
 #include <boost/json.hpp>
 
 #include "base/os/await.h"
-#include "ctl/jobs/job_client.h"
-#include "ctl/wait.h"
+#include "http/json_fields.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
 
@@ -18,34 +17,22 @@ namespace {
 constexpr std::chrono::seconds kRestoreRenewalInterval{2};
 /// Enough for several elections.
 constexpr std::chrono::seconds kRestoreLeaderPatience{30};
-constexpr std::chrono::milliseconds kRestoreRetryInterval{250};
+constexpr std::chrono::milliseconds kHoldPollInterval{500};
 constexpr int kHeldStatus = 423;
 
-boost::json::object RestoreReplyObject(const std::string& body) {
-  boost::json::error_code error;
-  boost::json::value value = boost::json::parse(body, error);
-  return value.is_object() ? std::move(value.get_object()) : boost::json::object();
-}
+bool IsServerFault(const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; }
 
 ShownRestore ParseShownRestore(const boost::json::object& object) {
-  const auto elements = [](const boost::json::object& parent, std::string_view key) {
-    const boost::json::value* list = parent.if_contains(key);
-    return list != nullptr && list->is_array() ? list->get_array() : boost::json::array();
-  };
   ShownRestore restore{http::JsonNumber(object, "id"),
                        http::JsonText(object, "backup"),
                        http::JsonText(object, "source"),
-                       {},
+                       http::JsonTexts(object, "databases"),
                        {}};
-  for (const boost::json::value& name : elements(object, "databases")) {
-    if (name.is_string()) restore.databases.emplace_back(name.get_string());
-  }
-  for (const boost::json::object& shard : JsonObjects(object, "shards")) {
+  for (const boost::json::object& shard : http::JsonObjects(object, "shards")) {
     restore.shards.push_back(
         {ShardId(http::JsonNumber(shard, "source")), ShardId(http::JsonNumber(shard, "id"))});
-    for (const boost::json::value& owner : elements(shard, "owners")) {
-      boost::json::error_code error;
-      restore.shards.back().owners.emplace_back(owner.to_number<std::uint64_t>(error));
+    for (const std::uint64_t owner : http::JsonNumbers(shard, "owners")) {
+      restore.shards.back().owners.emplace_back(owner);
     }
   }
   return restore;
@@ -53,24 +40,16 @@ ShownRestore ParseShownRestore(const boost::json::object& object) {
 
 }  // namespace
 
-Answer RestoreClient::Ask(Question question) {
-  if (servers_.empty()) servers_ = FindWitnesses(invocation_, invocation_.flags().bind);
-  const Clock& clock = invocation_.environment().clock;
-  const Duration timeout = invocation_.flags().timeout;
-  const Duration patience = timeout > Duration::zero() ? timeout : kRestoreLeaderPatience;
-  Answer answer;
-  static_cast<void>(PollUntil(clock, clock.Now() + patience, kRestoreRetryInterval, [&] {
-    question.address = servers_[current_];
-    sent_at_ = clock.Now();
-    answer = invocation_.Ask(question);
-    if (answer || (answer.error().status != 0 && answer.error().status < 500)) return true;
-    // Without a list of servers, -bind itself is wrong or down.
-    if (answer.error().status == 0 && servers_.size() == 1 && id_ == 0) return true;
-    current_ = (current_ + 1) % servers_.size();
-    return false;
-  }));
-  return answer;
-}
+RestoreClient::RestoreClient(Invocation& invocation, std::uint64_t runner)
+    : invocation_(invocation),
+      runner_(runner),
+      leader_(invocation,
+              {.patience = kRestoreLeaderPatience,
+               .may_pass = IsServerFault,
+               // Once the restore is open, -bind is known to be right, and its server may return.
+               .may_pass_alone =
+                   [this](const Refusal& refusal) { return refusal.status != 0 || id_ != 0; },
+               .reports_last_failure = true}) {}
 
 Answer RestoreClient::Execute(const model::Command& command) {
   Question question;
@@ -82,7 +61,7 @@ Answer RestoreClient::Execute(const model::Command& command) {
     question.is_probe = true;
     question.patience = kRestoreHold / 3;
   }
-  return Ask(std::move(question));
+  return leader_.Ask(question);
 }
 
 tl::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) const {
@@ -90,24 +69,21 @@ tl::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) cons
   if (status != 400 && status != 404 && status != 409 && status != kHeldStatus) {
     return Failed(invocation_, refusal);
   }
-  return tl::unexpected(CommandError{.message = refusal.message,
-                                     .next = "",
-                                     .node = refusal.node,
-                                     .status = status,
-                                     .names_node = true});
+  return tl::unexpected(ExplainedError(refusal));
 }
 
 RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
   Question question;
   question.path = "/restores";
-  const Answer answer = Ask(std::move(question));
+  const Answer answer = leader_.Ask(question);
   if (!answer && answer.error().status == 404) {
     return Failed(invocation_, answer.error(),
                   "this server cannot restore points; upgrade every meta node");
   }
   if (!answer) return Refused(answer.error());
   std::vector<ShownRestore> restores;
-  for (const boost::json::object& each : JsonObjects(RestoreReplyObject(*answer), "restores")) {
+  for (const boost::json::object& each :
+       http::JsonObjects(http::ParseJsonObject(*answer), "restores")) {
     restores.push_back(ParseShownRestore(each));
   }
   return restores;
@@ -116,9 +92,9 @@ RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
 RestoreClient::Reply<ShownRestore> RestoreClient::Show(std::uint64_t id) {
   Question question;
   question.path = "/restores?id=" + std::to_string(id);
-  const Answer answer = Ask(std::move(question));
+  const Answer answer = leader_.Ask(question);
   if (!answer) return Refused(answer.error());
-  ShownRestore restore = ParseShownRestore(RestoreReplyObject(*answer));
+  ShownRestore restore = ParseShownRestore(http::ParseJsonObject(*answer));
   if (restore.id != id) return OperationError("the response does not describe the restore");
   return restore;
 }
@@ -126,7 +102,7 @@ RestoreClient::Reply<ShownRestore> RestoreClient::Show(std::uint64_t id) {
 RestoreClient::Reply<model::PublicState> RestoreClient::ReadMetadata() {
   Question question;
   question.path = "/?index=0&consistent=true";
-  const Answer answer = Ask(std::move(question));
+  const Answer answer = leader_.Ask(question);
   if (!answer) return Refused(answer.error());
   auto state = wire::DecodeData(*answer);
   if (!state) return OperationError("the response is not metadata: " + state.error().message);
@@ -140,13 +116,13 @@ RestoreClient::Reply<std::string> RestoreClient::Acquire(const model::Command& c
     invocation_.out() << "Waiting for the hold of an earlier process to expire\n" << std::flush;
     const Clock& clock = invocation_.environment().clock;
     static_cast<void>(PollUntil(clock, clock.Now() + kRestoreHold + kRestoreRenewalInterval,
-                                2 * kRestoreRetryInterval, [&] {
+                                kHoldPollInterval, [&] {
                                   answer = Execute(command);
                                   return !is_held();
                                 }));
   }
   if (!answer) return Refused(answer.error());
-  held_until_ = sent_at_ + kRestoreHold;
+  held_until_ = leader_.sent_at() + kRestoreHold;
   return std::move(*answer);
 }
 
@@ -155,7 +131,7 @@ CommandResult RestoreClient::Begin(model::BeginRestore command) {
   command.hold = Duration(kRestoreHold).count();
   const auto body = Acquire(std::move(command));
   if (!body) return tl::unexpected(body.error());
-  id_ = http::JsonNumber(RestoreReplyObject(*body), "id");
+  id_ = http::JsonNumber(http::ParseJsonObject(*body), "id");
   return {};
 }
 
@@ -179,7 +155,7 @@ CommandResult RestoreClient::Grant(const backup::SavedGrant& grant) {
   question.method = "POST";
   question.path = "/" + grant.kind;
   question.body = boost::json::serialize(request);
-  const Answer answer = Ask(std::move(question));
+  const Answer answer = leader_.Ask(question);
   if (!answer) return Refused(answer.error());
   return {};
 }
@@ -190,7 +166,7 @@ CommandResult RestoreClient::Renew() {
   const Answer answer =
       Execute(model::HoldRestore{id_, runner_, Duration(kRestoreHold).count(), true});
   if (!answer) return Refused(answer.error());
-  held_until_ = sent_at_ + kRestoreHold;
+  held_until_ = leader_.sent_at() + kRestoreHold;
   return {};
 }
 

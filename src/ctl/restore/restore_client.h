@@ -12,13 +12,15 @@
 #include <vector>
 
 #include "backup/restore/omissions.h"
-#include "ctl/commands.h"
+#include "ctl/connection/leader_client.h"
+#include "ctl/errors.h"
 #include "model/cluster.h"
 #include "model/commands.h"
 
 namespace almanac::ctl {
 
-/// A killed restore can be repeated after this time.
+/// The hold is a lease that lets only one process work on a restore. A killed restore can be
+/// repeated when it has expired.
 inline constexpr std::chrono::seconds kRestoreHold{10};
 
 /// An open restore, as the leader shows it.
@@ -36,8 +38,9 @@ class RestoreClient {
   template <typename T>
   using Reply = tl::expected<T, CommandError>;
 
-  RestoreClient(Invocation& invocation, std::uint64_t runner)
-      : invocation_(invocation), runner_(runner) {}
+  RestoreClient(Invocation& invocation, std::uint64_t runner);
+  RestoreClient(const RestoreClient&) = delete;
+  RestoreClient& operator=(const RestoreClient&) = delete;
 
   [[nodiscard]] Reply<std::vector<ShownRestore>> List();
   [[nodiscard]] Reply<ShownRestore> Show(std::uint64_t id);
@@ -63,7 +66,6 @@ class RestoreClient {
   [[nodiscard]] Deadline held_until() const { return held_until_; }
 
  private:
-  [[nodiscard]] Answer Ask(Question question);
   [[nodiscard]] Answer Execute(const model::Command& command);
   /// Executes a command that takes the hold.
   [[nodiscard]] Reply<std::string> Acquire(const model::Command& command);
@@ -71,10 +73,8 @@ class RestoreClient {
 
   Invocation& invocation_;
   const std::uint64_t runner_;
-  std::vector<std::string> servers_;
-  std::size_t current_ = 0;
   std::uint64_t id_ = 0;
-  Instant sent_at_;  ///< Of the last attempt.
+  LeaderClient leader_;
   Deadline held_until_;
 };
 

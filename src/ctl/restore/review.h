@@ -13,7 +13,7 @@
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
 #include "backup/restore/target_nodes.h"
-#include "ctl/commands.h"
+#include "ctl/errors.h"
 #include "ctl/restore/restore_client.h"
 
 namespace almanac::ctl {

@@ -2,21 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/status/advice.h"
 
-#include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/output/table.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
-
-std::vector<std::string> JsonTexts(const boost::json::object& object, std::string_view key) {
-  std::vector<std::string> out;
-  const boost::json::value* list = object.if_contains(key);
-  if (list == nullptr || !list->is_array()) return out;
-  for (const boost::json::value& item : list->get_array()) {
-    if (item.is_string()) out.emplace_back(std::string_view(item.get_string()));
-  }
-  return out;
-}
 
 std::string AdviceOf(const boost::json::object& reason) {
   return http::JsonText(reason, reason.contains("advice") ? "advice" : "do");
@@ -25,8 +15,8 @@ std::string AdviceOf(const boost::json::object& reason) {
 void PrintCommands(const boost::json::object& reason, const CommandAdapter& adapt,
                    std::size_t limit, std::ostream& out) {
   constexpr std::string_view kMargin = "      ";
-  const std::vector<boost::json::object> dangerous = JsonObjects(reason, "dangerous");
-  std::vector<std::string> commands = JsonTexts(reason, "commands");
+  const std::vector<boost::json::object> dangerous = http::JsonObjects(reason, "dangerous");
+  std::vector<std::string> commands = http::JsonTexts(reason, "commands");
   for (const boost::json::object& each : dangerous) {
     std::erase(commands, http::JsonText(each, "command"));
   }

@@ -10,8 +10,6 @@
 #include <functional>
 #include <ostream>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include <boost/json.hpp>
 
@@ -19,10 +17,6 @@ namespace almanac::ctl {
 
 /// Turns a command of the server's into the one to print.
 using CommandAdapter = std::function<std::string(const std::string&)>;
-
-/// The strings in the array at `key`; empty without one.
-[[nodiscard]] std::vector<std::string> JsonTexts(const boost::json::object& object,
-                                                 std::string_view key);
 
 /// The next step, without the commands where the server states them separately.
 [[nodiscard]] std::string AdviceOf(const boost::json::object& reason);

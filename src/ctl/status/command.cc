@@ -15,7 +15,7 @@
 #include "ctl/output/table.h"
 #include "ctl/status/screen.h"
 #include "ctl/survey.h"
-#include "http/json.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 namespace {
@@ -98,16 +98,11 @@ class VerdictSearch {
     question.max_response_bytes = kStatusBytesMax;
     const Answer answer = invocation_.Ask(question);
     if (!answer) return tl::unexpected(answer.error());
-    boost::json::error_code error;
-    boost::json::value value = boost::json::parse(*answer, error);
-    if (boost::json::object* body = value.if_object()) {
-      const auto* const verdict =
-          std::ranges::find(kClusterVerdicts, http::JsonText(*body, "verdict"));
-      const boost::json::value* reasons = body->if_contains("reasons");
-      if (verdict != kClusterVerdicts.end() && reasons != nullptr && reasons->is_array()) {
-        return ClusterVerdict{std::move(*body),
-                              static_cast<int>(verdict - kClusterVerdicts.begin())};
-      }
+    boost::json::object body = http::ParseJsonObject(*answer);
+    const auto* const verdict =
+        std::ranges::find(kClusterVerdicts, http::JsonText(body, "verdict"));
+    if (verdict != kClusterVerdicts.end() && http::FindJsonArray(body, "reasons") != nullptr) {
+      return ClusterVerdict{std::move(body), static_cast<int>(verdict - kClusterVerdicts.begin())};
     }
     return tl::unexpected(
         Refusal{200, "the response is not a cluster's status" + QuotedStart(*answer), server});
@@ -171,12 +166,14 @@ CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
 }  // namespace
 
 Command StatusCommand() {
-  return {
-      kStatusName,
-      "",
-      "show the cluster's verdict; exit 0 ok, 1 warning, 2 critical, 3 unknown",
-      {{"v", "", "list every problem, node and job, not only a screenful", &CommandFlags::verbose}},
-      ShowStatus};
+  return {.name = kStatusName,
+          .summary = "show the cluster's verdict; exit 0 ok, 1 warning, 2 critical, 3 unknown",
+          .flags = {{"v", "", "list every problem, node and job, not only a screenful",
+                     &CommandFlags::verbose}},
+          .run = ShowStatus,
+          .asks = Asks::kEveryMetaNode,
+          .prints = Prints::kVerdict,
+          .is_ours = true};
 }
 
 int ReportNoVerdict(const Environment& environment, Output output, const std::string& cause,

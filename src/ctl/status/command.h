@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// influxd-ctl status: the cluster's verdict, with the manners of a monitoring plugin.
+// influxd-ctl status: the cluster's verdict, with a monitoring plugin's output and exit statuses.
 //
 // Layer: ctl.
 #pragma once

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
@@ -20,6 +21,7 @@ namespace almanac::ctl {
 namespace {
 
 using http::JsonNumber;
+using http::JsonObjects;
 using http::JsonText;
 using StatusItems = std::vector<boost::json::object>;
 
@@ -34,18 +36,6 @@ constexpr std::size_t kFaultyNodesMax = 4;
 constexpr std::size_t kActivitiesMax = 2;
 
 constexpr std::size_t kLabelColumns = 13;
-
-const boost::json::object* ObjectAt(const boost::json::object& object, std::string_view key) {
-  const boost::json::value* value = object.if_contains(key);
-  return value == nullptr ? nullptr : value->if_object();
-}
-
-template <typename Texts>
-std::string CommaList(const Texts& texts) {
-  std::string out;
-  for (const std::string& text : texts) out += (out.empty() ? "" : ", ") + text;
-  return out;
-}
 
 std::string AgeText(std::uint64_t seconds) {
   constexpr std::uint64_t kMinute = 60;
@@ -88,7 +78,7 @@ std::string VersionsText(const StatusItems& nodes) {
   for (const boost::json::object& node : nodes) versions.insert(KnownVersion(node));
   versions.erase("");
   if (versions.empty()) return "";
-  return (versions.size() == 1 ? "; version " : "; versions ") + CommaList(versions);
+  return (versions.size() == 1 ? "; version " : "; versions ") + FormatList(versions);
 }
 
 TableRow ServerRow(const boost::json::object& server) {
@@ -131,7 +121,7 @@ std::string BacklogText(const boost::json::object& backlog) {
   if (const std::uint64_t busy = JsonNumber(backlog, "busy_shards"); busy > 0) {
     parts.push_back(std::to_string(busy) + " recently written");
   }
-  return CommaList(parts);
+  return FormatList(parts);
 }
 
 std::string StatusJobText(const boost::json::object& job) {
@@ -143,10 +133,9 @@ std::string StatusJobText(const boost::json::object& job) {
 }
 
 std::string OpenRestoreText(const boost::json::object& restore) {
-  const boost::json::value* is_idle = restore.if_contains("is_idle");
   return "restore " + NumberText(restore, "id") + " of " + JsonText(restore, "backup") +
-         (is_idle != nullptr && *is_idle == true ? " was left open: " : " is running: ") +
-         CommaList(JsonTexts(restore, "databases"));
+         (http::JsonFlag(restore, "is_idle") ? " was left open: " : " is running: ") +
+         FormatList(http::JsonTexts(restore, "databases"));
 }
 
 class StatusScreen {
@@ -176,14 +165,15 @@ class StatusScreen {
     for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
     PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
     PrintWorkload(nodes);
-    if (const boost::json::object* shards = ObjectAt(status_, "shards")) PrintShardCounts(*shards);
-    if (const boost::json::object* survives = ObjectAt(status_, "survives")) {
+    if (const boost::json::object* shards = http::FindJsonObject(status_, "shards"))
+      PrintShardCounts(*shards);
+    if (const boost::json::object* survives = http::FindJsonObject(status_, "survives")) {
       Line("Survives", "the failure of " +
                            FormatCount(JsonNumber(*survives, "servers"), "more server") + " and " +
                            FormatCount(JsonNumber(*survives, "data_nodes"), "more data node"));
     }
     PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText, "none running");
-    const boost::json::object* backup = ObjectAt(status_, "last_backup");
+    const boost::json::object* backup = http::FindJsonObject(status_, "last_backup");
     Line("Last backup", backup == nullptr
                             ? "none recorded"
                             : AgeText(JsonNumber(*backup, "age_seconds")) + " ago, at " +
@@ -243,7 +233,7 @@ class StatusScreen {
       std::vector<std::string> codes;
       codes.reserve(causes.size() - at);
       for (; at < causes.size(); ++at) codes.push_back(JsonText(causes[at], "code"));
-      out_ << Fit(MoreText(codes.size()) + ": " + CommaList(codes), kScreenColumns) << "\n";
+      out_ << Fit(MoreText(codes.size()) + ": " + FormatList(codes), kScreenColumns) << "\n";
     }
   }
 
@@ -265,9 +255,9 @@ class StatusScreen {
       table.rows.insert(table.rows.begin(), table.headings);
       PrintRows(table.rows, count - shown);
     }
-    const std::vector<std::string> unchecked = JsonTexts(status_, "unchecked");
+    const std::vector<std::string> unchecked = http::JsonTexts(status_, "unchecked");
     if (unchecked.empty()) return;
-    Line("Not checked", CommaList(unchecked) + "; see [shards] node-statistics");
+    Line("Not checked", FormatList(unchecked) + "; see [shards] node-statistics");
   }
 
   /// Lists every node of a small cluster. Of a large one it lists those that are not up.
@@ -303,7 +293,8 @@ class StatusScreen {
     Line("Verified",
          (replicated == 0 ? "no shard has several replicas" : share) +
              (JsonText(status_, "verification") == "off" ? "; verification is off" : ""));
-    if (const boost::json::object* backlog = ObjectAt(status_, "verification_backlog")) {
+    if (const boost::json::object* backlog =
+            http::FindJsonObject(status_, "verification_backlog")) {
       if (const std::string text = BacklogText(*backlog); !text.empty()) Line("", text);
     }
   }

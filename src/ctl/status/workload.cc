@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view kPointsKey = "points_per_second";
 constexpr std::string_view kFailuresKey = "failed_writes_per_second";
 constexpr std::string_view kQueriesKey = "queries_per_second";
-/// Two of the leader's samples are missing by then, so the row states its age.
+/// At this age the leader has missed two samples, so the row shows the age of its figures.
 constexpr std::uint64_t kFreshWorkloadSeconds = 90;
 
 /// A rate is missing until the leader has two samples.
@@ -74,7 +74,7 @@ std::string WorkloadTotal(const std::vector<boost::json::object>& nodes) {
 
 WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes) {
   std::erase_if(nodes, [](const boost::json::object& node) {
-    return !node.contains("workload") || !node.at("workload").is_object();
+    return http::FindJsonObject(node, "workload") == nullptr;
   });
   if (nodes.empty()) return {};
   std::ranges::stable_sort(nodes, std::greater<>(), [](const boost::json::object& node) {
