@@ -19,6 +19,14 @@ namespace {
 
 std::string ShardName(ShardId shard) { return "shard " + std::to_string(shard.value()); }
 
+constexpr std::string_view kUnlistedCopy =
+    "the node does not list it, so it was never written or failed to open";
+
+tl::unexpected<Error> NotCopied(const copies::Pair& pair, const std::string& why) {
+  return Fail(ErrorCode::kRejected,
+              "cannot copy " + ShardName(pair.shard.id) + " from " + pair.source + ": " + why);
+}
+
 Result<model::Node> NodeAt(const model::Cluster& cluster, const std::string& address) {
   const model::Node* node = model::FindDataNode(cluster, address);
   if (node != nullptr) return *node;
@@ -98,6 +106,11 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
                   "cannot copy " + ShardName(shard) + ": " + checked.refusals.front().reason);
     }
   }
+  // Without a copy on the source, the destination can still become an owner with its own points.
+  if (!plan.original && (!plan.existing || plan.existing->size_bytes == 0)) {
+    return NotCopied(plan.pair, std::string(kUnlistedCopy) +
+                                    "; copy it from another owner, or reassign it with move-shard");
+  }
   plan.is_job =
       plan.original && found->is_live && view->cluster->feature_level() >= model::StartJob::kLevel;
   return plan;
@@ -176,41 +189,35 @@ Status ShardMoves::UploadWithoutJob(const CopyPlan& plan) {
 Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model::Origin& origin) {
   const copies::Pair& pair = plan.pair;
   const ShardId shard = pair.shard.id;
-  const auto not_copied = [&](const std::string& why) {
-    return Fail(ErrorCode::kRejected,
-                "cannot copy " + ShardName(shard) + " from " + pair.source + ": " + why);
-  };
-  const std::string unlisted =
-      "the node does not list it, so it was never written or failed to open";
-  if (!plan.original && (!plan.existing || plan.existing->size_bytes == 0)) {
-    return not_copied(unlisted + "; copy it from another owner, or reassign it with move-shard");
-  }
   if (plan.original && !plan.is_destination_owner && plan.existing) {
     const auto surplus = Merge({pair.shard, pair.destination, pair.source}, copies::Mode::kCompare);
-    if (surplus.outcome != copies::Outcome::kDone) return not_copied(surplus.reason);
+    if (surplus.outcome != copies::Outcome::kDone) return NotCopied(pair, surplus.reason);
     if (surplus.missing > 0) {
-      return not_copied(pair.destination + " has a stray copy with values that the source " +
-                        "lacks; discard it with remove-shard -force, or finish the upgrade and " +
-                        "run strays merge");
+      return NotCopied(
+          pair, pair.destination + " has a stray copy with values that the source " +
+                    "lacks; discard it with remove-shard -force, or finish the upgrade and " +
+                    "run strays merge");
     }
   } else if (plan.original && !plan.is_destination_owner) {
-    if (const Status sent = UploadWithoutJob(plan); !sent) return not_copied(sent.error().message);
+    if (const Status sent = UploadWithoutJob(plan); !sent)
+      return NotCopied(pair, sent.error().message);
   }
   if (plan.original) {
     const copies::MergeReport merged = Merge(pair, copies::Mode::kAddMissing);
-    if (merged.outcome != copies::Outcome::kDone) return not_copied(merged.reason);
+    if (merged.outcome != copies::Outcome::kDone) return NotCopied(pair, merged.reason);
   }
   if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
     return tl::unexpected(leads.error());
   }
   const auto destination = NodeAt(*env_.store.view()->cluster, pair.destination);
   if (!destination || destination->id != plan.destination) {
-    return not_copied(pair.destination + " was removed from the cluster meanwhile");
+    return NotCopied(pair, pair.destination + " was removed from the cluster meanwhile");
   }
   const auto owned = store::ExecuteAndWait(env_.store, env_.clock,
                                            model::CopyShardOwner{shard, plan.destination}, origin);
   if (!owned) return tl::unexpected(owned.error());
-  if (!plan.original) return Completion{"nothing was merged from " + pair.source + ": " + unlisted};
+  if (!plan.original)
+    return Completion{"nothing was merged from " + pair.source + ": " + std::string(kUnlistedCopy)};
   (void)Pause(env_.grace);
   const copies::MergeReport caught_up = Merge(pair, copies::Mode::kAddMissing);
   if (caught_up.outcome == copies::Outcome::kDone) return Completion{};
@@ -320,8 +327,7 @@ Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::stri
   const auto plan = PlanCopy(from, to, shard);
   if (!plan) return PreviewOf(plan.error(), {});
   Preview preview;
-  preview.merged = plan->is_destination_owner || plan->existing ? 1 : 0;
-  if (!plan->original) preview.refusal = from + " does not list " + ShardName(shard);
+  preview.merged = plan->original && (plan->is_destination_owner || plan->existing) ? 1 : 0;
   return preview;
 }
 

@@ -158,7 +158,17 @@ TEST_F(ShardMovesTest, ANodeWithAStrayCopyKeepsItsFiles) {
 TEST_F(ShardMovesTest, ASourceWithoutTheShardHasNothingToGive) {
   nodes.disks[kA].clear();
   ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "does not list it");
+  EXPECT_THAT(moves.PreviewCopy(kA, kB, kShard)->refusal, ::testing::HasSubstr("does not list it"));
   EXPECT_FALSE(Owns(kB));
+}
+
+TEST_F(ShardMovesTest, ADryRunAcceptsADestinationThatHasTheOnlyCopy) {
+  nodes.disks[kA].clear();
+  nodes.disks[kB][kShard] = {1, 2};
+  EXPECT_EQ(moves.PreviewCopy(kA, kB, kShard)->refusal, "");
+  EXPECT_FALSE(Owns(kB));
+  EXPECT_TRUE(moves.Copy(kA, kB, kShard, {}));
+  EXPECT_TRUE(Owns(kB));
 }
 
 TEST_F(ShardMovesTest, TheLastCopyStays) {
