@@ -91,6 +91,47 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
         self.assertIn("Nothing to do", self.cluster.must("give-up-shards", "-all"))
 
+    def test_a_lost_shard_moves_only_after_it_is_given_up(self):
+        node = self.begin_noted()
+        other = self.add()
+        disk_kit.restart(node, node.wipe)
+        self.wait_lost()
+        move = ("move-shard", node.tcp, other.tcp, "1")
+        for flags in (["-dry-run"], [], ["-wait", "60s"]):
+            refused = self.cluster.ctl(*move, *flags)
+            self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+            self.assertRegex(refused.stderr, "shard 1: it is lost.*give-up-shards 1")
+        self.assertEqual(self.cluster.answer("jobs")["jobs"], [])
+        drain = self.cluster.ctl("drain", node.tcp, "-dry-run")
+        self.assertIn("warning: the points of shard 1 are lost", drain.stderr)
+        self.cluster.must("give-up-shards", "1")
+        moved = self.cluster.ctl(*move, "-wait", "60s")
+        self.assertEqual((moved.returncode, moved.stderr), (0, ""))
+
+    def test_a_move_of_the_points_written_since_a_loss_names_the_loss(self):
+        node = self.begin_noted()
+        other = self.add()
+        disk_kit.restart(node, node.wipe)
+        self.wait_lost()
+        self.write(node, range(1000, 1010))
+        moved = self.cluster.ctl("move-shard", node.tcp, other.tcp, "1", "-wait", "60s")
+        self.assertEqual(moved.returncode, 0, moved.stderr)
+        self.assertIn("warning: the points of shard 1 are lost", moved.stderr)
+        self.assertEqual(job_kit.numbers_on(other), list(range(1000, 1010)))
+
+    def test_a_dry_run_of_a_copy_from_an_emptied_owner_agrees_with_the_command(self):
+        emptied, full = self.begin(2)
+        empty = self.add()
+        disk_kit.restart(emptied, emptied.wipe)
+        for destination, expected in ((full, 0), (empty, 1)):
+            words = (emptied.tcp, destination.tcp, "1")
+            pc.wait_for("the nodes are up", lambda: " down " not in self.cluster.must("show", "-v"))
+            planned = self.cluster.ctl("copy-shard", "-dry-run", *words)
+            done = self.cluster.ctl("copy-shard", *words)
+            self.assertEqual((planned.returncode, done.returncode), (expected, expected), planned.stdout + done.stderr)
+            self.assertIn("the node does not list it", done.stderr)
+            self.assertEqual("the node does not list it" in planned.stdout, expected == 1)
+
 
 if __name__ == "__main__":
     scenario.main()

@@ -11,8 +11,10 @@
 #include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "model/events/event.h"
+#include "model/lookups.h"
 #include "model/observations.h"
 #include "server/census/census.h"
+#include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
@@ -221,6 +223,49 @@ void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* plann
       "; if a node missed a DELETE, repeat it first, or its points come back");
 }
 
+/// Whether the shard has had points, and no data node has a copy of it now.
+bool IsGoneEverywhere(const model::Cluster& cluster, const CensusReport& census, ShardId id) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  if (!shard || !HasHadPoints(cluster, id)) return false;
+  return std::ranges::all_of(census.nodes, [&](const DataNodeReport& node) {
+    if (!shard.owners->Contains(node.node.id))
+      return !node.listing || node.listing->Find(id) == nullptr;
+    return node.is_listed() && node.listing->LacksWritten(node.node.id, id);
+  });
+}
+
+/// A task on a lost shard succeeds, because it cannot tell the shard from one that was never
+/// written. So the plan names the loss.
+void WarnOfLosses(const CensusReport& census, PlannedJob* planned) {
+  const std::vector<ShardId> noted = LostShards(*planned->cluster);
+  std::set<ShardId> lost;
+  for (const model::ShardTask& task : planned->tasks) {
+    if (std::ranges::binary_search(noted, task.shard) ||
+        IsGoneEverywhere(*planned->cluster, census, task.shard)) {
+      lost.insert(task.shard);
+    }
+  }
+  if (lost.empty()) return;
+  planned->plan.warnings.push_back(
+      "the points of " + NameShards({lost.begin(), lost.end()}) +
+      " are lost, except any written since; the job does not bring them back; see `status`");
+}
+
+/// The move would copy nothing, and files that return to the source would no longer be read.
+void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& census,
+                           placement::Plan* plan) {
+  if (plan->moves.empty()) return;
+  const ShardId shard = plan->moves.front().shard;
+  if (!IsGoneEverywhere(cluster, census, shard)) return;
+  plan->moves.clear();
+  plan->after = plan->before;
+  plan->refusals.push_back(
+      {shard,
+       "it is lost: its files are gone from every owner, or fail to open; put them back, or "
+       "accept the loss with `give-up-shards " +
+           std::to_string(shard.value()) + "`"});
+}
+
 void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* planned) {
   std::map<model::JobId, std::uint64_t> counts;
   for (const model::CancelTask& cancel : cancels) ++counts[cancel.job];
@@ -352,6 +397,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   }
   auto plan = order.is_for_strays() ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
   if (!plan) return tl::unexpected(plan.error());
+  if (order.kind == OrderKind::kMove) RefuseMoveOfLostShard(*cluster, **census, &*plan);
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
   if (earlier != nullptr) {
@@ -383,7 +429,9 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   for (std::size_t i = 0; i < count; ++i) {
     planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
   }
-  if (order.kind != OrderKind::kCompare) WarnOfMerges(layout.shards, &planned);
+  if (order.kind == OrderKind::kCompare) return planned;
+  WarnOfMerges(layout.shards, &planned);
+  WarnOfLosses(**census, &planned);
   return planned;
 }
 
