@@ -45,6 +45,8 @@ class Site:
     shard: int
     #: The values of each owner at the start.
     values: list[int]
+    #: What the tool needs to reach port 8088 itself.
+    tls_flags: list[str]
 
     def must(self, *words: str) -> str:
         done = self.cluster.ctl(*words, timeout=PATIENCE_SECONDS)
@@ -76,7 +78,7 @@ def move(site: Site) -> None:
 
 
 def backup(site: Site) -> None:
-    site.must("backup", os.path.join(site.cluster.root, "backup"))
+    site.must("backup", *site.tls_flags, os.path.join(site.cluster.root, "backup"))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -125,7 +127,8 @@ def started_site(options: argparse.Namespace, program: data_node.Program, copies
         settings = data_node.Settings(quick_handoff=True, tcp_tls=files, index=options.index)
         nodes = [data_node.DataNode(program, os.path.join(cluster.root, name), settings) for name in "abc"]
         try:
-            site = Site(cluster, nodes, 0, [values for _, values in copies])
+            site = Site(cluster, nodes, 0, [values for _, values in copies],
+                        ["-data-tls", "-ca-file", files[0]] if files else [])
             for node in nodes[:2]:
                 site.must("add-data", node.start().tcp)
             nodes[0].query(f"CREATE DATABASE {DATABASE} WITH REPLICATION 2 SHARD DURATION 1w NAME rp")
