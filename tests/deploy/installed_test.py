@@ -118,8 +118,7 @@ class Chart(release.Case):
         self.helm("install", *HASTY, "tls.secretName=db-tls", "backup.enabled=true", "data.replicas=3")
         self.client().write_points()
         self.assertEqual(self.back_up(), {"db"})
-        self.helm("upgrade", "data.replicas=2")
-        self.assertEqual(self.members(), (3, 2))
+        self.shrink_at_the_second_attempt()
         restore, = steps("Back up and restore")
         self.follow(restore.replace('"restore", ', '"restore", "-data-tls", ').replace('"metrics"', '"db"'))
         self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/restore")
@@ -144,8 +143,7 @@ class Released(release.Case):
         self.assert_count(0)
         self.helm("upgrade", f"meta.image={images.META}:next")
         self.assertEqual((self.members(), self.cluster.secret("db-secrets")), ((3, 3), secrets))
-        self.helm("upgrade", "data.replicas=2")
-        self.assertEqual(self.members(), (3, 2))
+        self.shrink_at_the_second_attempt()
         for number in range(2):
             self.assert_count(number)
 

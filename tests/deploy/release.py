@@ -64,6 +64,17 @@ class Case(kubernetes.Case):
         client = self.client(number)
         self.assertEqual(self.until("the node responds", lambda: [client.count()], 90), [expected])
 
+    def shrink_at_the_second_attempt(self):
+        """From three data nodes to two, with HASTY. The first attempt has no time for both the drain and the pause."""
+        pods = self.pod_ids()
+        with self.assertRaisesRegex(kit.pc.ClusterError, "Repeat the upgrade"):
+            self.helm("upgrade", "data.replicas=2", "scaling.timeoutSeconds=20")
+        self.assertEqual((self.pod_ids(), self.members()), (pods, (3, 3)))
+        # A probe that cannot ask the meta servers would leave the pod ready.
+        self.until("the drained pod is out", lambda: self.cluster.ready("db-data") == ["db-data-0", "db-data-1"], 60)
+        self.helm("upgrade", "data.replicas=2")
+        self.assertEqual(self.members(), (3, 2))
+
     def follow(self, commands):
         """Runs a block of the manual with the image that the node has."""
         printed = self.cluster.shell(commands.replace("registry.example.com/almanac-meta", images.META))
