@@ -162,8 +162,8 @@ class SteadyWriter(threading.Thread):
 class Writers:
     """Some steady writers at once; a context manager."""
 
-    def __init__(self, nodes, count=3):
-        self.all = [SteadyWriter(nodes, "w%d" % i) for i in range(count)]
+    def __init__(self, nodes, count=3, prefix="w"):
+        self.all = [SteadyWriter(nodes, "%s%d" % (prefix, i)) for i in range(count)]
 
     def __enter__(self):
         for writer in self.all:

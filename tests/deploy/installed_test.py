@@ -166,7 +166,7 @@ class Others(kubernetes.Case):
                                          headers={"Authorization": "Bearer " + tool(number, "token").strip()})
 
         def write():
-            with harness.Writers([server(number) for number in range(3)], 1) as writers:
+            with harness.Writers([server(number) for number in range(3)], 1, f"after{len(names)}-") as writers:
                 writers.wait_progress(seconds=55)
             names.extend(writers.acknowledged())
 
