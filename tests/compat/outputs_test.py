@@ -1,39 +1,75 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Scripts that parse the JSON or test the exit statuses of a release keep working."""
+"""Scripts that parse the JSON, read the metrics or test the exit statuses of a release keep working.
+
+The data nodes are real if ALMANAC_DATA_NODE is set. Without them, the jobs of 9e6d65a are only planned.
+"""
 import json
-import re
 import unittest
 
-from compat_kit import harness, released, run
-import outputs
+from compat_kit import harness, released
+import shapes
+import survey
 
-#: `join` and `leave` look for nodes at this machine's default ports. The others print no JSON.
-NOT_SURVEYED = {"join", "leave", "help", "manual", "completion"}
+#: These have no JSON, or have it only for errors.
+WITHOUT_JSON = {
+    "meta GET": "/ /ping /remove-meta /backup-extras",
+    "meta POST": "/execute /enlist /leave /remove /remove-meta /confirm-removal /expect-data /announce /remove-data "
+                 "/copy-shard /remove-shard /restore /backups /truncate-shards /user /role",
+    "admin GET": "/ping /ui/",
+}
+#: Set by main(). Otherwise `join` and `leave` would reach whatever listens on this machine's default ports.
+IS_ISOLATED = False
 
 
-class OutputsTest(unittest.TestCase):
+def with_json(offered):
+    commands = {name for name, flags in offered["influxd-ctl"].items() if "-o=text" in flags}
+    routes = {f"{port} {route}" for port in ("meta", "admin") for route in offered[f"{port} routes"]}
+    return (commands | routes) - {f"{kind} {path}" for kind, paths in WITHOUT_JSON.items() for path in paths.split()}
+
+
+class ReleasesTest(unittest.TestCase):
     maxDiff = None
 
-    def test_keys_types_and_statuses_are_those_of_the_release(self):
-        """The releases before this one lack commands that the survey needs."""
-        programs = released.programs(released.LEVEL_5)
-        expected = outputs.stable_part([outputs.survey(programs) for _ in range(2)])
-        self.assertEqual(outputs.breaks(expected, outputs.survey(harness.BIN)), [])
-        commands = re.findall(r"^    ([a-z][\w-]*)", run(f"{programs}/influxd-ctl", "help").decode(), re.M)
-        self.assertEqual(set(commands) - {step.split(": ")[-1].split()[0] for step in expected}, NOT_SURVEYED)
+    def compare(self, release):
+        old = survey.take(release, released.programs(release))
+        new = survey.take(release, harness.BIN)
+        self.assertEqual(shapes.breaks(old.shapes, new.shapes), [])
+        if old.can_run_jobs:
+            self.assertEqual(with_json(old.offered) - old.covered, set() if IS_ISOLATED else {"join", "leave"})
+        print(f"{release}: {len(old.shapes)} outputs with {sum(map(len, old.shapes.values()))} keys and statuses")
 
-    def test_each_kind_of_break_is_reported(self):
-        old = {"step": outputs.output_of(0, out='{"a":[{"b":1}],"c":null}')}
+    def test_first_release(self):
+        self.compare(released.FIRST)
+
+    def test_level_4(self):
+        self.compare(released.LEVEL_4)
+
+    def test_level_5(self):
+        self.compare(released.LEVEL_5)
+
+
+class ShapesTest(unittest.TestCase):
+    def test_each_kind_of_break_in_json_is_reported(self):
+        old = {"step": shapes.of_json(0, out='{"a":[{"b":1}],"c":null}')}
 
         def breaks(status, body):
-            return outputs.breaks(old, {"step": outputs.output_of(status, out=json.dumps(body))})
+            return shapes.breaks(old, {"step": shapes.of_json(status, out=json.dumps(body))})
         self.assertEqual(breaks(0, {"a": [{"b": 2, "new": 1}], "c": 3}), [])
         self.assertEqual(breaks(1, {"a": [{"b": 1}], "c": None}), ["step: status was 0, and is 1"])
         self.assertEqual(breaks(0, {"a": [{"b": "1"}], "c": None}), ["step: out.a[].b was integer, and is string"])
         self.assertEqual(breaks(0, {"a": [{"b": 1}]}), ["step: out.c was null, and is missing"])
 
+    def test_a_lost_reason_code_or_label_is_reported(self):
+        def outputs(word):
+            return {"health": shapes.of_json(0, out=json.dumps({"reasons": [{"code": word}]})),
+                    "metrics": shapes.of_metrics(200, f'# TYPE m gauge\nm{{{word}="1"}} 0\n')}
+        self.assertEqual(shapes.breaks(outputs("old"), outputs("new")), [
+            "health: out.reasons[].code=old was string, and is missing", "metrics: m.old was label, and is missing"])
+
 
 if __name__ == "__main__":
+    IS_ISOLATED = survey.isolate()
+    survey.scenario.REAL = survey.data_node.real_program()
     harness.main()

@@ -7,7 +7,6 @@ Run `scripts/build_released COMMIT` first. Needs root, faketime and strace, and 
 shard jobs. The fixtures stand for files that users have, so never record them again to make a test pass.
 """
 import json
-import re
 import shutil
 import subprocess
 import sys
@@ -15,11 +14,10 @@ import tarfile
 import time
 from pathlib import Path
 
-import yaml
-
-from compat_kit import (HERE, SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
+from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
                         program, released, run, wait_ready, write_journal)
 import command_ids
+import offered
 import record_jobs
 import wire
 
@@ -27,7 +25,6 @@ HOST = record_jobs.HOST
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
 HOUR = 3600 * 10**9
 DAY = 24 * HOUR
-FLAG_VALUES = {"duration": "1s", "host:port": f"{HOST}:1", "time": "2026-01-02T00:00:00Z", "id": "1", "json": "{}"}
 
 
 class Recorder:
@@ -147,26 +144,8 @@ def record_files(release, cluster, client, out):
     shutil.copytree(node.dir, out / "recovering")
 
 
-def flags_of(*command):
-    """The flags in a help text, each with a value if it takes one."""
-    text = subprocess.run([*command, "-h"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
-    flags = []
-    for flag, kind in re.findall(r"^    (-[\w-]+)(?: <(.*?)>)?", text, re.M):
-        flags += [f"{flag}={FLAG_VALUES.get(word, word)}" for word in kind.split("|")] if kind else [flag]
-    return flags
-
-
 def record_interfaces(release):
-    interfaces = {}
-    for name in ("influxd-meta", "influxd-ctl"):
-        commands = re.findall(r"^    ([a-z][\w-]*)", run(program(name), "help").decode(), re.M)
-        interfaces[name] = {command: flags_of(program(name), command) for command in commands if command != "help"}
-    interfaces["influxd-ctl"][""] = flags_of(program("influxd-ctl"))
-    for port, document in (("meta", "openapi.yaml"), ("admin", "openapi_admin.yaml")):
-        paths = yaml.safe_load(run("git", "-C", HERE, "show", f"{release}:docs/{document}"))["paths"]
-        interfaces[f"{port} routes"] = [f"{method.upper()} {path}" for path in paths for method in paths[path]
-                                        if method in ("get", "post")]
-    write_json(release, "interfaces.json", interfaces)
+    write_json(release, "interfaces.json", offered.by(release))
     # `ciphers` is printed only when it is set.
     environment = {"INFLUXDB_META_DIR": "/var/lib/influxdb/meta", "INFLUXDB_META_ALLOW_INSECURE": "true",
                    "INFLUXDB_TLS_CIPHERS": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}
@@ -190,7 +169,7 @@ def main():
         if release != released.FIRST:
             delta_client = compile_client("delta_client", released.prefix(release), cluster.root)
             write_journal(delta_client, out / "client_journal")
-            write_json(release, "responses.json", record_jobs.record(out))
+            write_json(release, "responses.json", record_jobs.record(release, out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

@@ -1,12 +1,13 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The part of record.py for feature levels 2 to 4: a server with events, jobs, labels and roles."""
+"""The part of record.py for feature levels 2 to 5: a server with events, jobs, labels, roles, open restores, and
+what its leader has observed."""
 import json
 import shutil
 import sys
 from pathlib import Path
 
-from compat_kit import HERE, SETTINGS, pc
+from compat_kit import HERE, SETTINGS, pc, released
 import access_kit
 import data_node
 import wire
@@ -15,6 +16,7 @@ sys.path.insert(0, str(HERE.parent / "data_nodes"))
 
 import job_kit  # noqa: E402
 import operator_kit  # noqa: E402
+import restore_kit  # noqa: E402
 
 #: No test listens here, so a server that opens the fixture cannot reach another test's servers.
 HOST = "127.0.91.1"
@@ -58,33 +60,65 @@ class JobRecorder(job_kit.JobCase):
         api.must("user", "create", name, hash=access_kit.HASH, permissions={"db": ["ReadData"], "": ["Monitor"]})
         api.must("role", "create", name, permissions={"db": ["WriteData"], "": ["Rebalance"]}, users=[name])
 
+    def fill_level_5(self, name):
+        """A backup, an open restore and a verdict on diverged replicas. Both data nodes must be up."""
+        self.cluster.create_database(name, 2)
+        # The first write after the other node's restart fails on an old connection.
+        pc.wait_for("both nodes take a write",
+                    lambda: self.source.write(name, job_kit.lines(range(100)), consistency="all") is None, 30, 1)
+        directory = restore_kit.back_up(self.cluster, "-db", name, name=name)
+        restore_kit.kill_at(self.cluster, "finish", "before", "restore", "-y", "-db", name, "-newdb", f"{name}_copy",
+                            directory)
+        (shard,) = self.cluster.shards(name)
+        findings = self.findings()
+        self.source.write_shard(name, shard, job_kit.lines(range(100, 1000)))
+        pc.wait_for("the leader finds the incomplete replica", lambda: self.findings() > findings, 300, 1)
+
+    def findings(self):
+        self.server.get_json("/cluster-status?refresh=true", timeout=30)
+        return self.server.tail(10**7).count("A replica is incomplete")
+
+    def set_running(self, is_running):
+        """Starts or kills the destination, and waits until the leader has recorded that."""
+        self.destination.start() if is_running else self.destination.kill()
+        action = "data-node.up" if is_running else "data-node.down"
+        pc.wait_for(action, lambda: self.server.get_json("/events?limit=1000")["events"][-1]["action"] == action, 60, 1)
+
     def snapshots(self):
         return sorted(Path(self.server.dir).glob("raft/snapshots/*.snap"))
 
-    def responses(self):
+    def responses(self, has_level_5):
         """What GET returns of the stored state. The rest of a response depends on the running data nodes."""
         get = self.server.get_json
         jobs = {f"/jobs?id={job['id']}": get(f"/jobs?id={job['id']}") for job in get("/jobs")["jobs"]}
         events = get("/events?limit=1000")["events"]
         nodes = [{key: node[key] for key in ("id", "tcpAddr", "labels")} for node in get(NODES)["nodes"]]
+        restores = {f"/restores?id={number}": get(f"/restores?id={number}") for number in (1, 2) if has_level_5}
         return {"access": {"/user": get("/user"), "/role": get("/role")},
                 "labels": {NODES: {"nodes": nodes}},
-                "history": {**jobs, f"/events?limit={len(events)}": {"events": events}}}
+                "history": {**jobs, **restores, f"/events?limit={len(events)}": {"events": events}}}
 
 
-def record(out):
+def record(release, out):
     """Writes out/jobs and out/jobs_backup, and returns the responses by kind and target."""
-    with operator_kit.Cluster(1, {"move-grace": "2s", "zone-label": "in_log"}) as cluster:
+    has_level_5 = release != released.LEVEL_4
+    with operator_kit.Cluster(1, {"move-grace": "2s", "zone-label": "in_log", "verify-interval": "36s"}) as cluster:
         recorder = JobRecorder(cluster)
         recorder.fill("in_snapshot", 1)
+        if has_level_5:
+            recorder.fill_level_5("in_snapshot")
+            recorder.set_running(False)
         before = recorder.snapshots()
         recorder.server.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
         pc.wait_for("a snapshot", lambda: recorder.snapshots() != before)
         snapshots = recorder.snapshots()
+        if has_level_5:
+            recorder.set_running(True)
+            recorder.fill_level_5("in_log")
         recorder.fill("in_log", 4)
         assert recorder.snapshots() == snapshots, "the second half must be in the log only"
         cluster.must("backup", "-strategy", "only-meta", str(out / "jobs_backup"))
-        responses = recorder.responses()
+        responses = recorder.responses(has_level_5)
         recorder.server.kill()
         shutil.copytree(recorder.server.dir, out / "jobs")
     return responses
