@@ -1,8 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Shard jobs and copy-shard across an upgrade. scripts/build_released builds the older programs."""
+"""Shard jobs, restores and copy-shard across an upgrade. scripts/build_released builds the older programs."""
+import json
+
 import job_kit
 import operator_kit as kit
+import restore_kit
 import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import harness, pc, shard_load
@@ -10,12 +13,7 @@ from scenario import harness, pc, shard_load
 import released
 
 
-def steps_of_an_old_leader():
-    """With the fake, a leader of level 4 gets no further than the copy."""
-    return ("copy", "catch-up", "retire") if scenario.REAL else ("copy",)
-
-
-class Upgrade(job_kit.JobCase):
+class UpgradeCase(job_kit.JobCase):
     def begin_with(self, release, size):
         """Older servers, a source with the points 0 to 999, and an empty destination."""
         self.doCleanups()
@@ -37,6 +35,14 @@ class Upgrade(job_kit.JobCase):
         pc.wait_for(f"{server.name} leads", lambda: self.cluster.leader() is server
                     or self.cluster.ctl("transfer-leader", server.http).returncode == 0, 30)
 
+
+class MovesOfLevel4(UpgradeCase):
+    release, level = released.LEVEL_4, 4
+
+    def steps(self):
+        """With the fake, a leader of level 4 gets no further than the copy."""
+        return ("copy", "catch-up", "retire") if scenario.REAL or self.level > 4 else ("copy",)
+
     def reach(self, job, step):
         if step == "copy":
             self.wait_job(job, "has begun", lambda state: state["tasks"][0]["step"] != "queued")
@@ -51,9 +57,9 @@ class Upgrade(job_kit.JobCase):
 
     def test_a_rolling_upgrade_in_the_middle_of_a_move(self):
         """In the manual's order, the leader last. The feature level rises during the move."""
-        for step in steps_of_an_old_leader():
+        for step in self.steps():
             with self.subTest(step):
-                source, destination = self.begin_with(released.LEVEL_4, 3)
+                source, destination = self.begin_with(self.release, 3)
                 leader = self.cluster.leader()
                 first, second = (server for server in self.cluster.nodes if server is not leader)
                 with shard_load.Load([source, destination], DATABASE) as load:
@@ -69,14 +75,14 @@ class Upgrade(job_kit.JobCase):
                     self.assertFalse(self.job(job)["finished"])
                     self.assert_ends(job)
                     load.wait_for(200)
-                self.assertGreater(leader.state()["feature_level"], 4)
+                self.assertGreater(leader.state()["feature_level"], self.level)
                 self.assert_all_points_moved(destination, load)
 
     def test_a_mixed_cluster_finishes_a_move(self):
-        """An upgraded leader works at level 4, and the old followers reach the same digests."""
-        for step in steps_of_an_old_leader():
+        """An upgraded leader works at the old level, and the old followers reach the same digests."""
+        for step in self.steps():
             with self.subTest(step):
-                source, destination = self.begin_with(released.LEVEL_4, 3)
+                source, destination = self.begin_with(self.release, 3)
                 upgraded = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
                 self.upgrade(upgraded)
                 with shard_load.Load([source, destination], DATABASE) as load:
@@ -86,13 +92,13 @@ class Upgrade(job_kit.JobCase):
                     self.assertFalse(self.job(job)["finished"])
                     self.assert_ends(job)
                     load.wait_for(200)
-                self.assertEqual(upgraded.state()["feature_level"], 4)
+                self.assertEqual(upgraded.state()["feature_level"], self.level)
                 self.assert_all_points_moved(destination, load)
 
     def test_a_move_that_the_older_release_began_is_finished(self):
-        for step in steps_of_an_old_leader():
+        for step in self.steps():
             with self.subTest(step):
-                source, destination = self.begin_with(released.LEVEL_4, 1)
+                source, destination = self.begin_with(self.release, 1)
                 source.write(DATABASE, job_kit.bulk())
                 job = self.start_move(source, destination)
                 self.reach(job, step)
@@ -102,6 +108,86 @@ class Upgrade(job_kit.JobCase):
                 self.assert_ends(job)
                 self.assert_only_on([destination], range(1100))
 
+
+class MovesOfLevel5(MovesOfLevel4):
+    release, level = released.LEVEL_5, 5
+
+
+class Restores(UpgradeCase):
+    """The servers and the tool of the release make the backup, and begin the restore."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(kit.Cluster(3))
+        for server in self.cluster.nodes:
+            server.bin_dir = released.programs(released.LEVEL_5)
+        self.cluster.form().join_data(2, kit.QUICK)
+        self.cluster.bin_dir = released.programs(released.LEVEL_5)
+        restore_kit.fill(self.cluster, DATABASE, days=5)
+        self.expected = restore_kit.values_of(self.cluster, DATABASE)
+        self.directory = restore_kit.back_up(self.cluster)
+
+    def restore_as(self, name):
+        return "restore", "-y", "-o", "json", "-db", DATABASE, "-newdb", name, self.directory
+
+    def upgrade_all(self):
+        leader = self.cluster.leader()
+        for server in sorted(self.cluster.nodes, key=lambda server: server is leader):
+            self.upgrade(server)
+            self.cluster.wait_equal()
+        self.lead(leader)
+        pc.wait_for("the feature level rises", lambda: leader.state()["feature_level"] > 5)
+
+    def assert_restored(self, *names):
+        for name in names:
+            self.assertEqual(restore_kit.values_of(self.cluster, name), self.expected, name)
+            if scenario.REAL:
+                node = self.cluster.data[1]
+                self.assertEqual(restore_kit.query_results(node, name), restore_kit.query_results(node, DATABASE))
+        self.assertEqual(restore_kit.open_restores(self.cluster), [])
+        self.assertEqual(restore_kit.unowned_copies(self.cluster), set())
+        self.cluster.check_whole()
+
+    def upgrade_under_the_tool(self, *when):
+        upgraded = []
+
+        def hook(step, moment, _):
+            if (step, moment) == when and not upgraded:
+                upgraded.append(when)
+                self.upgrade_all()
+        with restore_kit.intercepted(self.cluster, hook, *self.restore_as("copy")) as tool:
+            _, errors = tool.communicate(timeout=150)
+        self.assertEqual((tool.returncode, upgraded), (0, [when]), errors)
+        self.assertGreater(self.cluster.leader().state()["feature_level"], 5)
+        self.assert_restored("copy")
+
+    def test_the_old_tool_loads_its_plan_after_a_rolling_upgrade(self):
+        self.upgrade_under_the_tool("plan", "after")
+
+    def test_the_old_tool_publishes_its_copies_after_a_rolling_upgrade(self):
+        self.upgrade_under_the_tool("finish", "before")
+
+    def test_the_new_tool_continues_or_abandons_what_the_old_one_left_open(self):
+        loaded = ("finish", "before")
+        moments = {"mixed": loaded, "planned": ("plan", "after"), "loaded": loaded, "abandoned": loaded}
+        for name, when in moments.items():
+            restore_kit.kill_at(self.cluster, *when, *self.restore_as(name))
+        ids = {restore["databases"][0]: restore["id"] for restore in restore_kit.open_restores(self.cluster)}
+        self.cluster.bin_dir = harness.BIN
+
+        def resume(name):
+            return json.loads(self.cluster.must(*self.restore_as(name)))["kept_copies"]
+        self.upgrade(self.cluster.nodes[0])
+        self.lead(self.cluster.nodes[0])
+        self.assertEqual(resume("mixed"), 10)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], 5)
+        self.upgrade_all()
+        self.assertEqual((resume("planned"), resume("loaded")), (0, 10))
+        self.cluster.must("restore", "-y", "-abort", str(ids["abandoned"]))
+        self.assertNotIn("abandoned", restore_kit.database_names(self.cluster))
+        self.assert_restored("mixed", "planned", "loaded")
+
+
+class CopyShard(UpgradeCase):
     def test_copy_shard_works_below_feature_level_3(self):
         source, destination = self.begin_with(released.FIRST, 2)
         upgraded = self.cluster.nodes[0]
