@@ -54,7 +54,7 @@ constexpr Bug kBugs[] = {
     {"RemovedStaysListed", "a removed server stays in the metadata", 1},
     {"RemovalLeftHalfDone", "a new leader does not resume a removal", 25},
     {"AloneMeansRemoved", "an isolated member concludes that it was removed", 1},
-    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 4},
+    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 92},
     {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
      "AdmissionTest.IsAskedToHoldItsMembershipBeforeItIsPromoted"},
     // Shard jobs.
