@@ -59,8 +59,6 @@ class Proposals {
   /// Fails all that is in the log, its outcome unknown here.
   void FailProposed(const Error& why);
 
-  [[nodiscard]] bool has_proposed() const { return !proposed_.empty(); }
-
  private:
   struct Collected {
     std::string payload;
