@@ -44,8 +44,10 @@ class ClientProgramTest(unittest.TestCase):
                     expected["identity"]["group_id"], expected["state"]["MetaNodes"][0]["Addr"], expected["state"]))
 
     def test_a_saved_journal_is_applied(self):
-        _, _, state = self.open_saved(released.LEVEL_4, "client_journal")
-        self.assertEqual([database["Name"] for database in state["Databases"]], ["large", "in_journal"])
+        for release in RELEASES:
+            if release != released.FIRST:
+                _, _, state = self.open_saved(release, "client_journal")
+                self.assertEqual([entry["Name"] for entry in state["Databases"]], ["large", "in_journal"], release)
 
 
 if __name__ == "__main__":

@@ -15,9 +15,7 @@ import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 import released  # noqa: E402
 
-#: RELEASES have fixtures. The long tests run the programs of BUILT_RELEASES.
-RELEASES = (released.FIRST, released.LEVEL_4)
-BUILT_RELEASES = (*RELEASES, released.LEVEL_5)
+RELEASES = (released.FIRST, released.LEVEL_4, released.LEVEL_5)
 #: The recorded leases outlast every test.
 SETTINGS = {**harness.QUICK, "lease-duration": "100h", "snapshot-log-bytes": 65536}
 

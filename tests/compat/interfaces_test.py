@@ -73,5 +73,9 @@ class InterfacesOfLevel4Test(InterfacesTest):
     release = released.LEVEL_4
 
 
+class InterfacesOfLevel5Test(InterfacesTest):
+    release = released.LEVEL_5
+
+
 if __name__ == "__main__":
     harness.main()

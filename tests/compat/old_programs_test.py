@@ -7,12 +7,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from compat_kit import BUILT_RELEASES, call_every_function, compile_client, harness, released, run, write_journal
+from compat_kit import RELEASES, call_every_function, compile_client, harness, released, run, write_journal
 
 
 class OldProgramsTest(unittest.TestCase):
     def test_libraries(self):
-        for release in BUILT_RELEASES:
+        for release in RELEASES:
             with self.subTest(release), tempfile.TemporaryDirectory(dir=Path(harness.BIN).parent) as folder:
                 call_every_function(compile_client("released_client", released.prefix(release), folder))
                 if release != released.FIRST:
@@ -20,7 +20,7 @@ class OldProgramsTest(unittest.TestCase):
                     write_journal(client, Path(folder, "saved"))
 
     def test_tools(self):
-        for release in BUILT_RELEASES:
+        for release in RELEASES:
             with self.subTest(release), harness.Cluster(3, settings=harness.QUICK) as cluster:
                 cluster.bin_dir = released.programs(release)   # Only the tool is old.
                 first, _, last = cluster.form().nodes

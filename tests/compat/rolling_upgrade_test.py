@@ -6,7 +6,7 @@ import os
 import unittest
 from pathlib import Path
 
-from compat_kit import BUILT_RELEASES, harness, pc, released, wait_ready
+from compat_kit import RELEASES, harness, pc, released, wait_ready
 import wire
 
 #: A command that is logged and then rejected: the log grows and the state does not.
@@ -35,7 +35,7 @@ class RollingUpgradeTest(unittest.TestCase):
         pc.wait_for("the leader takes two snapshots", is_compacted, 60)
 
     def test_upgrade_under_writes(self):
-        for release in BUILT_RELEASES:
+        for release in RELEASES:
             with self.subTest(release):
                 self.upgrade(released.programs(release))
 

@@ -102,8 +102,12 @@ class StoredFilesOfLevel4Test(StoredFilesTest):
     release = released.LEVEL_4
 
 
+class StoredFilesOfLevel5Test(StoredFilesTest):
+    release = released.LEVEL_5
+
+
 class JobsAndRolesTest(ServerCase):
-    release = released.LEVEL_4
+    release, level = released.LEVEL_4, 4
 
     def assert_contains(self, actual, expected, place):
         """Today's responses may have further keys."""
@@ -132,13 +136,19 @@ class JobsAndRolesTest(ServerCase):
     def test_snapshot_and_log(self):
         self.place("jobs")
         self.assert_responses("access", "labels", "history")
-        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > 4)
+        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > self.level)
         self.node.kill()
         self.assert_responses("access", "labels", "history")
 
     def test_backup(self):
         self.import_backup("jobs_backup")
         self.assert_responses("access", "labels")
+
+
+class JobsAndRestoresTest(JobsAndRolesTest):
+    """The history of this fixture includes open restores."""
+
+    release, level = released.LEVEL_5, 5
 
 
 if __name__ == "__main__":
