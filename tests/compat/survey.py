@@ -122,6 +122,12 @@ class Survey:
             return all(node["version"] for node in shown["data"] + shown["meta"])
         pc.wait_for("every node has announced itself", are_heard, 30, 0.2)
 
+    def restart(self, environment):
+        self.server.kill()
+        self.server.environment = environment
+        wait_ready(self.server.start())
+        self.wait_announced()
+
     def read(self):
         if self.has_jobs:
             column = self.server.get_json("/shard-map?database=db&policy=rp")["columns"][0]
@@ -212,10 +218,8 @@ class Survey:
         """A long grace keeps a move running, and a low rate a repair."""
         if not (self.has_jobs and self.can_run_jobs):
             return
-        self.server.kill()
-        self.server.environment.update(INFLUXDB_SHARDS_MOVE_GRACE="1h", INFLUXDB_SHARDS_MERGE_READ_RATE="10000")
-        wait_ready(self.server.start())
-        self.wait_announced()
+        usual = self.server.environment
+        self.restart({**usual, "INFLUXDB_SHARDS_MOVE_GRACE": "1h", "INFLUXDB_SHARDS_MERGE_READ_RATE": "10000"})
         job = self.names["job"] = json.loads(self.ctl("move-shard -y {a} {c} 3"))["job"]
         pc.wait_for("the job waits",
                     lambda: self.server.get_json(f"/jobs?id={job}")["tasks"][0]["step"] == "catch-up", 60, 0.1)
@@ -226,6 +230,10 @@ class Survey:
                      "/kill-copy-shard?src={a}&dest={c}&shard=3&dry-run=true",
                      "/entropy/kill-repair?shard=4&dry-run=true")
         self.ctl("jobs pause {job}", "jobs resume {job}", "entropy kill-repair -y 4", "kill-copy-shard -y {a} {c} 3")
+        # Since 0.2.0, undoing a move also takes a grace. The next phases need the same state in every release.
+        self.restart(usual)
+        pc.wait_for("the jobs end",
+                    lambda: all(job["finished"] for job in self.server.get_json("/jobs")["jobs"]), 80, 0.2)
 
     def node_down(self):
         lost = self.cluster.data[1]
