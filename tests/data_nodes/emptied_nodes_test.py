@@ -12,6 +12,7 @@ import operator_kit as kit
 import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import pc
+from status_kit import wait_status
 
 REFILLING = {"auto-refill": "true", "move-grace": "2s"}
 
@@ -88,6 +89,10 @@ class Refills(Case):
         disk_kit.restart(emptied, lambda: (emptied.wipe(), os.remove(emptied.client_file)))
         pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
         self.wait_readiness(emptied, "unknown")
+        self.let_the_leader_see()
+        report = " ".join(self.cluster.ctl("status").stdout.split())
+        self.assertIn("wait for job 1", report)
+        self.assertNotIn("heal", report.replace("healthy", "").split("Jobs")[0])
         self.cluster.must("add-data", emptied.tcp)
         self.wait_readiness(emptied, "ok")
         self.assert_ends(1)
@@ -102,6 +107,21 @@ class Refills(Case):
         restarted.start()
         self.wait_readiness(restarted, "ok")
         self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
+
+    def test_a_drop_that_one_node_has_missed_is_not_undone(self):
+        dropped, absent = self.begin(2, REFILLING)
+        self.let_the_leader_see()
+        absent.stop()
+        with self.assertRaises(scenario.data_node.RequestError):
+            dropped.query(f"DROP DATABASE {DATABASE}")
+        self.let_the_leader_see()
+        absent.start()
+        for _ in range(3):
+            self.let_the_leader_see()
+        self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
+        self.assertIn("if a DROP has failed, repeat it", " ".join(self.cluster.ctl("status").stdout.split()))
+        dropped.query(f"DROP DATABASE {DATABASE}")
+        wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", 60)
 
     def test_a_copy_that_failed_to_open_keeps_its_owner_and_its_files(self):
         kept, damaged = self.begin(2, REFILLING, "tsi1")

@@ -4,10 +4,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "model/lookups.h"
+#include "model/shard_jobs.h"
 #include "server/census/lost_shards.h"
 #include "server/health/losses.h"
 
@@ -16,6 +20,9 @@ namespace {
 
 constexpr std::size_t kDownNodesNamed = 5;
 constexpr std::size_t kLostShardsPerCommand = 20;
+constexpr std::size_t kLostDatabasesNamed = 3;
+/// A DROP that a node misses deletes the other nodes' files, and leaves the metadata unchanged.
+constexpr const char* kRepeatDrop = "if a DROP has failed, repeat it while all nodes run; ";
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
 std::string DownNodesText(const CensusReport& report, bool are_refused) {
@@ -31,6 +38,31 @@ std::string DownNodesText(const CensusReport& report, bool are_refused) {
   }
   if (count > kDownNodesNamed) text += " and " + std::to_string(count - kDownNodesNamed) + " more";
   return text;
+}
+
+/// The newest job that works on an under-replicated shard; 0 unless each of them has a job.
+model::JobId JobOfUnderReplicated(const CensusReport& report) {
+  const auto busy = model::BusyShards(model::JobsOf(*report.cluster));
+  model::JobId newest;
+  std::size_t count = 0;
+  for (const ShardFault& fault : report.shards->faults) {
+    const auto job = busy.find(fault.shard);
+    if (fault.standing.health != ShardHealth::kUnderReplicated || job == busy.end()) continue;
+    newest = std::max(newest, job->second);
+    ++count;
+  }
+  return count == report.shards->under_replicated ? newest : model::JobId();
+}
+
+/// For under-replicated shards whose owners all run.
+void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
+  const auto lacks_copy = [](const ShardFault& fault) { return !fault.standing.missing.empty(); };
+  if (const model::JobId job = JobOfUnderReplicated(report); job != model::JobId()) {
+    reason->advice = "wait for job " + std::to_string(job.value());
+    reason->commands.back() = "influxd-ctl jobs show " + std::to_string(job.value());
+  } else if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
+    reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
+  }
 }
 
 }  // namespace
@@ -76,6 +108,9 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       : down.empty()   ? "restore the replicas"
                      : "start the data nodes that are down; if they are lost, restore the replicas",
       refused.empty() ? "influxd-ctl heal" : nullptr);
+  if (down.empty() && !is_explained && tally.under_replicated > 0) {
+    AdviseOnMissingReplicas(report, &reasons.back());
+  }
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
       "merge the replicas; this also brings back points whose deletion one replica missed",
       "influxd-ctl heal");
@@ -106,11 +141,16 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
   } else {
     for (const ShardId shard : lost) command += " " + std::to_string(shard.value());
   }
-  HealthReason reason{
-      Verdict::kDegraded, "shards-lost",
-      "the files of " + NameShards(lost) + " are gone from every owner, or fail to open",
-      "check the owners' disks and logs; stop a node to put its files back; "
-      "otherwise restore the points from a backup, and give the shards up"};
+  std::set<std::string> databases;
+  for (const ShardId shard : lost)
+    databases.insert(model::FindShard(cluster, shard).database->name);
+  HealthReason reason{Verdict::kDegraded, "shards-lost",
+                      "the files of " + NameShards(lost) + " (" +
+                          NameList("database", databases, kLostDatabasesNamed) +
+                          ") are gone from every owner, or fail to open",
+                      std::string(kRepeatDrop) +
+                          "check the owners' disks and logs; stop a node to put its files back; "
+                          "otherwise restore the points from a backup, and give the shards up"};
   reason.hides_points = true;
   reason.dangerous.push_back({std::move(command), "gives up the points that " +
                                                       FormatCount(lost.size(), "shard") +

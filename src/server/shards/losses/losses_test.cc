@@ -125,6 +125,32 @@ TEST(Refill, NeverDisownsACopyThatFailedToOpen) {
   });
 }
 
+TEST(Refill, DoesNotUndoADropThatAnOwnerHasMissed) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    Looks looks(world);
+    world.node(kB).copies.erase(shard);
+    for (int look = 0; look < 3; ++look) {
+      world.RunFor(seconds(15));
+      EXPECT_EQ(looks.Look(), JobId());
+    }
+    EXPECT_EQ(looks.lacking[kB], 1U);
+    looks.Restart(kB);
+    EXPECT_EQ(looks.Look(), JobId()) << "the copy was gone before the restart";
+  });
+}
+
+TEST(Refill, FollowsARestartThatIsNoticedAfterTheListing) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    Looks looks(world);
+    world.node(kB).copies.erase(shard);
+    EXPECT_EQ(looks.Look(), JobId());
+    looks.Restart(kB, {{shard, {.points = {1}}}});
+    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kDone);
+  });
+}
+
 TEST(Refill, StopsAtTheCapacity) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);

@@ -14,6 +14,8 @@ namespace {
 
 /// How long an unconfirmed loss makes a node unready. By then verification has given a verdict.
 constexpr std::chrono::minutes kSuspicionWeightMax{2};
+/// A quick restart can be noticed this long after the first listing of the new process.
+constexpr std::chrono::seconds kRestartNoticeMax{5};
 
 using CopyKey = std::pair<ShardId, NodeId>;
 
@@ -75,6 +77,12 @@ void LostCopies::Observe(const LossFacts& facts) {
     const auto before = std::exchange(listings_[node.node.id], node.listing);
     if (before && node.listing && before != node.listing) Compare(facts, node, *before);
   }
+  for (auto& [copy, suspect] : suspects_) {
+    const auto restart = facts.restarts.find(copy.second);
+    suspect.is_after_restart |= restart != facts.restarts.end() &&
+                                restart->second >= suspect.noticed_at &&
+                                restart->second < suspect.noticed_at + kRestartNoticeMax;
+  }
   ForEachRunningTask(facts.cluster, [&](const model::ShardTask& task) {
     if (IsRefillOfLostCopy(task)) suspects_.erase({task.shard, task.destination});
   });
@@ -93,8 +101,10 @@ void LostCopies::Compare(const LossFacts& facts, const DataNodeReport& node,
   for (const ShardId shard : listing.lost) {
     const bool is_new = !std::ranges::binary_search(before.lost, shard);
     if (is_new) ++vanished;
+    const auto known = suspects_.find({shard, id});
+    const bool was_dropped = known != suspects_.end() && !known->second.is_after_restart;
     // Suspect it again after a restart: a copy that had failed to open may have been removed.
-    if (is_new || has_restarted) suspects_.insert_or_assign({shard, id}, suspect);
+    if (is_new || (has_restarted && !was_dropped)) suspects_.insert_or_assign({shard, id}, suspect);
   }
   if (!has_restarted) return;
   const auto held =

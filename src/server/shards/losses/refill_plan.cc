@@ -3,7 +3,7 @@
 #include "server/shards/losses/refill_plan.h"
 
 #include <algorithm>
-#include <map>
+#include <set>
 
 #include "model/copy_records.h"
 #include "model/lookups.h"
@@ -15,8 +15,6 @@ namespace {
 
 /// All tasks of a refill run at once, and the driver visits each of them in every tick.
 constexpr std::size_t kRefillTasksMax = 2000;
-/// Waited before a refill: a DROP reaches nodes one by one, and looks like a loss meanwhile.
-constexpr std::chrono::seconds kDropSpread{2};
 constexpr std::chrono::seconds kDonorListingAgeMax{40};
 
 template <typename Visit>
@@ -27,19 +25,19 @@ void ForEachRefillTask(const model::Cluster& cluster, const Visit& visit) {
   }
 }
 
-/// The node, if its newest listing has succeeded, is of its present process, and began after
+/// Whether the node's newest listing has succeeded, is of its present process, and began after
 /// `since`.
-const DataNodeReport* ListedSince(const LossFacts& facts, NodeId id, Instant since) {
+bool IsListedSince(const LossFacts& facts, NodeId id, Instant since) {
   const DataNodeReport* node = facts.census.Find(id);
-  if (node == nullptr || !node->is_listed()) return nullptr;
+  if (node == nullptr || !node->is_listed()) return false;
   const auto restart = facts.restarts.find(id);
   if (restart != facts.restarts.end()) since = std::max(since, restart->second);
-  return node->listing->asked_at >= since ? node : nullptr;
+  return node->listing->asked_at >= since;
 }
 
 /// Picks the owner with the largest sound copy as the source, or 0 if no owner qualifies.
 model::ShardTask RefillTask(const LossFacts& facts, const LostCopies::Suspects& suspects,
-                            ShardId shard, NodeId node, Instant listed_since) {
+                            ShardId shard, NodeId node) {
   model::ShardTask task{.shard = shard,
                         .kind = model::TaskKind::kRepair,
                         .destination = node,
@@ -54,7 +52,7 @@ model::ShardTask RefillTask(const LossFacts& facts, const LostCopies::Suspects& 
         (!verdict->problem.empty() ||
          std::ranges::count(verdict->incomplete, id, &model::IncompleteCopy::node) > 0);
     if (id != node && bytes > task.bytes && !is_faulted && !suspects.contains({shard, id}) &&
-        ListedSince(facts, id, listed_since) != nullptr) {
+        IsListedSince(facts, id, facts.now - kDonorListingAgeMax)) {
       task.source = id;
       task.bytes = bytes;
     }
@@ -67,29 +65,27 @@ model::ShardTask RefillTask(const LossFacts& facts, const LostCopies::Suspects& 
 model::StartJob PlanRefills(const LossFacts& facts, const LostCopies::Suspects& suspects) {
   model::StartJob job{.kind = model::JobKind::kHeal, .description = "automatic refill"};
   if (facts.cluster.feature_level() < model::FeatureLevel::kShardNotes) return job;
-  const Instant recently = facts.now - kDonorListingAgeMax;
-  // The copies to refill, each with the time after which its source must have been listed.
-  std::map<std::pair<ShardId, NodeId>, Instant> due;
+  std::set<std::pair<ShardId, NodeId>> due;
   ForEachRefillTask(facts.cluster, [&](const model::ShardJob&, const model::ShardTask& task) {
     due.erase({task.shard, task.destination});
     const model::ShardView shard = model::FindShard(facts.cluster, task.shard);
     if (task.result == model::TaskResult::kNodeFailed && shard && shard.is_live &&
         (shard.owners->Contains(task.destination) ||
          shard.owners->size() < shard.policy->replica_n)) {
-      due.emplace(std::pair(task.shard, task.destination), recently);
+      due.emplace(task.shard, task.destination);
     }
   });
   for (const auto& [copy, suspect] : suspects) {
-    due[copy] =
-        suspect.is_after_restart ? recently : std::max(recently, suspect.noticed_at + kDropSpread);
+    // A running node gives up a copy only on request. If the shard still exists, another node has
+    // missed that DROP, and a refill would bring deleted points back.
+    if (suspect.is_after_restart) due.insert(copy);
   }
   if (due.empty()) return job;
   auto busy = model::BusyShards(model::JobsOf(facts.cluster));
-  for (const auto& [copy, since] : due) {
+  for (const auto& [shard, node] : due) {
     if (job.tasks.size() == kRefillTasksMax) break;
-    if (busy.contains(copy.first) || ListedSince(facts, copy.second, Instant::min()) == nullptr)
-      continue;
-    model::ShardTask task = RefillTask(facts, suspects, copy.first, copy.second, since);
+    if (busy.contains(shard) || !IsListedSince(facts, node, Instant::min())) continue;
+    model::ShardTask task = RefillTask(facts, suspects, shard, node);
     if (task.source != NodeId()) job.tasks.push_back(std::move(task));
   }
   for (const DataNodeReport& node : facts.census.nodes) {
