@@ -118,6 +118,22 @@ class Backups(unittest.TestCase):
             one.kill()
             self.refused(cluster, 1, "no data node responded", "backup", complete.directory)
 
+    def test_a_doubt_concerns_only_its_database(self) -> None:
+        with scenario.Cluster(size=1) as cluster:
+            filled(cluster, days=1)
+            cluster.create_database("sound", 2)
+            cluster.data[0].write("sound", f"m v=1 {START}", consistency="all")
+            (shard,) = cluster.shards("db")
+            for value, node in enumerate(cluster.data):
+                node.write_shard("db", shard, [f"m,s=both v={value} {START}"])
+            directory = back_up(cluster, status=WITH_DOUBTS).directory
+            rows = json.loads(cluster.must("restore", "-list", "-o", "json", directory))
+            self.assertEqual({row["database"]: row["doubts"] for row in rows}, {"db": 1, "sound": 0})
+            for database in ("db", "sound"):
+                plan = cluster.ctl("restore", "-dry-run", "-db", database, "-newdb", "copy", directory)
+                self.assertEqual((plan.returncode, "may lack points" in plan.stdout + plan.stderr),
+                                 (0, database == "db"), plan)
+
     def test_a_lost_copy_keeps_its_last_archive(self) -> None:
         with scenario.Cluster(size=1) as cluster:
             filled(cluster, nodes=2, copies=1, days=1, hosts=1)

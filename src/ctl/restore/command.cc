@@ -64,24 +64,34 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
       invocation.Warn(manifest.error().message);
       continue;
     }
-    std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> totals;
+    struct Total {
+      std::uint64_t shards = 0;
+      std::uint64_t bytes = 0;
+      std::uint64_t doubts = 0;
+    };
+    std::map<std::string, Total> totals;
+    // The manifest does not name the database of a shard without an archive, so it counts for all.
+    std::uint64_t unarchived = manifest->doubts.size();
     for (const backup::ArchiveEntry& entry : manifest->files) {
-      ++totals[entry.database].first;
-      totals[entry.database].second += entry.tar_bytes;
+      Total& total = totals[entry.database];
+      ++total.shards;
+      total.bytes += entry.tar_bytes;
+      total.doubts += manifest->doubts.count(entry.shard);
+      unarchived -= manifest->doubts.count(entry.shard);
     }
     if (totals.empty()) totals[""] = {};
     const std::string selection = backup::Describe(manifest->selection);
     for (const auto& [database, total] : totals) {
-      table.push_back({name, database, std::to_string(total.first), FormatBytes(total.second),
-                       std::to_string(manifest->doubts.size()),
+      table.push_back({name, database, std::to_string(total.shards), FormatBytes(total.bytes),
+                       std::to_string(total.doubts + unarchived),
                        selection.empty() ? "-" : selection});
       json += json.empty() ? "" : ",";
       json += JsonObject()
                   .Text("backup", name)
                   .Text("database", database)
-                  .Number("shards", total.first)
-                  .Number("bytes", total.second)
-                  .Number("doubts", manifest->doubts.size())
+                  .Number("shards", total.shards)
+                  .Number("bytes", total.bytes)
+                  .Number("doubts", total.doubts + unarchived)
                   .Text("selection", selection)
                   .ToString();
     }

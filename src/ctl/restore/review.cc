@@ -3,6 +3,7 @@
 #include "ctl/restore/review.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -39,13 +40,19 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
   review.source = std::to_string(source.Finish().value);
 }
 
+/// Needs the review's archives and omissions.
 void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
   const backup::Manifest& manifest = saved.manifest;
   if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
     review.warnings.push_back("the backup holds only the points of " + limit);
   }
+  std::set<ShardId> selected(review.omissions.shards.begin(), review.omissions.shards.end());
+  for (const backup::ShardArchives* archives : review.archives) {
+    selected.insert(archives->front().shard);
+  }
   std::size_t named = 0;
   for (const auto& [shard, reasons] : manifest.doubts) {
+    if (!selected.contains(shard)) continue;
     if (named++ == kDoubtsNamedMax) {
       review.warnings.push_back(manifest.name + " lists further shards that may lack points");
       break;
@@ -144,9 +151,9 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
   review.warnings.insert(review.warnings.end(), selection.warnings.begin(),
                          selection.warnings.end());
   ReviewArchives(saved, selection, review);
-  ReviewDoubts(saved, review);
   ReviewUsers(selection.finish, target, review);
   review.omissions = backup::FindOmissions(saved, selection, target.state, target.roles);
+  ReviewDoubts(saved, review);
   ReviewNames(selection, target, review);
   ReviewNodes(selection, target, review);
   return review;
