@@ -28,7 +28,8 @@ struct NodeFault {
 constexpr auto kNodeFaults = std::to_array<NodeFault>({
     {"token-refused", {}, {}, true},
     {"data-node-down", "are down",
-     "start them; only if they are lost permanently, restore their replicas with heal", true},
+     "start or restart them; only if they are lost permanently, restore their replicas with heal",
+     true},
     {"data-node-hung", "respond to pings, but their storage hangs",
      "restart them one at a time, and kill one that does not stop; a DELETE can deadlock data "
      "nodes, so repeat one that did not return",

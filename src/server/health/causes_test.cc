@@ -82,7 +82,7 @@ TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
   EXPECT_EQ(boost::json::value(causes), boost::json::parse(R"([{
     "verdict": "critical", "code": "data-node-down",
     "text": "2 data nodes are down: d1:8088, d2:8088",
-    "advice": "start them; only if they are lost permanently, restore their replicas with heal",
+    "advice": "start or restart them; only if they are lost permanently, restore their replicas with heal",
     "commands": ["influxd-ctl show-shards -m", "influxd-ctl heal",
                  "influxd-ctl remove-data -force d1:8088", "influxd-ctl remove-data -force d2:8088"],
     "dangerous": [

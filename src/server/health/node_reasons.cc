@@ -70,8 +70,8 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
     if (node.is_refused) return;
     out->Add(id, {.code = "data-node-down",
                   .text = DataNodeName(node) + " is down: " + node.problem,
-                  .advice = "start it; only if it is lost permanently, restore its replicas and "
-                            "remove it",
+                  .advice = "start or restart it; only if it is lost permanently, restore its "
+                            "replicas and remove it",
                   .commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)},
                   .dangerous = {DataNodeRemoval(census, node)}});
     return;
