@@ -6,6 +6,13 @@
 
 namespace almanac::model {
 
+Command::Command() = default;
+Command::Command(const Command& other) = default;
+Command::Command(Command&& other) noexcept = default;
+Command& Command::operator=(const Command& other) = default;
+Command& Command::operator=(Command&& other) noexcept = default;
+Command::~Command() = default;
+
 int TypeNumber(const Command& command) {
   return std::visit([](const auto& c) { return c.kType; }, command);
 }

@@ -390,7 +390,7 @@ struct ReorderMetaNodes {
   std::vector<NodeId> order;
 };
 
-using Command = std::variant<
+using CommandVariant = std::variant<
     CreateNode, DeleteNode, CreateDatabase, DropDatabase, CreateRetentionPolicy,
     DropRetentionPolicy, SetDefaultRetentionPolicy, UpdateRetentionPolicy, CreateShardGroup,
     DeleteShardGroup, CreateContinuousQuery, DropContinuousQuery, CreateUser, DropUser, UpdateUser,
@@ -403,6 +403,19 @@ using Command = std::variant<
     SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
     NoteLeader, NoteShards, GiveUpShards>;
+
+/// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
+/// thousands of functions for those of so large a variant, in each file that uses them.
+class Command : public CommandVariant {
+ public:
+  using CommandVariant::CommandVariant;
+  Command();
+  Command(const Command& other);
+  Command(Command&& other) noexcept;
+  Command& operator=(const Command& other);
+  Command& operator=(Command&& other) noexcept;
+  ~Command();
+};
 
 /// The first type number that is ours.
 inline constexpr int kFirstOwnType = 1000;

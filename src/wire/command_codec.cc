@@ -109,12 +109,12 @@ auto ReaderOf(std::int32_t type, std::index_sequence<I...>) {
   const auto pick = [&]<typename T>(std::in_place_type_t<T>) {
     if (T::kType == type) reader = &ReadBody<T>;
   };
-  (pick(std::in_place_type<std::variant_alternative_t<I, model::Command>>), ...);
+  (pick(std::in_place_type<std::variant_alternative_t<I, model::CommandVariant>>), ...);
   return reader;
 }
 
 auto ReaderOf(std::int32_t type) {
-  return ReaderOf(type, std::make_index_sequence<std::variant_size_v<model::Command>>());
+  return ReaderOf(type, std::make_index_sequence<std::variant_size_v<model::CommandVariant>>());
 }
 
 }  // namespace

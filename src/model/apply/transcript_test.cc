@@ -194,14 +194,15 @@ TEST(Transcripts, ShowEveryCommand) {
     all += "\n" + (std::ostringstream() << in.rdbuf()).str();
   }
   const auto expect_shown = [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
-    for (const std::string_view name : {std::variant_alternative_t<kIndex, Command>::kName...}) {
+    for (const std::string_view name :
+         {std::variant_alternative_t<kIndex, CommandVariant>::kName...}) {
       const std::string line = "\n" + std::string(name);
       EXPECT_TRUE(all.find(line + " ") != std::string::npos ||
                   all.find(line + "\n") != std::string::npos)
           << name << " is in no script";
     }
   };
-  expect_shown(std::make_index_sequence<std::variant_size_v<Command>>());
+  expect_shown(std::make_index_sequence<std::variant_size_v<CommandVariant>>());
 }
 
 TEST(TranscriptState, ComesBackFromItsText) {

@@ -20,8 +20,8 @@ void ExpectCommandRows(const std::set<std::string>& rows, std::index_sequence<I.
               type < model::kFirstOwnType ? 1U : 0U)
         << name;
   };
-  (expect(std::variant_alternative_t<I, model::Command>::kType,
-          std::variant_alternative_t<I, model::Command>::kName),
+  (expect(std::variant_alternative_t<I, model::CommandVariant>::kType,
+          std::variant_alternative_t<I, model::CommandVariant>::kName),
    ...);
 }
 
@@ -31,7 +31,7 @@ TEST(AccessTable, NamesEveryCommandOfTheProtocolOnce) {
   for (const AccessRow& row : AccessTable()) {
     EXPECT_TRUE(rows.insert(std::string(row.kind) + " " + row.name).second) << row.name;
   }
-  ExpectCommandRows(rows, std::make_index_sequence<std::variant_size_v<model::Command>>());
+  ExpectCommandRows(rows, std::make_index_sequence<std::variant_size_v<model::CommandVariant>>());
 }
 
 TEST(AccessTable, AnAdminRouteWithoutARowNeedsAnAdmin) {

@@ -277,10 +277,10 @@ void Read(Line& l, ReorderMetaNodes& c) {
 /// Tries the alternatives of Command by name, from the first on.
 template <std::size_t kIndex = 0>
 Command ParseFrom(Line& line) {
-  if constexpr (kIndex == std::variant_size_v<Command>) {
+  if constexpr (kIndex == std::variant_size_v<CommandVariant>) {
     throw ScriptError("unknown command: " + line.word());
   } else {
-    using C = std::variant_alternative_t<kIndex, Command>;
+    using C = std::variant_alternative_t<kIndex, CommandVariant>;
     if (line.word() != C::kName) return ParseFrom<kIndex + 1>(line);
     C command;
     Read(line, command);

@@ -40,7 +40,7 @@ std::string ErrorOf(const Result<model::Command>& result) {
 
 template <std::size_t... I>
 std::set<int> TypesOf(std::index_sequence<I...>) {
-  return {std::variant_alternative_t<I, model::Command>::kType...};
+  return {std::variant_alternative_t<I, model::CommandVariant>::kType...};
 }
 
 /// A policy that a command brings is looked at only so far.
@@ -62,7 +62,8 @@ TEST(Schema, HasOneMessageForEachCommand) {
     ASSERT_TRUE(command) << command.error().message;
     EXPECT_EQ(model::Name(*command), sample.name);
   }
-  EXPECT_EQ(in_schema, TypesOf(std::make_index_sequence<std::variant_size_v<model::Command>>()));
+  EXPECT_EQ(in_schema,
+            TypesOf(std::make_index_sequence<std::variant_size_v<model::CommandVariant>>()));
 }
 
 TEST(Schema, CommandsReadAndWrittenAreTheSameBytes) {
