@@ -14,7 +14,7 @@ target_compile_options(almanac PRIVATE ${ALMANAC_WARNINGS})
 almanac_precompile(almanac almanac_common_headers)
 almanac_keep_planted_sources_apart()
 target_link_libraries(almanac PRIVATE
-  almanac_base almanac_credentials almanac_http almanac_http_client almanac_model almanac_wire
+  almanac_base almanac_credentials almanac_http almanac_http_client almanac_http_json almanac_model almanac_wire
   Boost::json OpenSSL::Crypto)
 almanac_test(client_test
   SOURCES cache/auth_cache_test.cc api/authorization_test.cc api/command_calls_test.cc

@@ -7,24 +7,16 @@
 #include <boost/json.hpp>
 
 #include "http/error_body.h"
+#include "http/json_fields.h"
 
 namespace almanac::client {
 namespace {
 
 namespace json = boost::json;
+using http::JsonText;
+using http::ParseJsonObject;
 
 constexpr std::size_t kQuotedBytesMax = 200;
-
-json::object ParseObject(std::string_view text) {
-  boost::system::error_code error;
-  const json::value value = json::parse(text, error);
-  return !error && value.is_object() ? value.get_object() : json::object();
-}
-
-std::string StringAt(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
 
 /// Of an array of strings, or null, under `key`; false for anything else.
 bool StringsAt(const json::object& object, std::string_view key, std::vector<std::string>* out) {
@@ -39,7 +31,8 @@ bool StringsAt(const json::object& object, std::string_view key, std::vector<std
 }
 
 std::string PlainErrorTextOf(const http::ClientResponse& response) {
-  if (std::string text = StringAt(ParseObject(response.body), "error"); !text.empty()) return text;
+  std::string text = JsonText(ParseJsonObject(response.body), "error");
+  if (!text.empty()) return text;
   std::string_view body = http::TrimSpace(response.body);
   body = body.substr(0, body.find_first_of("\r\n"));
   const bool is_text = std::all_of(body.begin(), body.end(), [](char c) { return c >= ' '; });
@@ -56,25 +49,27 @@ std::string ErrorTextOf(const http::ClientResponse& response) {
 }
 
 Result<MetaServerStatus> ParseStatus(std::string_view body) {
-  const json::object object = ParseObject(body);
+  const json::object object = ParseJsonObject(body);
   MetaServerStatus status;
-  status.node_type = StringAt(object, "nodeType");
-  status.leader = StringAt(object, "leader");
-  status.http_address = StringAt(object, "httpAddr");
-  status.raft_address = StringAt(object, "raftAddr");
+  status.node_type = JsonText(object, "nodeType");
+  status.leader = JsonText(object, "leader");
+  status.http_address = JsonText(object, "httpAddr");
+  status.raft_address = JsonText(object, "raftAddr");
   if (status.node_type.empty() || !StringsAt(object, "peers", &status.peers)) {
     return Fail(ErrorCode::kCorrupt, "the response is not a server status");
   }
   return status;
 }
 
-std::string ParseNodeAddress(std::string_view body) { return StringAt(ParseObject(body), "addr"); }
+std::string ParseNodeAddress(std::string_view body) {
+  return JsonText(ParseJsonObject(body), "addr");
+}
 
 Result<Lease> ParseLease(std::string_view body) {
-  const json::object object = ParseObject(body);
+  const json::object object = ParseJsonObject(body);
   Lease lease;
-  lease.name = StringAt(object, "name");
-  lease.expiration = StringAt(object, "expiration");
+  lease.name = JsonText(object, "name");
+  lease.expiration = JsonText(object, "expiration");
   const json::value* owner = object.if_contains("owner");
   boost::system::error_code error;
   if (owner != nullptr && owner->is_number()) {
@@ -96,7 +91,7 @@ std::string FormatServers(const std::vector<std::string>& servers) {
 
 Result<std::vector<std::string>> ParseServers(std::string_view text) {
   std::vector<std::string> servers;
-  if (!StringsAt(ParseObject(text), "MetaServers", &servers)) {
+  if (!StringsAt(ParseJsonObject(text), "MetaServers", &servers)) {
     return Fail(ErrorCode::kCorrupt, "not a list of meta servers");
   }
   return servers;
