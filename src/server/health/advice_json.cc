@@ -45,6 +45,17 @@ boost::json::array HealthReasonsJson(const std::vector<HealthReason>& reasons) {
   return out;
 }
 
+boost::json::array StatusReasonsJson(const std::vector<HealthReason>& reasons) {
+  boost::json::array out;
+  for (const HealthReason& reason : reasons) {
+    boost::json::object one = FindingJson(Name(SeverityOf(reason)), reason);
+    one["do"] = reason.advice;
+    one["commands"] = boost::json::value_from(reason.AllCommands());
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
 boost::json::array CausesJson(const std::vector<Cause>& causes) {
   boost::json::array out;
   for (const Cause& cause : causes) {

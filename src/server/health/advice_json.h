@@ -17,7 +17,8 @@ namespace almanac::server {
 /// For GET /health. The key "do" repeats the commands, because older scripts read only that key.
 [[nodiscard]] boost::json::array HealthReasonsJson(const std::vector<HealthReason>& reasons);
 
-/// For GET /cluster-status.
+/// The next two are for GET /cluster-status. Here, "do" is the advice without its commands.
+[[nodiscard]] boost::json::array StatusReasonsJson(const std::vector<HealthReason>& reasons);
 [[nodiscard]] boost::json::array CausesJson(const std::vector<Cause>& causes);
 
 }  // namespace almanac::server

@@ -38,18 +38,6 @@ void AddAnnounced(const ClusterFacts& facts, const std::string& address, boost::
   }
 }
 
-boost::json::array StatusReasonsJson(const ClusterStatus& status) {
-  boost::json::array out;
-  for (const HealthReason& reason : status.reasons) {
-    out.push_back(boost::json::object{{"verdict", std::string(Name(SeverityOf(reason)))},
-                                      {"code", reason.code},
-                                      {"text", reason.text},
-                                      {"do", reason.advice},
-                                      {"commands", boost::json::value_from(reason.AllCommands())}});
-  }
-  return out;
-}
-
 boost::json::array StatusServersJson(const ClusterFacts& facts, const ClusterStatus& status) {
   boost::json::array out;
   for (const ServerStatus& server : status.servers) {
@@ -146,7 +134,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   const ClusterStatus status = AssessCluster(facts);
   boost::json::object out{
       {"verdict", std::string(Name(status.verdict))},
-      {"reasons", StatusReasonsJson(status)},
+      {"reasons", StatusReasonsJson(status.reasons)},
       {"causes", CausesJson(GroupByCause(status.reasons, *facts.health.census))},
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},
