@@ -128,6 +128,12 @@ class Survey:
         wait_ready(self.server.start())
         self.wait_announced()
 
+        # In every release, a node's last contact and sizes are null until this server has listed its shards.
+        def are_listed():
+            nodes = self.server.get_json("/data-nodes?refresh=true")["nodes"]
+            return all(node["last-contact"] and node["state"] == "up" and not node["problem"] for node in nodes)
+        pc.wait_for("the server has listed every data node", are_listed, 30, 0.2)
+
     def read(self):
         if self.has_jobs:
             column = self.server.get_json("/shard-map?database=db&policy=rp")["columns"][0]
