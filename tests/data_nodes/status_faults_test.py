@@ -138,6 +138,21 @@ def free_and_restart(world):
             disk_kit.restart(node, lambda node=node: disk_kit.free(node))
 
 
+def fill_after_many_writes(world):
+    """The points that the node then loses are too few to show in the size of its copy."""
+    for batch in range(20):
+        lines = [f"old,s={each % 100} v={each} {world.now + batch * 5000 + each}" for each in range(5000)]
+        world.first.write(DATABASE, lines, consistency="all")
+    disk_kit.fill(world.first)
+
+
+def free_restart_and_heal(world):
+    """No handoff queue holds the writes that the node failed to store in its own copy."""
+    free_and_restart(world)
+    world.wait_until("the lost points", lambda found: "replicas-incomplete" in codes(found), 2 * MINUTE)
+    world.cluster.must("heal", *kit.TO_THE_END)
+
+
 def restart_all(world):
     for node in world.nodes:
         disk_kit.restart(node)
@@ -235,7 +250,7 @@ FAULTS = [
     Fault("frozen", lambda w: w.last.pause(), lambda w: w.last.resume(), "data-node-down"),
     Fault("delete_deadlock", deadlock, restart_all, "data-node-hung", culprit=None, needs_real_nodes=True),
     Fault("endless_upload", hold_upload, lambda w: disk_kit.restart(w.last), "data-node-hung"),
-    Fault("full_disk", lambda w: disk_kit.fill(w.first), free_and_restart, "writes-failing", culprit=0,
+    Fault("full_disk", fill_after_many_writes, free_restart_and_heal, "writes-failing", culprit=0,
           has_small_disks=True),
     Fault("full_disk_of_the_other_owner", lambda w: disk_kit.fill(w.last), free_and_restart, "writes-failing",
           index="tsi1", has_small_disks=True),

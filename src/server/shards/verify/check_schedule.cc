@@ -37,6 +37,7 @@ CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
   const auto counters = shards.find(shard);
   owner.cache_bytes = counters == shards.end() ? 0 : counters->second.cache_bytes;
   owner.file_bytes = counters == shards.end() ? 0 : counters->second.file_bytes;
+  owner.log_errors = counters == shards.end() ? 0 : counters->second.log_errors;
   owner.counted_at = node.activity->asked_at;
   owner.restarted_at = node.activity->restarted_at;
   return owner;

@@ -50,10 +50,18 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
       std::exchange(copy->restarted_at, owner.restarted_at) != owner.restarted_at;
   if (has_restarted && *owner.file_bytes < copy->file_bytes.value_or(0) / 8 * 7 &&
       *owner.file_bytes < others && others >= copy->other_file_bytes) {
-    copy->has_lost_files = true;
+    copy->has_lost_points = true;
   }
   copy->file_bytes = owner.file_bytes;
   copy->other_file_bytes = others;
+}
+
+// Detects the restart after a failed log, which loses the writes that were only in the cache. Until
+// then, the copy cannot be flushed, so a comparison would fail.
+void LossWatch::ObserveLog(const CheckedOwner& owner, Copy* copy) {
+  if (!owner.log_errors) return;
+  const bool was_broken = std::exchange(copy->has_broken_log, *owner.log_errors > 0);
+  if (was_broken && !copy->has_broken_log) copy->has_lost_points = true;
 }
 
 // Detects a copy that falls behind. Replicas with the same writes keep their difference in size.
@@ -81,8 +89,9 @@ LossSign LossWatch::Observe(const ReplicaCheck& check, Instant statistics_at, Du
   for (const CheckedOwner& owner : check.owners) {
     Copy& copy = copies_[owner.id];
     ObserveFiles(check, owner, &copy);
+    ObserveLog(owner, &copy);
     if (is_new_listing) ObserveSize(check, owner, &copy);
-    if (copy.has_lost_files) sign = LossSign::kEvident;
+    if (copy.has_lost_points) sign = LossSign::kEvident;
     if (!copy.behind_since) continue;
     const bool gets_no_writes =
         owner.bytes == copy.bytes_then && check.largest() > copy.largest_then;
@@ -116,7 +125,7 @@ void LossWatch::Accept(const ReplicaCheck& check) {
     copy.accepted_gap = check.largest() - owner.bytes;
     copy.even_size = check.largest();
     copy.behind_since = copy.unexplained_at = std::nullopt;
-    copy.has_lost_files = false;
+    copy.has_lost_points = false;
   }
 }
 

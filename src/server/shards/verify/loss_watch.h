@@ -46,10 +46,12 @@ class LossWatch {
     std::optional<std::uint64_t> file_bytes{};
     std::uint64_t other_file_bytes = 0;
     std::optional<Instant> restarted_at{};
-    bool has_lost_files = false;
+    bool has_broken_log = false;
+    bool has_lost_points = false;
   };
 
   static void ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy);
+  static void ObserveLog(const CheckedOwner& owner, Copy* copy);
   void ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) const;
 
   std::map<NodeId, Copy> copies_;

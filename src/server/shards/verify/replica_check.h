@@ -37,6 +37,7 @@ struct CheckedOwner {
   std::optional<std::uint64_t> file_bytes{};
   Instant counted_at{};
   std::optional<Instant> restarted_at{};
+  std::optional<std::uint64_t> log_errors{};  ///< Since the node opened the copy.
 };
 
 struct ReplicaCheck {
