@@ -132,11 +132,12 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
                                            const std::stop_token& stop) {
   const Instant began = env_.clock.Now();
   const NodeId turn = TurnOf(operation);
-  const bool is_blocked = turn != NodeId() && !TakeTurn(run, turn);
+  const bool is_queued = turn != NodeId() && !TakeTurn(run, turn);
   std::unique_lock lock(mutex_);
   run.activity = DescribeOperation(
-      at.cluster, is_blocked ? ShardOperation{ShardOperation::Kind::kTurn, turn} : operation);
-  if (is_blocked) {
+      at.cluster, is_queued ? ShardOperation{ShardOperation::Kind::kTurn, turn} : operation);
+  if (is_queued) {
+    run.is_blocked = false;  // If the node still fails, the task that has its turn is blocked.
     if (at.task().result == model::TaskResult::kNone ||
         began - run.awaited_since < kBriefPatience) {
       return Duration::zero();
@@ -151,6 +152,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
   memory.Add(run.io->Perform(at, operation, run.freshness, run.progress, stop));
   run.worked += env_.clock.Now() - began;
   lock.lock();
+  if (run.progress.bytes_read > 0 || run.progress.bytes_uploaded > 0) run.is_blocked = false;
   measurements_.bytes_read += run.progress.bytes_read.exchange(0);
   measurements_.bytes_uploaded += run.progress.bytes_uploaded.exchange(0);
   measurements_.values_written += run.progress.values_written.exchange(0);
