@@ -316,10 +316,14 @@ TEST_F(ClientRows, M06OpenFetchesAndCloseStops) {
   EXPECT_EQ("meta client already open", late->Open().error().message);
   late->Close();
   client_->Close();
-  Count("/");
   const auto other = NewClient(group_->HttpAddresses());  // Past the proxies.
   ASSERT_TRUE(Ok(other->Open()));
+  // A poll that was sent just before Close() may still reach its proxy, so counting begins after
+  // some changes. A client that still polls would follow the later ones too.
   ASSERT_TRUE(Ok(other->CreateDatabase("after")));
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Ok(other->DropDatabase("none")));
+  Count("/");
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Ok(other->CreateDatabase("db" + std::to_string(i))));
   EXPECT_EQ(0U, counted());
   EXPECT_FALSE(late->metadata().FindDatabase("after"));
 }
