@@ -6,6 +6,7 @@ import http.client
 import itertools
 import json
 import random
+import subprocess
 import threading
 import time
 from collections.abc import Mapping, Sequence
@@ -52,6 +53,7 @@ class Load:
         self.levels = levels
         #: The newest acknowledged version of each point, by number.
         self.acknowledged: dict[int, int] = {}
+        self._last_batches: dict[subprocess.Popen[bytes] | None, list[int]] = {}
         self._numbers = itertools.count(1)
         self._stopped = threading.Event()
         self._threads = [threading.Thread(target=self._run, args=(node,), daemon=True) for node in nodes]
@@ -74,6 +76,15 @@ class Load:
         goal = len(self.acknowledged) + more
         pc.wait_for(f"{more} more points are acknowledged", lambda: len(self.acknowledged) >= goal, seconds, 0.02)
 
+    def interrupted(self) -> set[int]:
+        """The points of the last write that each ended process acknowledged.
+
+        At the levels `one` and `any`, a node responds before the other owners have the points, and before it queues
+        them for handoff. If it is killed then, only one owner ever gets them.
+        """
+        return {number for process, batch in self._last_batches.copy().items()
+                if process is not None and process.poll() is not None for number in batch}
+
     def _next_point(self) -> tuple[int, int, int]:
         number = next(self._numbers)
         age = number % 2 * random.randint(0, self.late)
@@ -88,6 +99,8 @@ class Load:
                 batch.append((*earlier.pop(random.randrange(10))[:2], 2))
             lines = [_line(*point) for point in batch]
             with contextlib.suppress(OSError, http.client.HTTPException, data_node.RequestError):
-                node.write(self.database, lines, consistency=next(levels))
+                process, level = node.process, next(levels)
+                node.write(self.database, lines, consistency=level)
+                self._last_batches[process] = [] if level == "all" else [number for number, _, _ in batch]
                 self.acknowledged.update((number, version) for number, _, version in batch)
                 earlier.append(batch[0])

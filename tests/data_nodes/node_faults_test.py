@@ -10,7 +10,8 @@ import unittest
 import disk_kit
 import scenario
 import tsm_files
-from scenario import DAY, START, data_node, pc
+from scenario import DAY, START, data_node, pc, shard_load
+from secure_test import self_signed
 
 
 def lines(numbers, start=START):
@@ -121,6 +122,29 @@ class NodeFaults(unittest.TestCase):
         with contextlib.suppress(ConnectionError), node.upload(1) as connection:
             connection.sendall(tar)
         self.assertEqual((node.log_writes(1), node.count("db")), (1, 0))
+
+    def test_a_killed_node_never_replicates_its_last_write(self):
+        with scenario.Cluster(size=1, settings={"data-use-tls": True, "data-insecure-tls": True}) as cluster:
+            settings = data_node.Settings(tcp_tls=self_signed(cluster.root),
+                                          extra={"coordinator": {"dial-timeout": "5s"}})
+            first, second = cluster.form().join_data(2, settings)
+            cluster.create_database("db", copies=2, shard_duration="5200w")
+            second.write("db", f"m v=1 {time.time_ns()}", consistency="all")
+            (shard,) = cluster.shards("db")
+            second.pause()  # The first node's writes now wait for the TLS handshake.
+            with shard_load.Load([first], "db", late=0, pause=0.2) as load:
+                load.wait_for(2 * shard_load.BATCH)
+            self.assertEqual(load.interrupted(), set())
+            first.kill()
+            second.resume()
+            first.start()
+            self.assertEqual(first.handoff_queues(), set())
+
+            # The check excuses the last write only, and only while an owner has it.
+            self.assertEqual(len(load.interrupted()), shard_load.BATCH)
+            self.assertEqual(cluster.missing(load), {(shard, second.name): len(load.acknowledged) - shard_load.BATCH})
+            first.wipe_shard(shard)
+            self.assertEqual(cluster.missing(load), {(0, ""): len(load.acknowledged)})
 
 
 if __name__ == "__main__":

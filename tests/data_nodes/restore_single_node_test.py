@@ -39,6 +39,8 @@ def write_lone_tombstone(archive: pathlib.Path, first: int) -> None:
 class Writable:
     """Lets shard_load.Load write to a single node."""
 
+    process = None
+
     def __init__(self, single: single_node.SingleNode) -> None:
         self.single = single
 

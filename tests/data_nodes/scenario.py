@@ -102,15 +102,16 @@ class Cluster(harness.Cluster):
         """How many acknowledged points each running owner's own copy lacks, by shard and node name.
 
         The key (0, "") counts the points that no running owner has. Complete copies are omitted.
+        Points of `load.interrupted()` need only one owner.
         """
         acknowledged = set(load.acknowledged.copy())
-        nowhere, counts = set(acknowledged), {}
+        nowhere, counts, interrupted = set(acknowledged), {}, load.interrupted()
         for shard, owners in self.shards(load.database).items():
             copies = {owner.name: shard_load.versions_in(owner.read_shard(load.database, shard)).keys()
                       for owner in owners if owner.alive()}
             in_shard = acknowledged & set().union(*copies.values())
             nowhere -= in_shard
-            counts.update({(shard, name): len(in_shard - numbers) for name, numbers in copies.items()})
+            counts.update({(shard, name): len(in_shard - numbers - interrupted) for name, numbers in copies.items()})
         return {key: count for key, count in {**counts, (0, ""): len(nowhere)}.items() if count}
 
     def wait_complete(self, load: shard_load.Load, seconds: float = 30) -> None:
