@@ -1,8 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Normalisation, patches and small models shared by the recorder and the replayer."""
-import copy
 import json
+import marshal
 import re
 
 import wire
@@ -56,8 +56,13 @@ def diff(a, b, path=""):
     return [{"op": "replace", "path": path, "value": b}]
 
 
+def clone(value):
+    """A deep copy of JSON data. Every step copies the whole state, for which copy.deepcopy is too slow."""
+    return marshal.loads(marshal.dumps(value))
+
+
 def apply_patch(doc, ops):
-    doc = copy.deepcopy(doc)
+    doc = clone(doc)
     for op in ops:
         parts = [p.replace("~1", "/").replace("~0", "~") for p in op["path"].split("/")[1:]]
         tgt = doc
@@ -67,15 +72,15 @@ def apply_patch(doc, ops):
         if isinstance(tgt, list):
             k = int(k)
             if op["op"] == "add":
-                tgt.insert(k, copy.deepcopy(op["value"]))
+                tgt.insert(k, clone(op["value"]))
             elif op["op"] == "remove":
                 del tgt[k]
             else:
-                tgt[k] = copy.deepcopy(op["value"])
+                tgt[k] = clone(op["value"])
         elif op["op"] == "remove":
             del tgt[k]
         else:
-            tgt[k] = copy.deepcopy(op["value"])
+            tgt[k] = clone(op["value"])
     return doc
 
 
@@ -167,7 +172,7 @@ class Normaliser:
 
     # -- from the server
     def state(self, raw, step=None, before=None, after=None):
-        st = copy.deepcopy(raw)
+        st = clone(raw)
         index = st.pop("Index") - self.base
         if st["ClusterID"] == self.cluster and self.cluster != 0:
             st["ClusterID"] = CLUSTER_TOKEN
@@ -288,7 +293,7 @@ def check_tied_choice(before, after, node_id, lowest=False):
 
 def mask_tied(state, before, node_id):
     """Replace owners that were a free choice by the token CHOICE."""
-    st = copy.deepcopy(state)
+    st = clone(state)
     for di, ri, gid, orphans, _ in owner_choices(before, node_id):
         for g in st["Databases"][di]["RetentionPolicies"][ri]["ShardGroups"]:
             if g["ID"] == gid:

@@ -25,7 +25,7 @@ target_compile_options(almanac_planted PRIVATE ${ALMANAC_WARNINGS})
 target_link_libraries(almanac_planted PUBLIC almanac_daemon almanac almanac_raft_log)
 almanac_precompile(almanac_planted almanac_common_headers)
 almanac_test(cluster_teeth_test SOURCES cluster_teeth_test.cc hunt.cc
-  DEPS almanac_planted almanac_sim_cluster LABELS sim TIMEOUT 900)
+  DEPS almanac_planted almanac_sim_cluster LABELS sim long TIMEOUT 900)
 
 # Ordinary test programs, linked again with the planted objects, for the bugs that the simulation does not catch.
 add_executable(planted_cases)
