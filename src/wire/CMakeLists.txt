@@ -6,6 +6,8 @@ almanac_library(wire
           snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc backup_codec.cc
           delta_decoder.cc delta_encoder.cc point_codec.cc
   DEPS almanac_base almanac_model)
+# In larger units, the helpers of the entry and snapshot codecs have colliding names.
+set_target_properties(almanac_wire PROPERTIES UNITY_BUILD_BATCH_SIZE 8)
 
 # Code that protoc makes of proto/almanac. The tables of the codecs do without it: it is the second opinion that the
 # tests compare them with. Not ours to warn about. (protobuf_generate() wants the .proto files below this folder.)
