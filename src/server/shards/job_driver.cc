@@ -268,12 +268,8 @@ bool JobDriver::IsBlocked(model::JobId id) const {
   const std::lock_guard lock(mutex_);
   const auto first = runs_.lower_bound({id, 0});
   const auto end = runs_.lower_bound({id.Next(), 0});
-  // A retry that transfers data may last for hours, and is no longer blocked.
-  return first == end || std::any_of(first, end, [](const auto& entry) {
-           const TaskRun& run = *entry.second;
-           return run.is_blocked && run.progress.bytes_read == 0 &&
-                  run.progress.bytes_uploaded == 0;
-         });
+  return first == end ||
+         std::any_of(first, end, [](const auto& entry) { return entry.second->IsBlocked(); });
 }
 
 JobMeasurements JobDriver::measurements() const {

@@ -66,7 +66,7 @@ class JobDriver {
     Instant due_at;
     bool is_working = false;
     bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
-    bool is_blocked = false;      ///< Its current step has failed repeatedly.
+    bool is_blocked = false;      ///< Has failed repeatedly, and not queued or transferred since.
     bool is_interrupted = false;  ///< `circumstances` changed, so the step must start again.
     unsigned circumstances = 0;
     NodeId turn;          ///< The node on which it holds the turn (see turns_), or 0.
@@ -75,6 +75,11 @@ class JobDriver {
     std::stop_source stop;
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
+
+    /// A retry that transfers data may last for hours, and does not count as blocked.
+    [[nodiscard]] bool IsBlocked() const {
+      return is_blocked && progress.bytes_read == 0 && progress.bytes_uploaded == 0;
+    }
   };
   using RunPtr = std::shared_ptr<TaskRun>;
   struct DueTask {

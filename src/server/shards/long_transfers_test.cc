@@ -41,6 +41,19 @@ TEST(LongTransfers, AFinishedUploadOutlastsAFailureOfEitherNode) {
   }
 }
 
+TEST(LongTransfers, ATaskThatSendsFilesAgainIsNoLongerBlocked) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    AtStep(world, TaskStep::kCopy, [&] { world.Crash(kA, seconds(12)); });
+    const JobId id = StartMove(world, shard);
+    world.RunFor(seconds(11));
+    EXPECT_TRUE(world.driver().IsBlocked(id));
+    world.on_uploaded = [&] { EXPECT_FALSE(world.driver().IsBlocked(id)); };
+    EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
+    EXPECT_EQ(world.uploads, 1U);
+  });
+}
+
 TEST(LongTransfers, AReplicaThatIsKnownToBeCompleteSendsItsFiles) {
   InWorld([](World& world) {
     const ShardId shard = ShardWithHollowSource(world);

@@ -152,7 +152,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
   memory.Add(run.io->Perform(at, operation, run.freshness, run.progress, stop));
   run.worked += env_.clock.Now() - began;
   lock.lock();
-  if (run.progress.bytes_read > 0 || run.progress.bytes_uploaded > 0) run.is_blocked = false;
+  run.is_blocked = run.IsBlocked();  // Before the progress is reset.
   measurements_.bytes_read += run.progress.bytes_read.exchange(0);
   measurements_.bytes_uploaded += run.progress.bytes_uploaded.exchange(0);
   measurements_.values_written += run.progress.values_written.exchange(0);

@@ -391,7 +391,8 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
 
 server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair,
                                                 const server::copies::UploadOptions& options,
-                                                server::copies::Progress&, std::stop_token stop) {
+                                                server::copies::Progress& progress,
+                                                std::stop_token stop) {
   using enum server::copies::Outcome;
   const ShardId shard = pair.shard.id;
   const SimDataNode* source = Reach(pair.source, stop);
@@ -414,6 +415,7 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   if (!is_whole) std::erase_if(files.points, [](auto point) { return point % 2 == 1; });
   target->copies[shard] = {.points = files.points, .version = ++last_number_};
   if (!is_whole) return {kRetry, "connection reset"};
+  progress.bytes_uploaded += files.points.size();
   if (on_uploaded) on_uploaded();
   return {kDone, "", files.points.size()};
 }
