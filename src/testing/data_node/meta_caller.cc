@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kRedirectsMax = 10;
 /// Real ones wait for ever.
-constexpr std::chrono::hours kPatience{24 * 30};
+constexpr std::chrono::hours kCallPatience{24 * 30};
 /// The limit of Go's default transport.
 constexpr std::chrono::seconds kConnectTimeout{30};
 constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 30;
@@ -39,7 +39,7 @@ void MetaCaller::SendHop(MetaRequest request, const std::string& referer, int ho
   hop.method = request.method;
   hop.url = settings_.meta_scheme + "://" + request.server + request.target;
   hop.body = request.body;
-  hop.deadline = effects_.clock().Now() + kPatience;
+  hop.deadline = effects_.clock().Now() + kCallPatience;
   hop.connect_timeout = kConnectTimeout;
   hop.max_response_bytes = kAnswerBytesMax;
   hop.headers.Set("User-Agent", request.user_agent);

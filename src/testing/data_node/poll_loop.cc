@@ -8,7 +8,7 @@ namespace almanac::testing {
 namespace {
 
 /// After a failure, and before looking again for a list.
-constexpr std::chrono::seconds kPause{1};
+constexpr std::chrono::seconds kPollPause{1};
 
 }  // namespace
 
@@ -24,7 +24,7 @@ void PollLoop::Restart() {
 }
 
 void PollLoop::NextAfterPause() {
-  parts_.effects.RunAfter(kPause, [this, generation = generation_] {
+  parts_.effects.RunAfter(kPollPause, [this, generation = generation_] {
     if (generation == generation_) Next();
   });
 }

@@ -12,7 +12,7 @@ namespace almanac::consensus::raft {
 namespace {
 
 /// About one peer, for one reason.
-constexpr std::chrono::seconds kBetweenRefusalLines{60};
+constexpr std::chrono::seconds kBetweenPeerRefusalLines{60};
 
 }  // namespace
 
@@ -124,7 +124,7 @@ void TcpTransport::OnAuthenticated(AuthenticatedLink& link) {
   const Instant now = dialling_.loop->clock().Now();
   if (next_refusal_line_.size() > limits::kMembersMax) next_refusal_line_.clear();
   if (Instant& next = next_refusal_line_[{hello.from, refusal->code}]; now >= next) {
-    next = now + kBetweenRefusalLines;
+    next = now + kBetweenPeerRefusalLines;
     log::Warn("raft peer refused", {{"peer", hello.from.value()}, {"reason", refusal->text}});
   }
   link.handshake.Refuse(refusal->code, refusal->text);
