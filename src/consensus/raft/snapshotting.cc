@@ -19,6 +19,9 @@ namespace {
 
 /// After a failed one (a full disk, say) nothing is gained by trying at once.
 constexpr std::uint32_t kRetryTicks = 10 * kElectionTicks;
+/// The most that the log grows between two attempts, unless `snapshot_log_bytes` is larger. It is
+/// well below a log segment, so a retry comes before new segments take the space that was freed.
+constexpr std::uint64_t kRetryStepBytesMax = 4 << 20;
 
 Status WriteSnapshot(SnapshotStore& store, const SnapshotMeta& meta, const StateCapture& capture) {
   Result<std::unique_ptr<SnapshotWriter>> writer = store.Create(meta);
@@ -120,8 +123,8 @@ void Snapshotting::OnWritten(const SnapshotMeta& meta, const Status& status) {
     // A log that keeps growing must not use up the room that the retry needs. The step doubles, so
     // a disk that stays full causes few attempts.
     failing_since_bytes_ = failing_since_bytes_.value_or(total_bytes_);
-    retry_at_bytes_ =
-        total_bytes_ + std::max(log_bytes_limit_, total_bytes_ - *failing_since_bytes_);
+    const std::uint64_t step = std::min(total_bytes_ - *failing_since_bytes_, kRetryStepBytesMax);
+    retry_at_bytes_ = total_bytes_ + std::max(log_bytes_limit_, step);
     log::Warn("snapshot failed",
               {{"index", meta.index.value()}, {"error", status.error().message}});
     return;

@@ -218,6 +218,23 @@ TEST_F(SnapshottingTest, FailureIsTriedAgainSoonerIfTheLogGrows) {
   EXPECT_LE(attempts, 8) << "at doubling intervals";
 }
 
+TEST_F(SnapshottingTest, AfterALongFailureTheRetryComesBeforeTheLogFillsFreedSpace) {
+  constexpr std::uint64_t kMebibyte = 1 << 20;
+  std::uint64_t index = 6;
+  const auto append = [&] {
+    snapshotting_.OnAppended(LogIndex(index), kMebibyte);
+    snapshotting_.Request();
+    StartIfDue(index++, false);
+    if (runner_.has_work()) runner_.Finish();
+  };
+  disk_.faults.is_full = true;
+  for (int i = 0; i < 70; ++i) append();
+  ASSERT_TRUE(durable_.empty());
+  disk_.faults.is_full = false;
+  for (int i = 0; i < 5; ++i) append();
+  EXPECT_FALSE(durable_.empty());
+}
+
 TEST_F(SnapshottingTest, ReceivedOneMeanwhileWins) {
   snapshotting_.Request();
   StartIfDue(6, false);
