@@ -6,6 +6,7 @@ import http.client
 import itertools
 import json
 import random
+import signal
 import subprocess
 import threading
 import time
@@ -77,13 +78,13 @@ class Load:
         pc.wait_for(f"{more} more points are acknowledged", lambda: len(self.acknowledged) >= goal, seconds, 0.02)
 
     def interrupted(self) -> set[int]:
-        """The points of the last write that each ended process acknowledged.
+        """The points of the last write that each killed process acknowledged.
 
         At the levels `one` and `any`, a node responds before the other owners have the points, and before it queues
         them for handoff. If it is killed then, only one owner ever gets them.
         """
         return {number for process, batch in self._last_batches.copy().items()
-                if process is not None and process.poll() is not None for number in batch}
+                if process is not None and process.poll() == -signal.SIGKILL for number in batch}
 
     def _next_point(self) -> tuple[int, int, int]:
         number = next(self._numbers)

@@ -123,7 +123,7 @@ class NodeFaults(unittest.TestCase):
             connection.sendall(tar)
         self.assertEqual((node.log_writes(1), node.count("db")), (1, 0))
 
-    def test_a_killed_node_never_replicates_its_last_write(self):
+    def test_a_kill_can_leave_an_acknowledged_write_on_one_owner(self):
         with scenario.Cluster(size=1, settings={"data-use-tls": True, "data-insecure-tls": True}) as cluster:
             settings = data_node.Settings(tcp_tls=self_signed(cluster.root),
                                           extra={"coordinator": {"dial-timeout": "5s"}})
