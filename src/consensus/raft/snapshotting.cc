@@ -120,8 +120,8 @@ void Snapshotting::OnWritten(const SnapshotMeta& meta, const Status& status) {
   }
   if (!status && !PLANTED(CompactedWithoutSnapshot)) {
     ticks_until_retry_ = kRetryTicks;
-    // A log that keeps growing must not use up the room that the retry needs. The step doubles, so
-    // a disk that stays full causes few attempts.
+    // A log that keeps growing must not use up the room that the retry needs. The step doubles up
+    // to a limit, so a disk that stays full causes few attempts.
     failing_since_bytes_ = failing_since_bytes_.value_or(total_bytes_);
     const std::uint64_t step = std::min(total_bytes_ - *failing_since_bytes_, kRetryStepBytesMax);
     retry_at_bytes_ = total_bytes_ + std::max(log_bytes_limit_, step);
