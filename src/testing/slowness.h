@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What bounds on the cost of an operation are multiplied by.
+// Whether this build is slow, so that a test does less work or waits longer.
 //
 // Layer: testing.
 #pragma once
@@ -9,8 +9,7 @@
 namespace almanac {
 
 /// Sanitizers check each access to memory, and let nothing be used again soon: 5 to 17 times
-/// slower, measured. What such a bound is there to catch, work that grows with all of the state, is
-/// slower by thousands.
+/// slower, measured.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 inline constexpr double kSlownessOfBuild = 20;
 #else

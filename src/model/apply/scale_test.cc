@@ -1,11 +1,11 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a command costs where there are many shard groups: printed, and bounded so generously that
-// only a change of order (a copy or a scan of everything) can fail.
+// What a command costs where there are many shard groups, compared with its cost where there are
+// few. Only a change of order (a copy or a scan of everything) can fail.
 //
 // Layer: model (test).
-#include <chrono>
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -16,18 +16,20 @@
 
 #include <gtest/gtest.h>
 
-#include "base/clock.h"
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
 #include "model/cluster.h"
 #include "model/index/shard_table.h"
 #include "model/lookups.h"
-#include "testing/slowness.h"
+#include "testing/processor_time.h"
 
 namespace almanac::model {
 namespace {
 
 using ClusterPtr = std::shared_ptr<const Cluster>;
+
+/// How much a cost may grow, through caches and deeper trees, in a state 100 times as large.
+constexpr double kGrowthMax = 20;
 
 /// Three data nodes, a user, and one policy with that many groups of an hour, each with three
 /// shards.
@@ -46,25 +48,24 @@ ClusterPtr ClusterWithGroups(int count) {
 /// Mean microseconds of an Apply with both digests, while the version before it is retained.
 template <typename MakeCommand>
 double MicrosecondsOf(ClusterPtr cluster, int rounds, MakeCommand&& make_command) {
-  const SystemClock clock;
   std::vector<Command> commands;
   for (int i = 0; i < rounds; ++i) commands.push_back(make_command(i));
   std::uint64_t digests = 0;
-  const Instant start = clock.Now();
-  for (const Command& command : commands) {
-    const Applied applied = Apply(cluster, command, EntryContext{});
-    digests += applied.next->full_digest().value + applied.next->public_digest().value;
-    EXPECT_TRUE(applied.outcome.ok());
-    cluster = applied.next;
-  }
-  const auto elapsed = clock.Now() - start;
+  const double cost = ProcessorMicroseconds([&] {
+    for (const Command& command : commands) {
+      const Applied applied = Apply(cluster, command, EntryContext{});
+      digests += applied.next->full_digest().value + applied.next->public_digest().value;
+      EXPECT_TRUE(applied.outcome.ok());
+      cluster = applied.next;
+    }
+  });
   EXPECT_NE(digests, 0U);
-  return std::chrono::duration<double, std::micro>(elapsed).count() / rounds;
+  return cost / rounds;
 }
 
 TEST(Scale, CommandsCostMicrosecondsAtAnySize) {
   constexpr int kRounds = 1000;
-  constexpr double kBoundMicroseconds = 200 * kSlownessOfBuild;
+  double cost_of_few = 0;
   std::printf("microseconds a command, digests included:\n%8s %10s %10s %10s %10s %10s\n", "groups",
               "append", "backfill", "delete", "copy owner", "set admin");
   for (const int size : {0, 1'000, 10'000, 100'000}) {
@@ -89,27 +90,27 @@ TEST(Scale, CommandsCostMicrosecondsAtAnySize) {
     }
     costs.push_back(MicrosecondsOf(cluster, kRounds,
                                    [](int i) { return SetAdminPrivilege{"ann", i % 2 == 0}; }));
+    if (size <= 1'000) cost_of_few = *std::max_element(costs.begin(), costs.end());
     std::printf("%8d", size);
     for (const double cost : costs) {
       std::printf(" %10.2f", cost);
-      EXPECT_LT(cost, kBoundMicroseconds);
+      EXPECT_LT(cost, kGrowthMax * cost_of_few);
     }
     std::printf("\n");
   }
 }
 
-TEST(Scale, LookupsCostNanosecondsAtAnySize) {
-  constexpr int kSize = 100'000;
+/// Mean nanoseconds of the slowest kind of look-up.
+double NanosecondsOfALookUp(int size) {
   constexpr int kRounds = 100'000;
-  const ClusterPtr cluster = ClusterWithGroups(kSize);
-  const SystemClock clock;
+  const ClusterPtr cluster = ClusterWithGroups(size);
   const auto nanoseconds = [&](auto&& look_up) {
     std::size_t found = 0;
-    const Instant start = clock.Now();
-    for (int i = 0; i < kRounds; ++i) found += look_up(i * 7919L % kSize) ? 1U : 0U;
-    const auto elapsed = clock.Now() - start;
+    const double cost = ProcessorMicroseconds([&] {
+      for (int i = 0; i < kRounds; ++i) found += look_up(i * 7919L % size) ? 1U : 0U;
+    });
     EXPECT_EQ(found, std::size_t{kRounds});
-    return std::chrono::duration<double, std::nano>(elapsed).count() / kRounds;
+    return 1000 * cost / kRounds;
   };
   const double by_time = nanoseconds([&](long i) {
     const Database* database = FindDatabase(*cluster, "db");
@@ -120,9 +121,14 @@ TEST(Scale, LookupsCostNanosecondsAtAnySize) {
     return static_cast<bool>(FindShard(*cluster, ShardId(static_cast<std::uint64_t>(i + 1))));
   });
   const double user = nanoseconds([&](long) { return FindUser(*cluster, "ann") != nullptr; });
-  std::printf("nanoseconds a look-up at %d groups: by time %.0f, by shard %.0f, user %.0f\n", kSize,
+  std::printf("nanoseconds a look-up at %d groups: by time %.0f, by shard %.0f, user %.0f\n", size,
               by_time, by_shard, user);
-  for (const double cost : {by_time, by_shard, user}) EXPECT_LT(cost, 20'000);
+  return std::max({by_time, by_shard, user});
+}
+
+/// Cache misses dominate a look-up, so the sizes are further apart and the bound is wider.
+TEST(Scale, LookupsCostNanosecondsAtAnySize) {
+  EXPECT_LT(NanosecondsOfALookUp(100'000), 100 * NanosecondsOfALookUp(100));
 }
 
 /// A committed command is applied by every server, and again at each start: one that costs too much
@@ -147,7 +153,8 @@ TEST(Scale, GroupsOfTooManyOwnersAreRefused) {
 }
 
 /// Apply(DeleteDataNode 1) to one group with these shards; the rest is owned by node 2.
-ClusterPtr WithoutNodeOne(std::vector<Shard> shards) {
+/// Appends the microseconds that it took to `costs`.
+ClusterPtr WithoutNodeOne(std::vector<Shard> shards, std::vector<double>& costs) {
   ShardGroup group;
   group.id = ShardGroupId(1);
   group.end_time = kHour;
@@ -161,48 +168,58 @@ ClusterPtr WithoutNodeOne(std::vector<Shard> shards) {
   PublicState state;
   state.databases.Append(std::move(database));
   state.data_nodes = Ref(NodeList{{{NodeId(1), "d1", "d1", {}}, {NodeId(2), "d2", "d2", {}}}});
-  const auto cluster = std::make_shared<const Cluster>(std::move(state), PrivateState{});
-  const SystemClock clock;
-  const Instant start = clock.Now();
-  const Applied applied = Apply(cluster, DeleteDataNode{NodeId(1)}, EntryContext{});
-  EXPECT_LT(clock.Now() - start, std::chrono::seconds(10));
-  EXPECT_EQ(applied.outcome.error, "");
-  return applied.next;
+  auto cluster = std::make_shared<const Cluster>(std::move(state), PrivateState{});
+  costs.push_back(ProcessorMicroseconds([&] {
+    const Applied applied = Apply(cluster, DeleteDataNode{NodeId(1)}, EntryContext{});
+    EXPECT_EQ(applied.outcome.error, "");
+    cluster = applied.next;
+  }));
+  return cluster;
 }
 
-TEST(Scale, ADataNodeWithManyShardsOfAGroupIsDeletedInTime) {
-  constexpr std::uint64_t kShards = 300'000;
-  const Shard owned{ShardId(kShards), ShardOwners({{NodeId(2), {}}}), {}};
+/// The microseconds of four steps on a group with that many shards.
+std::vector<double> CostsInOneGroup(std::uint64_t count) {
+  std::vector<double> costs;
+  const Shard owned{ShardId(count), ShardOwners({{NodeId(2), {}}}), {}};
   std::vector<Shard> shards;
-  for (std::uint64_t id = 1; id < kShards; ++id) {
+  for (std::uint64_t id = 1; id < count; ++id) {
     shards.push_back({ShardId(id), ShardOwners({{NodeId(1), {}}}), {}});
   }
   shards.push_back(owned);
-  const ClusterPtr after = WithoutNodeOne(std::move(shards));
-  const ShardView last = FindShard(*after, ShardId(kShards - 1));
-  ASSERT_TRUE(last);
-  EXPECT_TRUE(last.owners->Contains(NodeId(2)));
+  const ClusterPtr after = WithoutNodeOne(std::move(shards), costs);
+  const ShardView last = FindShard(*after, ShardId(count - 1));
+  EXPECT_TRUE(last && last.owners->Contains(NodeId(2)));
 
   // Nor where their ids have gaps.
   shards.clear();
-  for (std::uint64_t id = 1; id < kShards; ++id) {
+  for (std::uint64_t id = 1; id < count; ++id) {
     shards.push_back({ShardId(2 * id), ShardOwners({{NodeId(1), {}}, {NodeId(2), {}}}), {}});
   }
-  ClusterPtr sparse = WithoutNodeOne(shards);
-  const SystemClock clock;
-  const Instant start = clock.Now();
-  for (std::uint64_t id = 1; id <= 10; ++id) {
-    sparse = Apply(sparse, DropShard{ShardId(2 * id)}, EntryContext{}).next;
-  }
-  EXPECT_LT(clock.Now() - start, std::chrono::seconds(10)) << "changes to one shard";
+  ClusterPtr sparse = WithoutNodeOne(shards, costs);
+  costs.push_back(ProcessorMicroseconds([&] {
+    for (std::uint64_t id = 1; id <= 10; ++id) {
+      sparse = Apply(sparse, DropShard{ShardId(2 * id)}, EntryContext{}).next;
+    }
+  }));
   EXPECT_FALSE(FindShard(*sparse, ShardId(2)));
   EXPECT_TRUE(FindShard(*sparse, ShardId(22)));
 
   // Nor where SetData brought them all under one id, without owners.
-  shards.assign(kShards, {ShardId(1), {}, {}});
+  shards.assign(count, {ShardId(1), {}, {}});
   shards.push_back(owned);
-  const ClusterPtr same = WithoutNodeOne(std::move(shards));
-  EXPECT_EQ(FindShard(*same, ShardId(1)).owners->size(), kShards);
+  const ClusterPtr same = WithoutNodeOne(std::move(shards), costs);
+  EXPECT_EQ(FindShard(*same, ShardId(1)).owners->size(), count);
+  return costs;
+}
+
+TEST(Scale, ADataNodeWithManyShardsOfAGroupIsDeletedInLinearTime) {
+  const std::vector<double> few = CostsInOneGroup(3'000);
+  const std::vector<double> many = CostsInOneGroup(300'000);
+  for (std::size_t step = 0; step < few.size(); ++step) {
+    std::printf("step %zu: %.0f us with few shards, %.0f us with many\n", step, few[step],
+                many[step]);
+    EXPECT_LT(many[step] / 100, kGrowthMax * few[step]) << "step " << step;
+  }
 }
 
 /// SetData may bring any ids, and every server keeps an index of them.

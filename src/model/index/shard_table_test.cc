@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -18,8 +17,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "base/clock.h"
 #include "model/shard_group.h"
+#include "testing/processor_time.h"
 
 namespace almanac::model {
 namespace {
@@ -114,23 +113,26 @@ TEST(ShardTable, KeepsMoreListsOfOwnersThanAByteCanName) {
   }
 }
 
-/// SetData may bring them, and every command on a neighbour makes their page anew.
-TEST(ShardTable, LongListsOfOwnersCostAChangeNothing) {
-  std::vector<ShardOwner> many(20'000, {NodeId(1), {}});
+/// What 2,000 changes cost in a page whose shards each have that many owners.
+double MicrosecondsOfChanges(std::size_t owners) {
+  std::vector<ShardOwner> many(owners, {NodeId(1), {}});
   TableReference reference;
   for (std::uint64_t id = 0; id < ShardPage::kSize; ++id) {
     many.back().node_id = NodeId(id);
     reference[id].owners = many;
   }
   ShardTable table = ShardTable::FromSorted(EntriesOf(reference));
-  const SystemClock clock;
-  const Deadline latest = clock.Now() + std::chrono::seconds(10);
   const std::array change = {reference[0].At(0)};
-  for (int i = 0; i < 2'000; ++i) {
-    table.Apply(change);
-    ASSERT_LT(clock.Now(), latest) << "after " << i << " changes";
-  }
+  const double cost = ProcessorMicroseconds([&] {
+    for (int i = 0; i < 2'000; ++i) table.Apply(change);
+  });
   EXPECT_TRUE(IsSameTable(table, reference));
+  return cost;
+}
+
+/// SetData may bring them, and every command on a neighbour makes their page anew.
+TEST(ShardTable, LongListsOfOwnersCostAChangeNothing) {
+  EXPECT_LT(MicrosecondsOfChanges(20'000), 20 * MicrosecondsOfChanges(200));
 }
 
 TEST(ShardHome, KeepsTheLargestOrdinalsThatFit) {
