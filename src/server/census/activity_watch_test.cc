@@ -157,6 +157,29 @@ TEST_F(ActivityWatchTest, OtherFailuresMustRepeat) {
   }
 }
 
+TEST_F(ActivityWatchTest, AFaultThatBeginsJustAfterAResponseIsSuspectedAtTheNext) {
+  const auto turn_away = [this](std::uint64_t writes) {
+    node_.points_offered += writes;
+    node_.write_errors += writes;
+  };
+  const auto fail_in_shard = [this](std::uint64_t writes) { shard().requests += writes; };
+  const std::vector<std::function<void(std::uint64_t)>> failures = {turn_away, fail_in_shard};
+  for (const auto& fail : failures) {
+    const auto is_suspect_after = [&](int stored, std::uint64_t failed) {
+      const NodeActivity& activity = After(1, [&] {
+        for (int i = 0; i < stored; ++i) Store(1);
+        fail(failed);
+      });
+      EXPECT_FALSE(activity.write_fault);
+      return activity.is_suspect;
+    };
+    EXPECT_FALSE(is_suspect_after(30, 0));
+    EXPECT_FALSE(is_suspect_after(27, 3));
+    EXPECT_TRUE(is_suspect_after(3, 27));
+    EXPECT_FALSE(is_suspect_after(30, 0));
+  }
+}
+
 TEST_F(ActivityWatchTest, TheClientsOwnErrorsAreNoFault) {
   const auto drop_points = [this] {
     Store(0);

@@ -26,6 +26,7 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
   std::map<StreakKey, Evidence> found;
   bool is_shard_reached = false;
   std::uint64_t internal_points = 0;
+  std::uint64_t user_points = 0;
   for (const auto& entry : statistics.shards) {
     const ShardId id = entry.first;
     const ShardCounters& shard = entry.second;
@@ -35,22 +36,26 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
     const std::uint64_t requests = rise(&ShardCounters::requests);
     if (requests == 0 && rise(&ShardCounters::log_errors) == 0) continue;
     is_shard_reached = is_shard_reached || !shard.is_internal;
-    if (shard.is_internal) internal_points += rise(&ShardCounters::points);
-    const bool has_stored = rise(&ShardCounters::stored) > 0;
+    (shard.is_internal ? internal_points : user_points) += rise(&ShardCounters::points);
+    const std::uint64_t stored = rise(&ShardCounters::stored);
+    const bool has_stored = stored > 0;
     found[{kLog, id}] = {rise(&ShardCounters::log_errors), has_stored, true};
     found[{kCache, id}] = {rise(&ShardCounters::cache_errors), has_stored};
     // A client's request that gives a new field two types raises only fieldsCreate, by two.
     const std::uint64_t explained =
         rise(&ShardCounters::engine_errors) + rise(&ShardCounters::fields_created) / 2;
-    found[{kShard, id}] = {has_stored ? 0 : ExcessOver(requests, explained), has_stored};
+    const std::uint64_t unexplained = ExcessOver(requests, explained + stored);
+    found[{kShard, id}] = {has_stored ? 0 : unexplained, has_stored, false, unexplained > stored};
   }
   const auto rise = [&](auto counter) { return CounterRise(before.*counter, statistics.*counter); };
   const std::uint64_t errors = rise(&NodeStatistics::write_errors);
-  const bool is_turned_away =
-      !is_shard_reached && rise(&NodeStatistics::points_offered) > internal_points;
+  const std::uint64_t unstored =
+      ExcessOver(rise(&NodeStatistics::points_offered), internal_points + user_points);
+  const bool is_turned_away = !is_shard_reached && unstored > 0;
   const bool lacks_handoff =
       statistics.handoff_writes == 0 && rise(&NodeStatistics::points_undelivered) > 0;
-  found[{kNoShard, ShardId()}] = {is_turned_away ? errors : 0, is_shard_reached};
+  found[{kNoShard, ShardId()}] = {is_turned_away ? errors : 0, is_shard_reached, false,
+                                  errors > 0 && unstored > user_points};
   found[{kTimeout, ShardId()}] = {rise(&NodeStatistics::write_timeouts), is_shard_reached};
   found[{kNoHandoff, ShardId()}] = {lacks_handoff ? std::max<std::uint64_t>(errors, 1) : 0,
                                     is_shard_reached};
@@ -62,7 +67,11 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
                                   Instant now) {
   const std::map<StreakKey, Evidence> found = Compare(before, statistics);
   std::uint64_t failures = 0;
-  is_suspect_ = false;
+  const bool is_doubtful =
+      std::ranges::any_of(found, [](const auto& entry) { return entry.second.is_doubtful; });
+  // One early read settles a doubt. If it lasts without a fault, clients cause the errors.
+  is_suspect_ = is_doubtful && !was_doubtful_;
+  was_doubtful_ = is_doubtful;
   for (const auto& [key, evidence] : found) {
     if (evidence.failures == 0) continue;
     const auto [entry, is_new] = streaks_.try_emplace(key);

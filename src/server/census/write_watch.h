@@ -45,11 +45,14 @@ class WriteWatch {
     bool has_succeeded = false;
     /// If false, it takes a second observation to rule out a write in flight or a client's error.
     bool is_certain = false;
+    /// Most writes seem to have failed. A fault may have begun after the few that succeeded.
+    bool is_doubtful = false;
   };
   using StreakKey = std::pair<WriteFailure, ShardId>;
 
   std::map<StreakKey, Streak> streaks_;
   bool is_suspect_ = false;
+  bool was_doubtful_ = false;
 
   [[nodiscard]] static std::map<StreakKey, Evidence> Compare(
       const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics);
