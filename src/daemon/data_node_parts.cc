@@ -17,8 +17,12 @@ constexpr unsigned kCallThreads = 16;
 constexpr std::size_t kQueueMax = 256;
 /// For two comparisons at a time.
 constexpr std::size_t kVerificationMemory = std::size_t{64} << 20;
-/// As long as the reference waits for a data node's port.
-constexpr std::chrono::seconds kConnectTimeout{1};
+
+/// The reference waits a second for a data node's port. The kernel accepts a connection at once,
+/// but a TLS handshake also needs the node's process, which may be busy.
+Duration ConnectTimeoutOf(const server::MetaConfig& config) {
+  return std::chrono::seconds(config.data_use_tls ? 4 : 1);
+}
 
 /// The HTTP port of a data node may use TLS even if its TCP port does not.
 http::ClientTls TlsOf(const server::MetaConfig& config) {
@@ -30,7 +34,7 @@ http::ClientTls TlsOf(const server::MetaConfig& config) {
 }
 
 http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
-  return {config.data_use_tls, TlsOf(config), kConnectTimeout};
+  return {config.data_use_tls, TlsOf(config), ConnectTimeoutOf(config)};
 }
 
 server::CensusRole CensusRoleOf(const server::Member& member) {
@@ -64,7 +68,7 @@ Result<std::unique_ptr<http::Client>> MakeDataNodeClient(const server::MetaConfi
                                                          const Clock& clock) {
   http::ClientOptions options;
   options.tls = TlsOf(config);
-  options.connect_timeout = kConnectTimeout;
+  options.connect_timeout = ConnectTimeoutOf(config);
   options.name = "data-probe";
   auto client = http::Client::Create(clock, std::move(options));
   // Of the options only that file can be wrong; anything else is the machine's.

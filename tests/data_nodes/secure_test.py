@@ -4,6 +4,7 @@
 import os
 import ssl
 import subprocess
+import threading
 import unittest
 from unittest import mock
 
@@ -39,6 +40,21 @@ class Secure(unittest.TestCase):
             cluster.create_database("db", copies=1)
             first.write("db", data_node.points(8, START), consistency="all")
             cluster.wait_for_count("db", 8)
+
+    def test_a_node_that_is_slow_with_its_handshake_joins(self):
+        with scenario.Cluster(size=1) as cluster:
+            certificate, key = self_signed(cluster.root)
+            cluster.nodes[0].settings = {"https-ca-certificate": certificate, "data-use-tls": True}
+            cluster.form()
+            node = cluster.new_data(data_node.Settings(tcp_tls=(certificate, key))).start()
+            node.pause()
+            resume = threading.Timer(1.5, node.resume)
+            resume.start()
+            try:
+                cluster.must("add-data", node.tcp)
+            finally:
+                resume.join()
+            self.assertIn(node.tcp, cluster.must("show"))
 
 
 if __name__ == "__main__":
