@@ -30,6 +30,13 @@ SETTINGS = dataclasses.replace(DEFAULTS, extra={
     **DEFAULTS.extra, "retention": {"check-interval": "20s"}, "data": {"max-values-per-tag": TAG_VALUES_MAX}})
 
 
+def reach_tag_limit(cluster, node):
+    """Each node counts its own tag values. If they reached the limit at different points, replicas would differ."""
+    node.query(f'CREATE RETENTION POLICY everywhere ON {DATABASE} DURATION INF REPLICATION {len(cluster.data)}')
+    node.write(DATABASE, [f"many,id={each} v=1" for each in range(TAG_VALUES_MAX)], policy="everywhere",
+               consistency="all")
+
+
 def write_everything(nodes, number):
     """Good points, points in a new group, and each kind of a client's error."""
     node, now = nodes[number % len(nodes)], time.time_ns()
@@ -104,6 +111,10 @@ class OrdinaryLife(unittest.TestCase):
             nodes[0].query(f'CREATE CONTINUOUS QUERY cq ON {DATABASE} '
                            'BEGIN SELECT count(v) INTO counted FROM m GROUP BY time(10s) END')
             self.assertEqual(status(cluster)["reasons"], [])
+            reach_tag_limit(cluster, nodes[0])
+            for node in nodes:
+                with self.assertRaisesRegex(data_node.RequestError, "max-values-per-tag"):
+                    node.write(DATABASE, "many,id=more v=1", consistency="all")
             began = time.monotonic()
             with self.repeated(lambda number: write_everything(nodes, number), 1), \
                     self.repeated(lambda number: self.watch(cluster, number), 1):
