@@ -9,6 +9,10 @@ namespace almanac::wire::data_node {
 std::string EncodeRequest(const WriteShardRequest& request) {
   return EncodeRequestRecord(RecordType::kWriteShard, request);
 }
+std::string EncodeRequest(const TaskStatementRequest& request) {
+  return EncodeRequestRecord(RecordType::kTaskStatement, request);
+}
+
 std::string EncodeRequest(const MeasurementNamesRequest& request) {
   return EncodeRequestRecord(RecordType::kMeasurementNames, request);
 }
@@ -57,6 +61,10 @@ Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message) {
 Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message) {
   return DecodeAs<ListShardsAnswer>(message, "list shards answer");
 }
+Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message) {
+  return DecodeAs<TaskStatementAnswer>(message, "list of queries");
+}
+
 Result<PlainAnswer> DecodePlainAnswer(std::string_view message) {
   return DecodeAs<PlainAnswer>(message, "answer");
 }

@@ -25,6 +25,7 @@ inline constexpr char kHeaderByte = 2;
 /// Record types. Each answer's number is one above its request's.
 enum class RecordType : std::uint8_t {
   kWriteShard = 1,
+  kTaskStatement = 5,
   kMeasurementNames = 7,
   kMapType = 27,
   kBackupShard = 31,
@@ -57,6 +58,16 @@ struct WriteShardAnswer {
   friend bool operator==(const WriteShardAnswer&, const WriteShardAnswer&) = default;
 };
 
+/// A statement for the node's own list of queries, such as SHOW QUERIES.
+struct TaskStatementRequest {
+  std::string statement;
+};
+
+struct TaskStatementAnswer {
+  std::string result_json;  ///< One result of the HTTP API's responses to queries.
+  std::optional<std::string> error;
+};
+
 struct MeasurementNamesRequest {
   std::string database;
   friend bool operator==(const MeasurementNamesRequest&, const MeasurementNamesRequest&) = default;
@@ -73,13 +84,16 @@ struct MapTypeRequest {
 };
 
 struct MapTypeAnswer {
-  // InfluxQL's data types that no field has.
+  // InfluxQL's data types.
   static constexpr std::uint64_t kUnknown = 0;
+  static constexpr std::uint64_t kFloat = 1;
+  static constexpr std::uint64_t kInteger = 2;
+  static constexpr std::uint64_t kString = 3;
+  static constexpr std::uint64_t kBoolean = 4;
   static constexpr std::uint64_t kTag = 7;
+  static constexpr std::uint64_t kUnsigned = 9;
 
   std::uint64_t type = kUnknown;
-
-  [[nodiscard]] bool is_field() const { return type != kUnknown && type != kTag; }
 };
 
 /// Answered by the shard's bytes and the connection's end, without a record.
@@ -135,6 +149,7 @@ struct PlainAnswer {
 
 // Requests as they go out, record head included.
 [[nodiscard]] std::string EncodeRequest(const WriteShardRequest& request);
+[[nodiscard]] std::string EncodeRequest(const TaskStatementRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MeasurementNamesRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MapTypeRequest& request);
 [[nodiscard]] std::string EncodeRequest(const BackupShardRequest& request);
@@ -154,6 +169,7 @@ struct PlainAnswer {
 [[nodiscard]] Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message);
 [[nodiscard]] Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message);
 [[nodiscard]] Result<MapTypeAnswer> DecodeMapTypeAnswer(std::string_view message);
+[[nodiscard]] Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
 

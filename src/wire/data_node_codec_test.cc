@@ -28,10 +28,10 @@ TEST(DataNodeCodec, WritesTheProtocolsExamples) {
 TEST(DataNodeCodec, AsksWhetherANameIsAField) {
   EXPECT_EQ(HexEncode(EncodeRequest(MapTypeRequest{ShardId(300), {"m"}, "v"})),
             "1b000000000000000b08ac0212031a016d1a0176");
-  EXPECT_TRUE(DecodeMapTypeAnswer(Head("0801")).value().is_field());
-  // Unknown; a tag; no type at all.
-  for (const std::string_view message : {"0800", "0807", ""}) {
-    EXPECT_FALSE(DecodeMapTypeAnswer(Head(message)).value().is_field()) << message;
+  EXPECT_EQ(DecodeMapTypeAnswer(Head("0801")).value().type, MapTypeAnswer::kFloat);
+  EXPECT_EQ(DecodeMapTypeAnswer(Head("0807")).value().type, MapTypeAnswer::kTag);
+  for (const std::string_view message : {"0800", ""}) {
+    EXPECT_EQ(DecodeMapTypeAnswer(Head(message)).value().type, MapTypeAnswer::kUnknown) << message;
   }
   EXPECT_FALSE(DecodeMapTypeAnswer(Head("08")));
 }

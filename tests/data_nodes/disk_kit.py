@@ -4,7 +4,9 @@
 import concurrent.futures
 import contextlib
 import ctypes
+import itertools
 import os
+import resource
 import subprocess
 import time
 import unittest
@@ -100,3 +102,36 @@ def free(node: data_node.DataNode) -> None:
     """A log that has met the full disk stays broken until the node restarts."""
     for name in {"full", "size"} & set(os.listdir(node.data_dir)):
         os.remove(os.path.join(node.data_dir, name))
+
+
+def cut_streams(node: data_node.DataNode, files: int | None) -> None:
+    """The fake ends every stream validly after that many files, as after an I/O error. None ends the fault."""
+    path = os.path.join(node.data_dir, "cut-streams")
+    if files is None:
+        os.remove(path)
+    else:
+        with open(path, "w", encoding="ascii") as file:
+            file.write(str(files))
+
+
+@contextlib.contextmanager
+def one_free_descriptor(node: data_node.DataNode) -> Iterator[None]:
+    """The node can accept a connection, but cannot open a file for it. It then sends a valid tar without files."""
+    assert node.process is not None
+    if not node.program.is_real:
+        cut_streams(node, 0)
+        yield
+        cut_streams(node, None)
+        return
+    used = {int(name) for name in os.listdir(f"/proc/{node.process.pid}/fd")}
+    _, second_free = itertools.islice((number for number in itertools.count() if number not in used), 2)
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (second_free, limits[1]))
+    yield
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+
+
+def miss_files_once(node: data_node.DataNode) -> None:
+    """The shards that the fake opens next, at its start or after an upload, fail to read their directories."""
+    with open(os.path.join(node.data_dir, "unread-directory"), "wb"):
+        pass

@@ -37,12 +37,14 @@ std::string ShardStatisticLines(const ShardStore& store) {
     const boost::json::object tags{
         {"database", place.database}, {"id", key}, {"retentionPolicy", place.policy}};
     lines += StatisticLine("shard", key, tags,
-                           {{"writeReq", shard.log_writes() + shard.log_errors()},
-                            {"writeReqOk", shard.log_writes()},
+                           {{"writeReq", shard.writes() + shard.log_errors()},
+                            {"writeReqOk", shard.writes()},
+                            {"fieldsCreate", shard.fields_created()},
                             {"writeReqErr", shard.log_errors()},
                             {"writePointsOk", shard.points_written()}});
     lines += StatisticLine("tsm1_cache", key, tags, OneField("memBytes", shard.cache_bytes()));
-    lines += StatisticLine("tsm1_filestore", key, tags, OneField("diskBytes", shard.file_bytes()));
+    lines += StatisticLine("tsm1_filestore", key, tags,
+                           {{"diskBytes", shard.file_bytes()}, {"numFiles", shard.file_count()}});
     lines += StatisticLine("tsm1_wal", key, tags,
                            {{"writeOk", shard.log_writes()}, {"writeErr", shard.log_errors()}});
     series[place.database].insert(shard.index().series().begin(), shard.index().series().end());

@@ -85,6 +85,10 @@ std::string EncodeAnswer(const WriteShardAnswer& answer) {
 std::string EncodeAnswer(const MeasurementNamesAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kMeasurementNames), answer);
 }
+std::string EncodeAnswer(const TaskStatementAnswer& answer) {
+  return EncodeRecord(AnswerType(RecordType::kTaskStatement), answer);
+}
+
 std::string EncodeAnswer(const JoinClusterAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kJoinCluster), answer);
 }

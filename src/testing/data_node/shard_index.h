@@ -35,6 +35,7 @@ class ShardIndex {
   [[nodiscard]] std::optional<tsm::ValueType> TypeOf(const std::string& measurement,
                                                      const std::string& field) const;
   [[nodiscard]] const std::set<std::string>& series() const { return series_; }
+  [[nodiscard]] std::size_t field_count() const { return types_.size(); }
   /// It has to be built from the shard's values.
   [[nodiscard]] bool is_missing() const { return types_.empty(); }
 

@@ -33,7 +33,14 @@ void ShardStore::Open() {
       }
     }
   }
+  if (TakeUnreadMark()) {
+    for (auto& [id, shard] : shards_) shard.MissFiles();
+  }
   Compact();
+}
+
+bool ShardStore::TakeUnreadMark() {
+  return files_.RemoveFile(JoinPath(settings_.data_directory, "unread-directory")).has_value();
 }
 
 std::string ShardStore::DirectoryOf(const ShardPlace& place) const {
@@ -139,6 +146,7 @@ bool ShardStore::TakesUpload(ShardId id, std::size_t bytes) {
 Status ShardStore::EndUpload(ShardId id, std::string_view tar) {
   const auto shard = shards_.find(id);
   Status restored = shard == shards_.end() ? Status() : shard->second.Restore(tar);
+  if (restored && shard != shards_.end() && TakeUnreadMark()) shard->second.MissFiles();
   uploads_.erase(id);
   if (uploads_.empty()) is_locked_ = false;
   for (auto& [is_ready, task] : std::exchange(waiting_, {})) {

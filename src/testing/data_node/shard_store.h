@@ -31,7 +31,9 @@ class ShardStore {
       : settings_(settings), effects_(effects), files_(effects.files()) {}
 
   /// Loads the shards and starts the compactions. A shard with the file `index/0/MANIFEST` fails to
-  /// open: it is not listed, read, written, created or removed, but Wipe() deletes it.
+  /// open: it is not listed, read, written, created or removed, but Wipe() deletes it. If the data
+  /// directory has a file `unread-directory`, the shards that open next, here or after an upload,
+  /// miss their files, and that file is removed.
   void Open();
   /// Ignores the locks.
   [[nodiscard]] const std::map<ShardId, StoredShard>& shards() const { return shards_; }
@@ -64,6 +66,7 @@ class ShardStore {
   [[nodiscard]] bool IsDamaged(const ShardPlace& place) const;
   [[nodiscard]] Status MakeShard(const ShardPlace& place);
   void Load(const ShardPlace& place);
+  [[nodiscard]] bool TakeUnreadMark();
   void When(std::function<bool()> is_ready, Task task);
   /// For creating or removing a shard.
   void WhenChangeable(ShardId id, Task task);

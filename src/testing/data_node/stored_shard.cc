@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/numbers.h"
 #include "testing/data_node/plain_files.h"
 
 namespace almanac::testing {
@@ -50,18 +51,12 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
       directory_(JoinPath(settings.data_directory, place_.Path())),
       full_mark_(JoinPath(settings.data_directory, "full")),
       slow_mark_(JoinPath(settings.data_directory, "slow")),
+      cut_mark_(JoinPath(settings.data_directory, "cut-streams")),
       files_(files),
       clock_(clock),
       index_(files, directory_, settings.has_persistent_index),
       deleted_at_(clock.Now()) {
-  std::map<std::string, std::int64_t> times;
-  std::istringstream entries(ContentOf(files_, JoinPath(directory_, kTimesFile)));
-  for (std::string name; entries >> name;) entries >> times[name];
-  for (const std::string& name : NamesIn(files_, directory_, FileKind::kFile)) {
-    if (const auto parsed = tsm::ParseFileName(name)) {
-      flushed_[*parsed] = {files_.Stat(PathOf(*parsed)).value_or(FileStatus()).size, times[name]};
-    }
-  }
+  ReadDirectory();
   const std::string entries_logged = ContentOf(files_, JoinPath(directory_, kLogFile));
   cache_ = DecodeLogEntries(entries_logged);
   log_bytes_ = entries_logged.size();
@@ -70,6 +65,17 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
   if (const Status built = index_.Add(AllValues()).and_then([&] { return index_.Save(); });
       !built) {
     log::Warn("index not built", {{"error", built.error().message}});
+  }
+}
+
+void StoredShard::ReadDirectory() {
+  std::map<std::string, std::int64_t> times;
+  std::istringstream entries(ContentOf(files_, JoinPath(directory_, kTimesFile)));
+  for (std::string name; entries >> name;) entries >> times[name];
+  for (const std::string& name : NamesIn(files_, directory_, FileKind::kFile)) {
+    if (const auto parsed = tsm::ParseFileName(name)) {
+      flushed_[*parsed] = {files_.Stat(PathOf(*parsed)).value_or(FileStatus()).size, times[name]};
+    }
   }
 }
 
@@ -85,6 +91,7 @@ Status StoredShard::CheckSpace() const {
 Status StoredShard::Write(const std::vector<Point>& points) {
   Status outcome;
   KeyedValues accepted;
+  const std::size_t fields_before = index_.field_count();
   for (const Point& point : points) {
     KeyedValues values;
     for (auto& [key, value] : StoredValuesOf(point)) values[key][point.time] = std::move(value);
@@ -92,6 +99,7 @@ Status StoredShard::Write(const std::vector<Point>& points) {
     if (indexed) Overlay(values, &accepted);
     if (!indexed) outcome = indexed;
   }
+  fields_created_ += index_.field_count() - fields_before;
   Overlay(accepted, &cache_);
   is_log_broken_ = is_log_broken_ || !CheckSpace();
   if (is_log_broken_) {
@@ -102,6 +110,7 @@ Status StoredShard::Write(const std::vector<Point>& points) {
   const std::string entries = EncodeLogEntries(accepted) + "\n";
   log_bytes_ += entries.size();
   ++log_writes_;
+  ++writes_;
   written_at_ = clock_.WallNow().unix_nanos;
   return index_.Save()
       .and_then([&] { return AppendToFile(files_, JoinPath(directory_, kLogFile), entries); })
@@ -151,7 +160,10 @@ Result<std::string> StoredShard::Backup(std::int64_t since) {
     if (file.modified > since) chosen[tsm::FormatFileName(name)] = file.modified;
   }
   std::string tar;
+  std::uint64_t files_left = ParseUnsigned(ContentOf(files_, cut_mark_)).value_or(chosen.size());
   for (const auto& [name, modified] : chosen) {
+    if (files_left == 0) break;
+    if (name.ends_with(".tsm")) --files_left;
     const std::string bytes = ContentOf(files_, JoinPath(directory_, name));
     const std::int64_t rounded = (modified + kSecondNanos / 2) / kSecondNanos * kSecondNanos;
     tar += tsm::TarHeader(JoinPath(place_.Path(), name), bytes.size(), rounded);
@@ -191,6 +203,7 @@ Status StoredShard::Restore(std::string_view tar) {
     if (Status stored = Put(name, bytes); !stored) return stored;
   }
   return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] {
+    ReadDirectory();
     log_writes_ = 0;
     backups_ = 0;
     directories_.clear();
@@ -286,6 +299,11 @@ std::uint64_t StoredShard::Size() const {
   std::uint64_t size = log_bytes_;
   for (const auto& [name, file] : flushed_) size += file.size;
   return size;
+}
+
+std::uint64_t StoredShard::file_count() const {
+  return static_cast<std::uint64_t>(
+      std::ranges::count_if(flushed_, [](const auto& file) { return !file.first.is_tombstone; }));
 }
 
 WallTime StoredShard::LastModified() const {

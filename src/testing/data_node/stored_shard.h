@@ -41,7 +41,9 @@ struct PointDeletion {
   tsm::TimeRange times{};
 };
 
-/// The disk counts as full while the data directory has a file named `full`. Thread-compatible.
+/// The disk counts as full while the data directory has a file named `full`. While it has a file
+/// `cut-streams` with a number, every tar ends validly after that many TSM files.
+/// Thread-compatible.
 class StoredShard {
  public:
   /// The directory holds a shard if it has this file, the write-ahead log.
@@ -61,6 +63,9 @@ class StoredShard {
   /// Takes the shard's TSM files from a tar, and ignores tombstones and other paths. They replace
   /// files of the same name. A tar that is cut between two files counts as complete.
   [[nodiscard]] Status Restore(std::string_view tar);
+  /// As if reading the directory had failed when the shard opened. The next flush then overwrites
+  /// the first file, and Restore() finds the files again.
+  void MissFiles() { flushed_.clear(); }
   [[nodiscard]] Status Delete(const PointDeletion& deletion);
   /// Merges files, if there are many of one level or tombstones that are a second old.
   [[nodiscard]] Status Compact();
@@ -75,6 +80,9 @@ class StoredShard {
   [[nodiscard]] bool is_cold() const { return cache_.empty() && flushed_.size() <= 1; }
   /// Successful writes since the shard was opened. Restore() opens it again.
   [[nodiscard]] std::uint64_t log_writes() const { return log_writes_; }
+  /// The same since the node started or created the shard.
+  [[nodiscard]] std::uint64_t writes() const { return writes_; }
+  [[nodiscard]] std::uint64_t fields_created() const { return fields_created_; }
   [[nodiscard]] std::uint64_t log_errors() const { return log_errors_; }
   [[nodiscard]] std::uint64_t points_written() const { return points_written_; }
   /// The log stands in for the cache's size.
@@ -82,6 +90,7 @@ class StoredShard {
     return cache_.empty() ? 0 : std::max<std::uint64_t>(log_bytes_, 1);
   }
   [[nodiscard]] std::uint64_t file_bytes() const { return Size() - log_bytes_; }
+  [[nodiscard]] std::uint64_t file_count() const;
 
  private:
   struct Flushed {
@@ -90,6 +99,7 @@ class StoredShard {
   };
 
   [[nodiscard]] std::string PathOf(const tsm::FileName& name) const;
+  void ReadDirectory();
   [[nodiscard]] Status CheckSpace() const;
   [[nodiscard]] Status Flush();
   [[nodiscard]] Status Put(const tsm::FileName& name, std::string_view bytes);
@@ -103,6 +113,7 @@ class StoredShard {
   const std::string directory_;
   const std::string full_mark_;
   const std::string slow_mark_;
+  const std::string cut_mark_;
   FileSystem& files_;
   const Clock& clock_;
   ShardIndex index_;
@@ -110,6 +121,8 @@ class StoredShard {
   KeyedValues cache_;
   std::uint64_t log_bytes_ = 0;
   std::uint64_t log_writes_ = 0;
+  std::uint64_t writes_ = 0;
+  std::uint64_t fields_created_ = 0;
   std::uint64_t log_errors_ = 0;
   std::uint64_t points_written_ = 0;
   std::int64_t written_at_ = 0;

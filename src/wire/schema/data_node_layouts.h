@@ -25,6 +25,19 @@ struct Layout<data_node::WriteShardRequest> {
 };
 
 template <>
+struct Layout<data_node::TaskStatementRequest> {
+  using T = data_node::TaskStatementRequest;
+  static constexpr auto kRows = std::tuple{Required(1, "Statement", &T::statement)};
+};
+
+template <>
+struct Layout<data_node::TaskStatementAnswer> {
+  using T = data_node::TaskStatementAnswer;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "Result", &T::result_json), Optional(2, "Err", &T::error)};
+};
+
+template <>
 struct Layout<data_node::MeasurementNamesRequest> {
   using T = data_node::MeasurementNamesRequest;
   static constexpr auto kRows = std::tuple{Required(1, "Database", &T::database)};
