@@ -47,6 +47,15 @@ server::CensusRole CensusRoleOf(const server::Member& member) {
                                                      : server::CensusRole::kFollower;
 }
 
+std::vector<datanode::NodeAddresses> DataNodesOf(const store::Store& store) {
+  const auto view = store.view();
+  std::vector<datanode::NodeAddresses> addresses;
+  for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
+    addresses.push_back({node.tcp_address, node.http_address});
+  }
+  return addresses;
+}
+
 bool WatchesActivity(const server::ShardsConfig& shards) {
   return shards.node_statistics == "auto" ? shards.verifies() : shards.node_statistics == "on";
 }
@@ -87,7 +96,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       rpc_(env.clock, dialer_, stop_.get_token()),
       handoff_(env.clock, client_,
                {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
-      files_(rpc_, handoff_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
+      witness_(handoff_, [&store = env.store] { return DataNodesOf(store); }),
+      files_(rpc_, handoff_, witness_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
       job_store_(env.store, env.clock),
       jobs_(env.shards,
             {job_store_, files_, env.clock, env.random, [this] { return census_.report(); }}),
@@ -103,7 +113,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                  return handoff_.ReadStatistics(address, stop_.get_token());
                },
                WatchesActivity(env.shards)}),
-      verified_files_(rpc_, handoff_, {env.shards.verify_rate, 0},
+      verified_files_(rpc_, handoff_, witness_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
       verifier_(env.shards,
                 {job_store_, verified_files_, files_, env.clock,

@@ -83,6 +83,7 @@ class DataNodeParts {
   datanode::TcpDialer dialer_;
   datanode::Client rpc_;
   datanode::HandoffProbe handoff_;
+  datanode::Witness witness_;
   server::copies::FileCopies files_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;

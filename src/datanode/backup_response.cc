@@ -52,7 +52,7 @@ Result<std::size_t> BackupResponse::Read(std::span<char> out) {
   return count;
 }
 
-Result<std::vector<tsm::FileName>> BackupResponse::ReadNames() {
+Result<std::vector<tsm::FileName>> BackupResponse::ReadNames(FileTally* tally) {
   std::vector<tsm::FileName> names;
   tsm::TarReader tar(*this);
   for (;;) {
@@ -61,7 +61,9 @@ Result<std::vector<tsm::FileName>> BackupResponse::ReadNames() {
     const std::optional<tsm::TarEntry>& entry = *next;
     if (!entry) return names;
     const auto name = tsm::ParseFileName(entry->path);
-    if (name && !name->is_tombstone) names.push_back(*name);
+    if (!name || name->is_tombstone) continue;
+    names.push_back(*name);
+    if (tally != nullptr) tally->Add(entry->size, 0);
   }
 }
 

@@ -36,8 +36,9 @@ class BackupResponse final : public tsm::Source {
                                                                        std::int64_t since);
 
   [[nodiscard]] Result<std::size_t> Read(std::span<char> out) override;
-  /// Reads to the end, so that the node logs no broken connection. Returns the TSM files.
-  [[nodiscard]] Result<std::vector<tsm::FileName>> ReadNames();
+  /// Reads to the end, so that the node logs no broken connection. Returns the TSM files, and
+  /// adds their sizes to `tally` if it is set.
+  [[nodiscard]] Result<std::vector<tsm::FileName>> ReadNames(FileTally* tally = nullptr);
   [[nodiscard]] Status Discard() {
     return ReadNames().map([](const auto&) {});
   }

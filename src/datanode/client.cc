@@ -85,6 +85,33 @@ Result<bool> DescribesDatabase(const Client& client, const std::string& address,
   });
 }
 
+std::optional<tsm::ValueType> FieldTypeOf(const dn::MapTypeAnswer& answer) {
+  switch (answer.type) {
+    case dn::MapTypeAnswer::kFloat:
+      return tsm::ValueType::kFloat;
+    case dn::MapTypeAnswer::kInteger:
+      return tsm::ValueType::kInteger;
+    case dn::MapTypeAnswer::kString:
+      return tsm::ValueType::kString;
+    case dn::MapTypeAnswer::kBoolean:
+      return tsm::ValueType::kBoolean;
+    case dn::MapTypeAnswer::kUnsigned:
+      return tsm::ValueType::kUnsigned;
+    default:
+      return std::nullopt;
+  }
+}
+
+/// A node shows each query as a JSON string in normal form: its keywords are in upper case, and a
+/// line feed precedes each further statement.
+bool ListsDelete(std::string_view queries_json) {
+  constexpr std::array<std::string_view, 4> kStarts{"\"DELETE ", "\"DROP ", "\\nDELETE ",
+                                                    "\\nDROP "};
+  return std::ranges::any_of(kStarts, [&](std::string_view start) {
+    return queries_json.find(start) != std::string_view::npos;
+  });
+}
+
 }  // namespace
 
 std::string ShardPath::Directory() const {
@@ -266,12 +293,20 @@ Result<bool> Client::KnowsDatabase(const std::string& address, const std::string
   return DescribesDatabase(*this, address, database, kBarrierPatience);
 }
 
-Result<bool> Client::KnowsField(const std::string& address, ShardId shard,
-                                std::string_view measurement, std::string_view field) const {
+Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& address, ShardId shard,
+                                                          std::string_view measurement,
+                                                          std::string_view field) const {
   const dn::MapTypeRequest request{shard, {std::string(measurement)}, std::string(field)};
   return Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
       .and_then(dn::DecodeMapTypeAnswer)
-      .map([](const dn::MapTypeAnswer& answer) { return answer.is_field(); });
+      .map(FieldTypeOf);
+}
+
+Result<bool> Client::IsRunningDelete(const std::string& address) const {
+  const dn::TaskStatementRequest request{"SHOW QUERIES"};
+  return Ask(address, dn::EncodeRequest(request), kBarrierPatience, Failures::kPlain)
+      .and_then(dn::DecodeTaskStatementAnswer)
+      .map([](const dn::TaskStatementAnswer& answer) { return ListsDelete(answer.result_json); });
 }
 
 Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall_max) const {

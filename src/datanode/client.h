@@ -23,6 +23,7 @@
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "datanode/dialer.h"
+#include "tsm/block.h"
 
 namespace almanac::datanode {
 
@@ -84,9 +85,14 @@ class Client final : public DataNodeRpc {
   /// The barrier probe: whether the node's cached metadata contains `database`.
   [[nodiscard]] Result<bool> KnowsDatabase(const std::string& address,
                                            const std::string& database) const;
-  /// Whether queries on that shard see the field. Both names are unescaped.
-  [[nodiscard]] Result<bool> KnowsField(const std::string& address, ShardId shard,
-                                        std::string_view measurement, std::string_view field) const;
+  /// The type that the field has in that shard; nothing if the shard has no such field. Both names
+  /// are unescaped.
+  [[nodiscard]] Result<std::optional<tsm::ValueType>> TypeOfField(const std::string& address,
+                                                                  ShardId shard,
+                                                                  std::string_view measurement,
+                                                                  std::string_view field) const;
+  /// Whether a query that a client has sent to this node is running a DELETE or a DROP.
+  [[nodiscard]] Result<bool> IsRunningDelete(const std::string& address) const;
   /// Sends a request that needs the lock that every write needs. True if it gets no response for
   /// `stall_max` while the node responds to other requests. A pause of the whole node is not a
   /// stall; it becomes an error after kPauseMax.

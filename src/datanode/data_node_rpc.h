@@ -28,6 +28,14 @@ struct HeldShard {
   friend bool operator==(const HeldShard&, const HeldShard&) = default;
 };
 
+/// Creating a shard writes 6 bytes to its log. One point, or one TSM file, takes more than this.
+inline constexpr std::uint64_t kBytesWithoutAPointMax = 18;
+
+/// Whether a copy that is listed with `listed_bytes` holds these files, and no point besides.
+[[nodiscard]] constexpr bool IsExactSize(std::uint64_t listed_bytes, std::uint64_t file_bytes) {
+  return file_bytes <= listed_bytes && listed_bytes - file_bytes <= kBytesWithoutAPointMax;
+}
+
 /// Thread-safe. Each call makes a connection of its own and ends at a deadline that fits what the
 /// data node waits for. What the data node answers as an error is kRejected with its text;
 /// kUnavailable: it was not reached. Others, kTimeout too, mean that it may or may not have done

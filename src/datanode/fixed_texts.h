@@ -17,4 +17,8 @@ inline constexpr std::string_view kMonitorDatabaseName = "_internal";
 /// The error of RemoveShard on a node that has no copy.
 inline constexpr std::string_view kShardNotFoundText = "shard not found";
 
+/// The possible causes when a node fails to store a file. The node does not tell them apart.
+inline constexpr std::string_view kStorageFailureText =
+    "its disk is full, or its writes fail with an I/O error or for lack of file descriptors";
+
 }  // namespace almanac::datanode

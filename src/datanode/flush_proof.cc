@@ -38,7 +38,9 @@ class FlushProof {
       Status step = RequireListed();
       if (step && is_last) {
         step = Fail(ErrorCode::kPrecondition,
-                    "cannot flush " + ShardOn(shard_, address_) + "; its log has the cause");
+                    "cannot flush " + ShardOn(shard_, address_) +
+                        "; its disk may be full or failing, or it may be out of file descriptors, "
+                        "so check its log");
       }
       if (step) step = PauseUnlessStopped(client_.clock(), kFlushRetryPause, client_.stop());
       if (!step) return tl::unexpected(step.error());
@@ -88,14 +90,9 @@ class FlushProof {
   }
 
   [[nodiscard]] Status RequireListed() const {
-    const Result<bool> is_listed =
-        options_.is_listed
-            ? options_.is_listed()
-            : client_.ListShards(address_, kSilenceMax).map([this](const auto& listing) {
-                return listing.contains(shard_);
-              });
-    if (!is_listed) return tl::unexpected(is_listed.error());
-    if (*is_listed) return {};
+    const auto listing = client_.ListShards(address_, kSilenceMax);
+    if (!listing) return tl::unexpected(listing.error());
+    if (listing->contains(shard_)) return {};
     return Fail(ErrorCode::kNotFound,
                 "data node " + address_ + " does not list shard " + std::to_string(shard_.value()));
   }

@@ -60,6 +60,8 @@ struct ShardCounters {
   std::uint64_t cache_bytes = 0;  ///< Not flushed yet.
   std::uint64_t file_bytes = 0;   ///< Of its TSM files.
   bool is_internal = false;       ///< It belongs to `_internal`.
+  std::uint64_t files = 0;        ///< The number of its TSM files.
+  std::uint64_t log_writes = 0;   ///< Like `stored`, but since the copy was last reopened.
 };
 
 /// The counters start when the node starts, or leaves a cluster.

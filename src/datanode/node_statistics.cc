@@ -81,9 +81,11 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
   });
   read("tsm1_wal", [](const Statistic& entry, ShardCounters& shard) {
     shard.log_errors = entry.Value("writeErr");
+    shard.log_writes = entry.Value("writeOk");
   });
   read("tsm1_filestore", [](const Statistic& entry, ShardCounters& shard) {
     shard.file_bytes = entry.Value("diskBytes");
+    shard.files = entry.Value("numFiles");
   });
   read("tsm1_cache", [](const Statistic& entry, ShardCounters& shard) {
     shard.cache_bytes = entry.Value("memBytes");

@@ -23,8 +23,10 @@ struct ShardStream::State {
   tsm::TarReader tar{*response};
   std::optional<tsm::FileName> previous{};
   bool has_lone_tombstone = false;
+  FileTally tally{};
 
   [[nodiscard]] Status ConfirmEnd() const {
+    if (!options.confirms_end) return {};
     StreamOptions again = options;
     again.since = kSinceNever;
     again.proves_flush = false;
@@ -101,6 +103,7 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
     }
     if (!name->is_tombstone) {
       state_->previous = name;
+      state_->tally.Add(file.size, file.tombstones.size());
       return file;
     }
     auto bytes = state_->tar.ReadAll(kTombstoneFileBytesMax);
@@ -113,5 +116,7 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
 Result<std::size_t> ShardStream::Read(std::span<char> out) { return state_->tar.Read(out); }
 
 bool ShardStream::has_lone_tombstone() const { return state_->has_lone_tombstone; }
+
+const FileTally& ShardStream::tally() const { return state_->tally; }
 
 }  // namespace almanac::datanode

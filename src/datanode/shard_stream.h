@@ -38,6 +38,19 @@ struct ShardFile {
   std::string tombstones;        ///< The bytes of its tombstone file; empty if it has none.
 };
 
+/// The number and the sizes of a copy's files.
+struct FileTally {
+  std::uint64_t count = 0;  ///< Of the TSM files.
+  std::uint64_t tsm_bytes = 0;
+  std::uint64_t tombstone_bytes = 0;
+
+  void Add(std::uint64_t tsm_size, std::uint64_t tombstone_size) {
+    ++count;
+    tsm_bytes += tsm_size;
+    tombstone_bytes += tombstone_size;
+  }
+};
+
 struct StreamOptions {
   /// Only files modified after this time, in Unix nanoseconds by the node's clock, are sent.
   std::int64_t since = std::numeric_limits<std::int64_t>::min();
@@ -46,8 +59,9 @@ struct StreamOptions {
   bool proves_flush = true;
   /// How long to repeat a flush that fails. A healthy node can refuse for 10 s.
   Duration flush_patience = std::chrono::seconds(15);
-  /// Whether the node lists the shard; asked only if it sends nothing. Null: ListShards.
-  std::function<Result<bool>()> is_listed = nullptr;
+  /// Whether one more request, which flushes, checks at the end that the node still has the shard:
+  /// a removal ends a stream early. Turn it off if a Witness confirms the stream.
+  bool confirms_end = true;
   /// Gets the name and tombstones of a file that `since` has left out. Its error ends the stream.
   std::function<Status(ShardFile)> on_lone_tombstone = nullptr;
 };
@@ -63,15 +77,16 @@ class ShardStream final : public tsm::Source {
   ShardStream(const ShardStream&) = delete;
   ShardStream& operator=(const ShardStream&) = delete;
 
-  /// Skips the rest of the current file, and returns the next in ascending order. Returns nothing
-  /// once the stream has ended and the node still has the shard: a removal ends a stream early,
-  /// with a valid end mark.
+  /// Skips the rest of the current file, and returns the next in ascending order, or nothing at the
+  /// end. The end does not prove that all files were sent; only a Witness (witness.h) can.
   [[nodiscard]] Result<std::optional<ShardFile>> Next();
   /// Returns 0 at the end of the current file.
   [[nodiscard]] Result<std::size_t> Read(std::span<char> out) override;
 
   /// Whether a tombstone file came without its TSM file, which `since` had left out.
   [[nodiscard]] bool has_lone_tombstone() const;
+  /// Of the files that Next() has returned.
+  [[nodiscard]] const FileTally& tally() const;
 
  private:
   struct State;

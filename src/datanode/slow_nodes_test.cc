@@ -24,6 +24,7 @@ using ::testing::Not;
 
 constexpr ShardId kSlowShard{7};
 constexpr milliseconds kSlowTick{50};
+constexpr std::size_t kUploadedBytes = 20;
 
 class SlowNode : public ::testing::Test, public Dialer {
  protected:
@@ -81,7 +82,15 @@ class SlowNode : public ::testing::Test, public Dialer {
   /// Returns how long the node takes.
   Duration Respond(std::string_view request, std::string* response) {
     const auto type = static_cast<dn::RecordType>(request[1]);
+    if (request.starts_with("\x03\x07")) {
+      files_ = {{1, 1}};
+      file_bytes_ = kUploadedBytes;
+      return latency_ + indexing_time_;
+    }
     if (request[0] != dn::kHeaderByte) return latency_;
+    if (type == dn::RecordType::kListShards) {
+      *response = dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{}})", std::nullopt});
+    }
     if (type == dn::RecordType::kMeasurementNames) *response = dn::EncodeAnswer(type, {});
     if (type == dn::RecordType::kWriteShard) {
       has_copy_ = true;
@@ -95,8 +104,10 @@ class SlowNode : public ::testing::Test, public Dialer {
       *response = tsm::TarEndMark();
       return flush_time_;
     }
-    for (const tsm::FileName& name : files_)
-      *response += tsm::TarHeader("db/rp/7/" + tsm::FormatFileName(name), 0);
+    for (const tsm::FileName& name : files_) {
+      *response += tsm::TarHeader("db/rp/7/" + tsm::FormatFileName(name), file_bytes_);
+      response->append(file_bytes_, 'x').append(tsm::TarPadding(file_bytes_));
+    }
     *response += tsm::TarEndMark();
     return flush_time_;
   }
@@ -112,7 +123,7 @@ class SlowNode : public ::testing::Test, public Dialer {
     has_copy_ = false;
     return Run([&] {
       return UploadShard(client_, "d", {"db", "rp", kSlowShard}, [](UploadWriter& writer) {
-        Status sent = writer.AddFile({1, 1}, 20);
+        Status sent = writer.AddFile({1, 1}, kUploadedBytes);
         for (int i = 0; i < 10 && sent; ++i) sent = writer.Write("ab");
         return sent;
       });
@@ -120,7 +131,7 @@ class SlowNode : public ::testing::Test, public Dialer {
   }
   Status Prove() {
     return Run([&] {
-      const StreamOptions options{.since = kNever, .is_listed = [] { return true; }};
+      const StreamOptions options{.since = kNever};
       return RequestFlushed(client_, "d", kSlowShard, options).and_then([](const auto& response) {
         return response->Discard();
       });
@@ -143,7 +154,9 @@ class SlowNode : public ::testing::Test, public Dialer {
   Duration latency_{};
   Duration flush_time_{};
   Duration piece_time_ = seconds(1);
+  Duration indexing_time_{};
   std::vector<tsm::FileName> files_;
+  std::size_t file_bytes_ = 0;
   std::function<void()> on_backup_;
   int backups_ = 0;
 };
@@ -183,6 +196,22 @@ TEST_F(SlowNode, AnUploadToAFrozenNodeEnds) {
   Pause(seconds(2), std::chrono::hours(1));
   EXPECT_THAT(Upload().error().message, HasSubstr("stopped responding"));
   EXPECT_LT(queue_.elapsed(), kPauseMax + seconds(5));
+}
+
+TEST_F(SlowNode, ANodeThatHangsAfterAnUploadIsNamedWithinTwoMinutes) {
+  indexing_time_ = std::chrono::hours(2);
+  const Status uploaded = Upload();
+  ASSERT_FALSE(uploaded);
+  EXPECT_EQ(uploaded.error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_THAT(uploaded.error().message, HasSubstr("data node d has not opened shard 7"));
+  EXPECT_LT(queue_.elapsed(), seconds(120));
+}
+
+TEST_F(SlowNode, AnUploadFailsIfTheShardOpensWithoutItsFiles) {
+  on_backup_ = [this] { files_.clear(); };
+  const Status uploaded = Upload();
+  ASSERT_FALSE(uploaded);
+  EXPECT_EQ(uploaded.error().code, ErrorCode::kPrecondition);
 }
 
 TEST_F(SlowNode, AQuickNodeProvesAFlushWithTwoRequests) {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "datanode/upload.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <mutex>
@@ -11,14 +12,21 @@
 
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
+#include "datanode/backup_response.h"
 #include "datanode/shard_stream.h"
+#include "tsm/file_reader.h"
 
 namespace almanac::datanode {
 namespace {
 
 constexpr std::string_view kUploadRequest = "\x03\x07";
-/// After the last byte, the node indexes every series of the shard.
-constexpr std::chrono::hours kIndexingPatience{1};
+/// After the last byte, the node syncs the last file, indexes every series and reopens the shard.
+/// It shows no progress meanwhile, so it gets a minute, and time for that work at rates far below
+/// the usual ones. A node that takes longer has hung.
+constexpr std::chrono::seconds kIndexingPatienceMin{60};
+constexpr std::chrono::seconds kIndexingPatienceMax{3600};
+constexpr std::uint64_t kIndexBytesPerSecondMin = 250'000;
+constexpr std::uint64_t kSyncedBytesPerSecondMin = 20'000'000;
 /// Reopening rebuilds the shard's index.
 constexpr std::chrono::minutes kReopenPatience{10};
 /// How long sending one piece may take. The node syncs each file, of up to 2 GB, before it reads
@@ -27,7 +35,7 @@ constexpr std::chrono::minutes kPiecePatience{10};
 constexpr std::size_t kTarBlockBytes = 512;
 /// See Markers(). Each other stream of the shard before the confirmation uses up one marker.
 constexpr int kMarkerCount = 8;
-/// The bytes that IsOutOfSpace() sends: more than a failed upload leaves free on a full disk.
+/// The bytes that CannotStoreFiles() sends: more than a failed upload leaves free on a full disk.
 constexpr std::size_t kSpaceProbeBytes = 1 << 20;
 /// How long it then waits for the node to fail. The node holds the shard's lock meanwhile.
 constexpr std::chrono::seconds kSpaceProbePatience{1};
@@ -123,11 +131,14 @@ class TarUpload final : public UploadWriter {
     Status ended = EndFile(tsm::TarHeader(shard_.Directory() + tsm::FormatFileName(name), size));
     size_ = size;
     unwritten_ = size;
+    files_.Add(size, 0);
     return ended;
   }
   [[nodiscard]] Status Write(std::string_view bytes) override {
     if (bytes.size() > unwritten_) return WrongSize();
     unwritten_ -= bytes.size();
+    footer_.append(bytes.substr(bytes.size() - std::min(bytes.size(), tsm::kFooterBytes)));
+    footer_.erase(0, footer_.size() - std::min(footer_.size(), tsm::kFooterBytes));
     // Hold the last byte back: a node would accept an upload that is cut between two files.
     if (unwritten_ == 0 && !bytes.empty()) {
       withheld_ = bytes.back();
@@ -144,10 +155,17 @@ class TarUpload final : public UploadWriter {
 
   [[nodiscard]] Status EndFile(std::string_view then) {
     if (unwritten_ != 0) return WrongSize();
+    index_bytes_ += size_ - tsm::ParseFooter(footer_, size_).value_or(0);
     return Send(std::exchange(withheld_, {}).append(tsm::TarPadding(size_)).append(then));
   }
   /// The node closes the connection as soon as it fails to store a file.
   [[nodiscard]] bool was_closed_by_node() const { return was_closed_by_node_; }
+  [[nodiscard]] const FileTally& files() const { return files_; }
+  [[nodiscard]] std::chrono::seconds IndexingPatience() const {
+    const std::chrono::seconds work(index_bytes_ / kIndexBytesPerSecondMin +
+                                    size_ / kSyncedBytesPerSecondMin);
+    return std::min(kIndexingPatienceMin + work, kIndexingPatienceMax);
+  }
 
  private:
   static Status WrongSize() {
@@ -165,6 +183,9 @@ class TarUpload final : public UploadWriter {
   std::uint64_t size_ = 0;
   std::uint64_t unwritten_ = 0;
   std::string withheld_;  ///< The last byte of the file, until something follows it.
+  std::string footer_;    ///< The last bytes that were written.
+  FileTally files_;
+  std::uint64_t index_bytes_ = 0;
   bool was_closed_by_node_ = false;
 };
 
@@ -174,9 +195,10 @@ tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& sh
                   std::to_string(shard.id.value()) + "; its log has the cause");
 }
 
-/// Returns once the node has closed the connection, which it does after a failure too.
-Status Transfer(const Client& client, const std::string& address, const ShardPath& shard,
-                const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard) {
+/// Returns the files once the node has closed the connection, which it does after a failure too.
+Result<FileTally> Transfer(const Client& client, const std::string& address, const ShardPath& shard,
+                           const std::function<Status(UploadWriter&)>& send,
+                           const UploadGuard& guard) {
   std::stop_source cut;
   std::stop_source end;
   const auto request_end = [&end] { end.request_stop(); };
@@ -205,12 +227,42 @@ Status Transfer(const Client& client, const std::string& address, const ShardPat
       client.AreWritesStalled(address, guard.stall_max).has_value()) {
     return NotTakenIn(address, shard);
   }
-  if (!sent) return sent;
+  if (!sent) return tl::unexpected(sent.error());
   std::array<char, 1> unused{};
-  const auto closed =
-      client.AwaitResponse(address, **connection, unused, kIndexingPatience, kPauseMax);
-  if (closed || closed.error().code == ErrorCode::kUnavailable) return {};
-  return tl::unexpected(closed.error());
+  const std::chrono::seconds patience = upload.IndexingPatience();
+  const auto closed = client.AwaitResponse(address, **connection, unused, patience, kPauseMax);
+  if (closed || closed.error().code == ErrorCode::kUnavailable) return upload.files();
+  if (closed.error().code != ErrorCode::kTimeout) return tl::unexpected(closed.error());
+  return Fail(ErrorCode::kUnknownOutcome,
+              "data node " + address + " has not opened shard " + std::to_string(shard.id.value()) +
+                  " within " + std::to_string(patience.count()) +
+                  "s after the upload, and has probably hung; check its log, and restart it");
+}
+
+/// The files that the node streams now. Nothing if it sends no stream.
+Result<std::optional<FileTally>> StreamedFiles(const Client& client, const std::string& address,
+                                               ShardId shard) {
+  const auto response = BackupResponse::Request(client, address, shard, StreamOptions().since);
+  if (!response) return tl::unexpected(response.error());
+  if (!*response) return std::nullopt;
+  FileTally files;
+  return (*response)->ReadNames(&files).map([&](const auto&) { return std::optional(files); });
+}
+
+/// Whether the node has reopened the shard (see Markers()), and has found all files. It ignores an
+/// error in reading the directory, and then opens the shard without them.
+Result<bool> HasOpened(const Client& client, const std::string& address, ShardId shard,
+                       const FileTally& sent, const UploadGuard& guard) {
+  if (sent.tsm_bytes < guard.listed_bytes) {
+    return StreamedFiles(client, address, shard).map([&](const std::optional<FileTally>& files) {
+      return files && files->tsm_bytes == sent.tsm_bytes;
+    });
+  }
+  const Result<bool> is_reopened = StreamsShard(client, address, shard);
+  if (!is_reopened.value_or(false)) return is_reopened;
+  return client.ListShards(address, kSilenceMax).map([&](const auto& listing) {
+    return listing.contains(shard) && IsExactSize(listing.at(shard).size_bytes, sent.tsm_bytes);
+  });
 }
 
 /// Sends the start of a file that never ends, and so is never indexed. A node that can store those
@@ -231,7 +283,7 @@ bool RefusesBytes(const Client& client, const std::string& address, const ShardP
 
 }  // namespace
 
-bool IsOutOfSpace(const Client& client, const std::string& address, const ShardPath& shard) {
+bool CannotStoreFiles(const Client& client, const std::string& address, const ShardPath& shard) {
   const Status created = client.CreateShard(address, shard);
   if (!created) return created.error().code == ErrorCode::kPrecondition;
   if (!RefusesBytes(client, address, shard)) return false;
@@ -254,10 +306,12 @@ Status UploadShard(const Client& client, const std::string& address, const Shard
     }
     return created;
   }
-  if (Status sent = Transfer(client, address, shard, send, guard); !sent) return sent;
-  const auto is_reopened = StreamsShard(client, address, shard.id);
-  if (!is_reopened) return tl::unexpected(is_reopened.error());
-  if (!*is_reopened) return NotTakenIn(address, shard);
+  const Result<bool> has_opened =
+      Transfer(client, address, shard, send, guard).and_then([&](const FileTally& sent) {
+        return HasOpened(client, address, shard.id, sent, guard);
+      });
+  if (!has_opened) return tl::unexpected(has_opened.error());
+  if (!*has_opened) return NotTakenIn(address, shard);
   return {};
 }
 

@@ -38,16 +38,20 @@ class UploadWriter {
 struct UploadGuard {
   Duration probe_interval = std::chrono::milliseconds(500);
   Duration stall_max = std::chrono::seconds(2);
+  /// From this size on, a listing confirms the upload. A smaller one is streamed back, because the
+  /// cost of a listing grows with the node's shards.
+  std::uint64_t listed_bytes = 1 << 20;
 };
 
 /// Creates the shard, sends what `send` writes, and confirms that the node has indexed the files
-/// and reopened the shard. The cost does not depend on the node's other shards. Run one upload or
-/// removal at a time on a node, and first create the shards that it will soon need.
+/// and reopened the shard with all of them. Run one upload or removal at a time on a node, and
+/// first create the shards that it will soon need.
 ///
-/// An error of `send` is passed on. After any error but kExists, remove the copy.
-///   kExists        the node already has a copy, which was not touched
-///   kPrecondition  the node did not create the shard or take the files in, as on a full disk
-///   kTimeout       also: the upload was cut, because the node's writes stalled or it froze
+/// An error of `send` is passed on. After any error but the first two below, remove the copy.
+///   kExists          the node already has a copy, which was not touched
+///   kUnknownOutcome  the node has hung after the upload; a removal would hang too
+///   kPrecondition    the node did not create the shard or take the files in, as on a full disk
+///   kTimeout         also: the upload was cut, because the node's writes stalled or it froze
 [[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,
@@ -57,9 +61,10 @@ struct UploadGuard {
 /// connection, which it also does after a failure.
 [[nodiscard]] Status ReopenShard(const Client& client, const std::string& address, ShardId shard);
 
-/// After kPrecondition, and before the copy is removed: whether the node failed for lack of space.
-/// False if that cannot be shown. Takes up to two seconds on a node that has space.
-[[nodiscard]] bool IsOutOfSpace(const Client& client, const std::string& address,
-                                const ShardPath& shard);
+/// After kPrecondition, and before the copy is removed: whether the node fails to store even a
+/// small file. It gives no reason; see kStorageFailureText. Takes up to two seconds on a healthy
+/// node.
+[[nodiscard]] bool CannotStoreFiles(const Client& client, const std::string& address,
+                                    const ShardPath& shard);
 
 }  // namespace almanac::datanode

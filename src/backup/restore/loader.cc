@@ -139,7 +139,7 @@ class ShardLoad {
       if (uploaded || stop_.stop_requested()) return uploaded;
       if (attempt == kLoadAttempts) {
         if (uploaded.error().code == ErrorCode::kPrecondition && AwaitHold() &&
-            datanode::IsOutOfSpace(client_, node, path)) {
+            datanode::CannotStoreFiles(client_, node, path)) {
           uploaded.error().message = "the node has no space for it; free space there";
         }
         static_cast<void>(remove());  // The disk may be full.

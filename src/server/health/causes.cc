@@ -34,9 +34,10 @@ constexpr auto kNodeFaults = std::to_array<NodeFault>({
      "restart them one at a time, and kill one that does not stop; a DELETE can deadlock data "
      "nodes, so repeat one that did not return",
      true},
-    {"data-node-full", "have run out of disk space, and get no more copies",
-     "free space or enlarge their disks; restart them, because writes to a shard that met a full "
-     "disk fail until then; then clear the marks"},
+    {"data-node-full", "have run out of disk space or fail to write files, and get no more copies",
+     "free space or enlarge their disks, or remove the I/O errors or the lack of file descriptors "
+     "that their logs name; restart them, because writes to a shard that met the "
+     "fault fail until then; then clear the marks"},
     {"data-node-unlisted"},
     {"writes-failing"},
 });

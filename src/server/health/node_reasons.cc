@@ -226,12 +226,15 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   for (const DataNodeReport& node : census.nodes) {
     AddListing(facts, node, is_leader, &list);
     if (node.is_full) {
-      list.Add(node.node.id,
-               {.code = "data-node-full",
-                .text = DataNodeName(node) + " has run out of disk space, and gets no more copies",
-                .advice = "free space or enlarge its disk; restart it, because writes to a shard "
-                          "that met the full disk fail until then; then clear the mark",
-                .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address)}});
+      list.Add(
+          node.node.id,
+          {.code = "data-node-full",
+           .text = DataNodeName(node) +
+                   " has run out of disk space or fails to write files, and gets no more copies",
+           .advice = "free space or enlarge its disk, or remove the I/O error or the lack of file "
+                     "descriptors that its log names; restart it, because writes to a shard "
+                     "that met the fault fail until then; then clear the mark",
+           .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address)}});
     }
     if (!is_leader || !facts.watches_activity || node.state == DataNodeState::kDown) continue;
     AddWrites(census, node, &list);

@@ -118,6 +118,12 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       "write those points again; or remove one replica with remove-shard, and then run heal");
   add(tally.incomparable, "replicas-incomparable", "replicas that cannot be compared",
       "remove the cause that the list of shards names");
+  const auto has_problem = [](const ShardFault& fault) { return !fault.standing.problem.empty(); };
+  if (const auto first = std::ranges::find_if(tally.faults, has_problem);
+      first != tally.faults.end()) {
+    reasons.back().advice +=
+        "; for shard " + std::to_string(first->shard.value()) + ": " + first->standing.problem;
+  }
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;

@@ -39,7 +39,9 @@ std::string NoCapacityText(const std::string& address, std::uint64_t capacity,
 }
 
 std::string FullText(const std::string& address) {
-  return address + " ran out of disk space; free space there, restart it, and run `clear-full " +
+  return address +
+         " has run out of disk space, or fails to write files; remove the cause, restart it, and "
+         "run `clear-full " +
          address + "`";
 }
 

@@ -156,7 +156,7 @@ JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
   run->circumstances = CircumstancesOf(at);
   run->step = task.step;
   run->step_began = now;
-  run->freshness = {now, at.cluster.index()};
+  run->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     run->resumes_at = leads_since_ + GraceOf(at.job);

@@ -212,6 +212,7 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     }
   }
   freshness.since = newest;
+  freshness.landed_by = std::max(freshness.landed_by, newest);
   return result;
 }
 

@@ -40,6 +40,8 @@ struct JobEnvironment {
 struct Freshness {
   Instant since;    ///< A listing or a look at the queues must have begun after this.
   MetaIndex index;  ///< A barrier must cover this.
+  /// The writes that the step has to find had reached the nodes by then.
+  Instant landed_by{};
 };
 
 /// Thread-safe. Once a node has failed to respond, every call that needs it fails at once, until

@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "model/lookups.h"
 #include "model/observation_commands.h"
+#include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/shards/best_donor.h"
 #include "server/shards/removal_window.h"
@@ -36,6 +37,15 @@ copies::ShardIdentity IdentityOfTask(const TaskInCluster& at) {
   const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
   CHECK(static_cast<bool>(shard));
   return IdentityOf(at.task().shard, shard);
+}
+
+/// Whether a copy without files must be reopened: its shard has had points, or it may be deleted.
+bool ExpectsFiles(const TaskInCluster& at, const ShardOperation& operation) {
+  using model::TaskKind;
+  const TaskKind kind = at.task().kind;
+  const bool may_delete = kind == TaskKind::kMove || kind == TaskKind::kDrop ||
+                          operation.purpose == ShardOperation::Purpose::kProof;
+  return !operation.is_own_copy && (may_delete || HasHadPoints(at.cluster, at.task().shard));
 }
 
 }  // namespace
@@ -97,7 +107,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
       seen = kind == OperationKind::kUpload   ? Upload(request)
-             : kind == OperationKind::kMerge  ? Merge(request)
+             : kind == OperationKind::kMerge  ? Merge(request, freshness.landed_by)
              : kind == OperationKind::kCreate ? Create(request)
                                               : Remove(request);
       freshness.since = env_.clock.Now();
@@ -152,8 +162,8 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
   const auto unflushed = [&](const model::Node& node) {
     if (!placement::IsMarkedFull(request.at.cluster, node.id)) return reason;
     return node.tcp_address +
-           " cannot flush the shard, and has run out of disk space; free space there and restart "
-           "it";
+           " cannot flush the shard: " + std::string(datanode::kStorageFailureText) +
+           "; remove the cause, and restart it";
   };
   switch (outcome) {
     case kDone:
@@ -165,6 +175,8 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
     case kTombstones:
       return Observed(OperationCode::kTombstones,
                       "waiting for " + request.node.tcp_address + " to compact deleted points");
+    case kTypeConflict:
+      return Observed(OperationCode::kTypeConflict, reason);
     case kRefused:
       return Observed(OperationCode::kRefused, reason);
     case kSourceUnflushed:
@@ -177,6 +189,7 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
       MarkFull(request.target->id, reason);
       return Observed(OperationCode::kFailed, reason);
     case kNotAccepted:
+    case kHung:
     case kRetry:
     case kStopped:
       break;
@@ -201,7 +214,8 @@ ShardObservation ShardIo::Upload(const Request& request) {
       env_.copies.Upload({IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
                          {request.operation.omits_tombstoned,
                           UpcomingShards(at.cluster, target.id,
-                                         env_.census()->TimeOn(target.id, env_.clock.WallNow()))},
+                                         env_.census()->TimeOn(target.id, env_.clock.WallNow())),
+                          ExpectsFiles(at, request.operation)},
                          request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   if (report.outcome == copies::Outcome::kDone) {
@@ -210,7 +224,10 @@ ShardObservation ShardIo::Upload(const Request& request) {
     unaccepted_.erase(key);
     return seen;
   }
-  if (request.stop.stop_requested() || probes_.KnownDown(target.id)) return seen;
+  if (request.stop.stop_requested() || probes_.KnownDown(target.id) ||
+      report.outcome == copies::Outcome::kHung) {
+    return seen;
+  }
   if (report.outcome == copies::Outcome::kNotAccepted ||
       report.outcome == copies::Outcome::kNoSpace) {
     const std::lock_guard lock(mutex_);
@@ -223,7 +240,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
   return removed ? seen : Observed(OperationCode::kFailed, removed.error().message);
 }
 
-ShardObservation ShardIo::Merge(const Request& request) {
+ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
   using Purpose = ShardOperation::Purpose;
   CHECK(request.target != nullptr);
   if (PLANTED(MoveWithoutMerge)) return {.merge = {copies::Outcome::kDone}};
@@ -235,7 +252,10 @@ ShardObservation ShardIo::Merge(const Request& request) {
        .is_proof = purpose == Purpose::kProof,
        .missing_max = purpose == Purpose::kOrRefill ? kMergedValuesMax : 0,
        .explains_missing = purpose == Purpose::kCheckUpload,
-       .counts_surplus = request.operation.counts_surplus},
+       .counts_surplus = request.operation.counts_surplus,
+       .is_provisional = request.operation.is_provisional,
+       .since = landed_by,
+       .expects_files = ExpectsFiles(request.at, request.operation)},
       request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);

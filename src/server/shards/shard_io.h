@@ -47,7 +47,7 @@ class ShardIo {
 
   [[nodiscard]] ShardObservation Window(const Request& request) const;
   [[nodiscard]] ShardObservation Upload(const Request& request);
-  [[nodiscard]] ShardObservation Merge(const Request& request);
+  [[nodiscard]] ShardObservation Merge(const Request& request, Instant landed_by);
   [[nodiscard]] ShardObservation Create(const Request& request);
   [[nodiscard]] ShardObservation Remove(const Request& request);
   /// Data nodes cannot tell a deposed leader from the current one. This proves through the log that

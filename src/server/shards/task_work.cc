@@ -161,7 +161,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
   const Duration grace = run.step == model::TaskStep::kWithdraw
                              ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)
                              : GraceOf(at.job);
-  run.freshness.since = env_.clock.Now() + grace;
+  run.freshness.since = run.freshness.landed_by = env_.clock.Now() + grace;
   run.is_waiting = true;
   return grace;
 }
@@ -171,7 +171,7 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, TaskRun& run, 
   if (retry.pause > Duration::zero()) return retry.pause;
   const Instant now = env_.clock.Now();
   const Duration worked = std::exchange(run.worked, {});
-  run.freshness.since = now;
+  run.freshness.since = run.freshness.landed_by = now;
   if (retry.cause == WaitCause::kNone) {
     ++run.memory.rounds;
     return std::nullopt;

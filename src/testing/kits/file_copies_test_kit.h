@@ -27,6 +27,7 @@ inline Tuning TinyLimits() {
   tuning.batch_bytes_assured = 1024;
   tuning.chunk_bytes = 128;
   tuning.large_bytes = 1024;
+  tuning.upload_guard.listed_bytes = 64;
   return tuning;
 }
 
@@ -40,11 +41,6 @@ inline ModelValues Integers(const std::string& key, std::int64_t first, std::int
   return values;
 }
 
-class NoHttp final : public http::Sender {
-  void Send(http::ClientRequest, Done done) override { done(Fail(ErrorCode::kClosed, "no HTTP")); }
-  void Stop() override {}
-};
-
 class FileCopiesTest : public ::testing::Test {
  protected:
   FileCopiesTest() { Restart({}); }
@@ -54,8 +50,9 @@ class FileCopiesTest : public ::testing::Test {
     progress_.memory = nullptr;
     tuning.settle_time = {};
     tuning.flush_patience = {};
+    witness_ = std::make_unique<datanode::Witness>(handoff_, [this] { return nodes_.Addresses(); });
     copies_ = std::make_unique<FileCopies>(datanode::Client(*client_clock_, nodes_), handoff_,
-                                           rates, tuning);
+                                           *witness_, rates, tuning);
   }
   static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
     if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
@@ -67,8 +64,9 @@ class FileCopiesTest : public ::testing::Test {
     return copies_->Merge({shard_, "s", "d"}, options, progress_, stop_.get_token());
   }
   MergeReport CheckUpload() {
-    return copies_->Merge({shard_, "d", "s"}, {.mode = Mode::kCompare, .explains_missing = true},
-                          progress_, {});
+    return copies_->Merge(
+        {shard_, "d", "s"},
+        {.mode = Mode::kCompare, .explains_missing = true, .is_provisional = true}, progress_, {});
   }
   UploadReport Upload(const UploadOptions& options = {}) {
     return copies_->Upload({shard_, "s", "d"}, options, progress_, stop_.get_token());
@@ -79,9 +77,9 @@ class FileCopiesTest : public ::testing::Test {
 
   SystemClock clock_;
   const Clock* client_clock_ = &clock_;
-  NoHttp http_;
-  datanode::HandoffProbe handoff_{clock_, http_, {}};
   MemoryNodes nodes_;
+  datanode::HandoffProbe handoff_{clock_, nodes_, {}};
+  std::unique_ptr<datanode::Witness> witness_;
   MemoryNode& s_ = nodes_["s"];
   MemoryNode& d_ = nodes_["d"];
   const ShardIdentity shard_{MemoryNodes::kShard, "db", "rp", kGroupStart, kGroupEnd};

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Data nodes in memory, behind a Dialer. Each also keeps its values in plain maps, as a model.
+// Data nodes in memory, behind a Dialer and an HTTP client. Each also keeps its values in plain
+// maps, as a model.
 //
 // Layer: testing.
 #pragma once
@@ -15,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <ranges>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -22,6 +24,7 @@
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
+#include "datanode/node_figures.h"
 #include "testing/data_node/node_codec.h"
 #include "testing/manual_clock.h"
 #include "tsm/file_writer.h"
@@ -87,14 +90,39 @@ struct MemoryCopy {
   std::uint64_t generation = 0;             ///< Of the last flush.
   std::int64_t now_ns = 1'000'000'000'000;  ///< Every change takes a second.
 
+  /// The files on the disk that the node missed when it opened the copy.
+  std::map<tsm::FileName, File> unread{};
+  std::uint64_t deleted_log_bytes = 0;  ///< Listed until the next write.
+  /// As the node counts them: since its start, and the last since the copy was reopened.
+  std::uint64_t fields_created = 0;
+  std::uint64_t writes = 0;
+  std::uint64_t log_writes = 0;
+
+  /// The node restarts, and fails to read the directory.
+  void OpenWithoutFiles() {
+    unread = std::exchange(files, {});
+    generation = fields_created = writes = log_writes = 0;
+  }
+  [[nodiscard]] std::uint64_t FileBytes() const {
+    std::uint64_t size = 0;
+    for (const auto& [name, file] : files) {
+      size += file.bytes.size() + (file.tombstones.empty() ? 0 : file.tombstones.Encode().size());
+    }
+    return size;
+  }
   std::int64_t Tick() { return now_ns += 1'000'000'000; }
   void Write(const ModelValues& values) {
     for (const auto& [place, value] : values) cache[place] = value;
+    if (files.empty() && unread.empty() && !values.empty()) fields_created = 1;
+    deleted_log_bytes = 0;
+    ++writes;
+    ++log_writes;
     Tick();
   }
   void Flush() {
     if (cache.empty()) return;
     generation = std::max(generation, files.empty() ? 0 : files.rbegin()->first.generation) + 1;
+    unread.erase({generation, 1});
     files[{generation, 1}] = {EncodeModelFile(cache, block_values), cache, Tick()};
     cache.clear();
   }
@@ -134,10 +162,16 @@ struct MemoryCopy {
 
 struct MemoryNode {
   std::unique_ptr<MemoryCopy> copy;
-  bool is_full = false;       ///< It cannot flush, and does not reopen an uploaded shard.
-  bool has_space = true;      ///< Otherwise it hangs up on an upload that is unfinished.
-  bool is_locked = false;     ///< Requests that need the lock of writes time out.
-  bool knows_fields = false;  ///< Its response to every MapType request.
+  bool is_full = false;    ///< It cannot flush, and does not reopen an uploaded shard.
+  bool has_space = true;   ///< Otherwise it hangs up on an upload that is unfinished.
+  bool is_locked = false;  ///< Requests that need the lock of writes time out.
+  /// Its response to every MapType request, as InfluxQL numbers the types.
+  char field_type = dn::MapTypeAnswer::kUnknown;
+  bool hides_statistics = false;
+  bool fails_to_reopen = false;
+  std::string queries = "{}";  ///< Its response to SHOW QUERIES.
+  /// Every stream ends validly after this many TSM files.
+  std::size_t streamed_files_max = std::numeric_limits<std::size_t>::max();
   std::string write_error{};
   /// Runs before each BackupShard that asks for files. A result cuts the response at that length.
   std::function<std::size_t()> on_stream = nullptr;
@@ -148,10 +182,13 @@ struct MemoryNode {
   bool models_uploads = true;           ///< Otherwise uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
   int listings = 0;
+  int statistics_reads = 0;
+  int reopenings = 0;
   std::uint64_t streamed_bytes = 0;  ///< Those that the caller has received.
 };
 
-class MemoryNodes final : public datanode::Dialer {
+/// The node at the address "a" has the HTTP address "a:1".
+class MemoryNodes final : public datanode::Dialer, public http::Sender {
  public:
   static constexpr ShardId kShard{7};
 
@@ -164,7 +201,44 @@ class MemoryNodes final : public datanode::Dialer {
     return std::make_unique<Exchange>(*this, nodes_.at(address), std::move(stop));
   }
 
+  [[nodiscard]] std::vector<datanode::NodeAddresses> Addresses() const {
+    std::vector<datanode::NodeAddresses> addresses;
+    addresses.reserve(nodes_.size());
+    for (const auto& [address, node] : nodes_) addresses.push_back({address, address + ":1"});
+    return addresses;
+  }
+  void Send(http::ClientRequest request, Done done) override {
+    const std::size_t host = request.url.find("//") + 2;
+    const std::lock_guard lock(mutex_);
+    MemoryNode& node = nodes_.at(request.url.substr(host, request.url.find(":1/") - host));
+    ++node.statistics_reads;
+    http::ClientResponse response;
+    response.status = node.hides_statistics ? 401 : 200;
+    response.body = DebugVars(node);
+    done(std::move(response));
+  }
+  void Stop() override {}
+
  private:
+  static std::string DebugVars(const MemoryNode& node) {
+    std::string text = R"({"hh": {"name":"hh"})";
+    const auto add = [&](const std::string& name, const std::map<std::string, std::uint64_t>& all) {
+      text +=
+          ",\n"
+          R"("": {"name":")" +
+          name + R"(","tags":{"id":"7"},"values":{"":0)";
+      for (const auto& [key, value] : all) text += ",\"" + key + "\":" + std::to_string(value);
+      text += "}}";
+    };
+    if (const MemoryCopy* copy = node.copy.get()) {
+      add("shard", {{"writeReqOk", copy->writes}, {"fieldsCreate", copy->fields_created}});
+      add("tsm1_cache", {{"memBytes", copy->cache.size()}});
+      add("tsm1_filestore", {{"diskBytes", copy->FileBytes()}, {"numFiles", copy->files.size()}});
+      add("tsm1_wal", {{"writeOk", copy->log_writes}});
+    }
+    return text + "\n}";
+  }
+
   /// Carries out the request when its response is first read.
   class Exchange final : public datanode::Connection {
    public:
@@ -227,17 +301,22 @@ class MemoryNodes final : public datanode::Dialer {
                               had_copy ? dn::PlainAnswer{} : dn::PlainAnswer{"shard not found"});
     }
     if (type == dn::RecordType::kMeasurementNames) return dn::EncodeAnswer(type, {});
-    return std::string("\x1c\0\0\0\0\0\0\0\x02\x08", 10) + (node.knows_fields ? '\1' : '\0');
+    if (type == dn::RecordType::kTaskStatement) {
+      return dn::EncodeAnswer(dn::TaskStatementAnswer{node.queries, std::nullopt});
+    }
+    return std::string("\x1c\0\0\0\0\0\0\0\x02\x08", 10) + node.field_type;
   }
 
   static std::string List(MemoryNode& node) {
     ++node.listings;
     if (!node.copy) return dn::EncodeAnswer(dn::ListShardsAnswer{"{}", std::nullopt});
-    std::size_t size = node.copy->cache.size();
-    for (const auto& [name, file] : node.copy->files) {
-      size += file.bytes.size() + (file.tombstones.empty() ? 0 : file.tombstones.Encode().size());
-    }
-    return dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{"id":1,"last-modified":")" +
+    constexpr std::size_t kLogBytesPerValue = 20;
+    const MemoryCopy& copy = *node.copy;
+    const std::uint64_t size =
+        copy.cache.size() * kLogBytesPerValue + copy.deleted_log_bytes + copy.FileBytes();
+    const std::string state = copy.cache.empty() && copy.files.size() < 2 ? "cold" : "hot";
+    return dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{"id":1,"state":")" + state +
+                                                     R"(","last-modified":")" +
                                                      FormatGoTime(WallTime{node.copy->now_ns}) +
                                                      R"(","size":)" + std::to_string(size) + "}}",
                                                  std::nullopt});
@@ -255,7 +334,8 @@ class MemoryNodes final : public datanode::Dialer {
       tar += tsm::TarHeader(copy.directory + tsm::FormatFileName(name), bytes.size(), modified_ns);
       tar.append(bytes).append(tsm::TarPadding(bytes.size()));
     };
-    for (const auto& [name, file] : copy.files) {
+    for (const auto& [name, file] :
+         copy.files | std::views::take(std::min(node.streamed_files_max, copy.files.size()))) {
       if (!file.tombstones.empty()) {
         add({name.generation, name.sequence, true}, file.tombstones.Encode(), copy.now_ns);
       }
@@ -266,6 +346,12 @@ class MemoryNodes final : public datanode::Dialer {
   }
 
   static std::string Receive(MemoryNode& node, std::string_view bytes) {
+    if (bytes == tsm::TarEndMark()) ++node.reopenings;
+    if (node.fails_to_reopen) return "";
+    if (node.copy) {
+      node.copy->files.merge(node.copy->unread);
+      node.copy->log_writes = 0;
+    }
     tsm::MemorySource source(bytes);
     tsm::TarReader tar(source);
     const std::int64_t began_ns = node.copy ? node.copy->Tick() : 0;
@@ -313,11 +399,13 @@ class MemoryNodes final : public datanode::Dialer {
     if (!request.database.empty()) {
       ++node.creations[request.shard.value()];
       if (request.shard == kShard && !node.copy) node.copy = std::make_unique<MemoryCopy>();
+      if (request.shard == kShard) node.copy->Write({});
       return dn::EncodeAnswer(dn::WriteShardAnswer{});
     }
     if (node.on_write) node.on_write();
     if (!node.write_error.empty())
       return dn::EncodeAnswer(dn::WriteShardAnswer{1, node.write_error});
+    if (node.copy && request.points.empty()) node.copy->Write({});
     for (const std::string& point : request.points) {
       if (node.copy) node.copy->Write(Parse(dn::DecodePoint(point).value()));
     }

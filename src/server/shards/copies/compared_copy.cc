@@ -13,7 +13,8 @@ constexpr int kLooksMax = 4;
 }  // namespace
 
 Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed) {
-  Result<KnownFiles> files = reader_.Scan(evidence, is_needed);
+  const Status guarded = has_scanned_ ? Status() : reader_.GuardFlush();
+  Result<KnownFiles> files = guarded.and_then([&] { return reader_.Scan(evidence, is_needed); });
   const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
   has_scanned_ = true;
   is_absent_ = may_be_absent && !files && files.error().code == ErrorCode::kNotFound;

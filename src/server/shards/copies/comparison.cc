@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/shards/copies/compared_copy.h"
+#include "server/shards/copies/type_check.h"
 #include "server/shards/copies/value_writer.h"
 #include "tsm/tombstones.h"
 
@@ -39,6 +40,7 @@ class Comparison {
         options_(options),
         copies_{{operation, pair.source, Side::kSource},
                 {operation, pair.destination, Side::kDestination}},
+        types_(operation, pair),
         writer_(operation, pair) {}
 
   MergeReport Run() {
@@ -50,6 +52,15 @@ class Comparison {
       report_.is_explained = false;
       report_.reason = compared.error().reason;
       return report_;
+    }
+    if (!types_.finding().empty()) {
+      report_.outcome = Outcome::kTypeConflict;
+      report_.reason = types_.finding();
+    }
+    for (const Side side : kBothSides) {
+      if (!is_witnessed_[side] || copies_[side].is_absent()) continue;
+      const datanode::Testimony& testimony = copies_[side].reader().testimony();
+      if (!testimony.is_whole()) report_.unconfirmed = testimony.reason();
     }
     if (options_.counts_surplus) report_.surplus = surplus_;
     if (options_.mode != Mode::kCompare) {
@@ -66,12 +77,20 @@ class Comparison {
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
   }
 
+  void RequireWitness(Side side) {
+    is_witnessed_[side] = true;
+    copies_[side].reader().RequireWitness(options_.since, options_.expects_files);
+  }
+
   Attempt<> Compare() {
+    // A stream shows which values a copy has. What the copy lacks follows only from a whole one.
+    if (!options_.is_provisional) RequireWitness(Side::kSource);
+    if (options_.counts_surplus) RequireWitness(Side::kDestination);
     const Status scanned =
         copies_.source.Scan(options_.is_proof ? Evidence::kWhole : Evidence::kAny);
     if (!scanned) return FirstReadFailure(scanned.error());
     // What the source receives from here on is left to the next comparison.
-    report_.source_version = VersionOf(copies_.source.files());
+    report_.source_version = copies_.source.reader().WholeVersion();
     tail_ = copies_.source.reader().MarkAfter(copies_.source.files());
     Attempt<> step =
         Scan(Side::kDestination, options_.is_proof ? Evidence::kFresh : Evidence::kAny);
@@ -196,7 +215,7 @@ class Comparison {
   void NoteFindings(const Both<KnownFiles>& joined, const MergeJoin& join) {
     for (const Side side : kBothSides) {
       if (TotalBytes(joined[side]) < tuning_.listed_bytes()) continue;
-      const Side other = side == Side::kSource ? Side::kDestination : Side::kSource;
+      const Side other = OtherSide(side);
       Containment finding{{}, join.differing(side).empty(), NodeOf(other), {}};
       for (const KnownFile& file : joined[side]) {
         if (join.differing(side).contains(copies_[side].NumberOf(file))) break;
@@ -224,6 +243,8 @@ class Comparison {
           operation_.client.clock(), tuning_.settle_time, operation_.client.stop());
       if (!paused) return ReadFailure(paused.error(), Side::kSource);
     }
+    // Without it, a value in a file that the destination has left out could be overwritten.
+    if (options_.mode != Mode::kSourceWins) RequireWitness(Side::kDestination);
     for (const Side side : kBothSides) copies_[side].BeginBatch();
     if (Attempt<> looked = LookAgain(batch, batch.values()); !looked) return looked;
     // What the source has written over the base is to be written either way.
@@ -232,6 +253,7 @@ class Comparison {
       const Status looked = copies_[side].LookInBase(batch, batch.values());
       if (!looked) return ReadFailure(looked.error(), side);
     }
+    SkipConflictingTypes(batch);
     for (const Value& value : batch.values()) Count(value);
     if (options_.missing_max != 0 && report_.missing > options_.missing_max) {
       return tl::unexpected(Failure{
@@ -240,6 +262,23 @@ class Comparison {
     }
     if (report_.is_explained) report_.is_explained = AreMissingDeleted(batch);
     return options_.mode == Mode::kCompare ? Attempt<>() : Write(batch);
+  }
+
+  /// Marks the values that the other copy cannot store, so that they are neither counted nor
+  /// written. An upload has the types of its donor.
+  void SkipConflictingTypes(const ValueBatch& batch) {
+    if (options_.mode == Mode::kSourceWins || options_.explains_missing) return;
+    if (copies_.destination.is_absent()) return;
+    Both<const ColumnName*> checked{};
+    Both<bool> is_conflicting{};
+    for (Value& value : batch.values()) {
+      if (value.is_stale || value.file[OtherSide(value.side)] != 0) continue;
+      const ColumnName& name = batch.NameOf(value);
+      if (std::exchange(checked[value.side], &name) != &name) {
+        is_conflicting[value.side] = types_.IsConflicting(name, value.side);
+      }
+      value.is_stale = is_conflicting[value.side];
+    }
   }
 
   [[nodiscard]] bool IsMissing(const Value& value) const {
@@ -323,6 +362,7 @@ class Comparison {
   const Tuning& tuning_;
   const MergeOptions& options_;
   Both<ComparedCopy> copies_;
+  TypeCheck types_;
   ValueWriter writer_;
   MergeReport report_;
   std::uint64_t surplus_ = 0;
@@ -331,6 +371,7 @@ class Comparison {
   KnownFiles unchecked_;  ///< The source's files in the join, until the first write.
   Instant looked_at_{};
   bool has_paused_ = false;
+  Both<bool> is_witnessed_{};
 };
 
 }  // namespace

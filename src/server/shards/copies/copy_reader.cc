@@ -3,6 +3,7 @@
 #include "server/shards/copies/copy_reader.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -17,8 +18,11 @@ namespace {
 constexpr std::chrono::seconds kListingPatienceMin{2};
 constexpr std::chrono::seconds kListingPatienceMax{60};
 constexpr std::uint64_t kStreamedBytesPerSecond = 50 << 20;
-/// A flushed copy is listed with the size of its files and of the empty writes in its log.
+/// A flushed copy is listed with the size of its files and of the empty writes in its log. This
+/// tolerance only saves passes; it proves nothing.
 constexpr std::uint64_t kEmptyLogBytesMax = 4096;
+/// A flush or a compaction just after a stream also contradicts it, but not this often in a row.
+constexpr std::size_t kContradictionsMax = 5;
 /// A file system's clock lags by up to a tick of the kernel.
 constexpr std::chrono::milliseconds kFileClockLag{20};
 
@@ -59,7 +63,7 @@ std::optional<HeldShard> CopyReader::Listing() const {
 Result<std::optional<KnownFiles>> CopyReader::Walk(Omission& omission, const Relay& relay,
                                                    const FileVisitor& visitor) {
   FileWalk walk(operation_, node(), last_.files);
-  if (Status opened = walk.Open(omission.since, /*proves_flush=*/true); !opened) {
+  if (Status opened = walk.Open({.since = omission.since, .confirms_end = !claim_}); !opened) {
     return tl::unexpected(opened.error());
   }
   KnownFiles files;
@@ -137,36 +141,90 @@ tl::unexpected<Error> CopyReader::KeepsChanging() const {
                                            " were compacted while they were being read");
 }
 
+Status CopyReader::GuardFlush() const {
+  return operation_.shared.witness.GuardFlush(operation_.client, node(), key_.second);
+}
+
+Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
+                                  const FileFilter& is_needed) {
+  // After a flush, the listed size is that of the files.
+  if (last_.is_worth_listing) {
+    const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
+    if (!flushed) return tl::unexpected(flushed.error());
+  }
+  const std::optional<HeldShard> listing = Listing();
+  const bool is_unchanged = listing && listing == last_.listing;
+  const bool is_known =
+      evidence == Evidence::kAny || (evidence == Evidence::kWhole && last_.is_whole);
+  if (is_unchanged && is_known && !(is_needed && std::ranges::any_of(last_.files, is_needed))) {
+    return true;
+  }
+  const bool may_omit = listing && evidence == Evidence::kAny && threshold > 0;
+  Omission omission = may_omit ? Omit(last_, threshold, is_needed) : Omission();
+  auto walked = Walk(omission, nullptr, nullptr);
+  if (!walked) return tl::unexpected(walked.error());
+  std::optional<KnownFiles> files = std::move(*walked);
+  const bool is_short = !omission.files.empty();
+  if (files && listing && is_short) {
+    files = Reconcile(last_.files, std::move(omission), std::move(*files), listing->size_bytes);
+  }
+  if (!files) return false;
+  const bool is_whole =
+      !is_short || (is_unchanged && last_.is_whole && VersionOf(*files) == VersionOf(last_.files));
+  Remember(std::move(*files), is_whole, listing);
+  return true;
+}
+
+Result<datanode::Testimony> CopyReader::Confirm() {
+  if (!claim_) return testimony_;
+  datanode::StreamClaim claim = *claim_;
+  std::set<std::pair<tsm::FileName, Digest>> files;
+  for (const KnownFile& file : last_.files) {
+    claim.files.Add(file.tsm_size, file.tombstone_size);
+    files.emplace(file.name, file.tsm_digest);
+  }
+  // A cut can then have hidden only what was written after the confirmed pass.
+  if (witnessed_ && std::ranges::includes(files, *witnessed_)) return testimony_;
+  auto testimony = operation_.shared.witness.Confirm(operation_.client, node(), key_.second, claim);
+  if (!testimony && testimony.error().code == ErrorCode::kNotFound) {
+    return Fail(ErrorCode::kUnavailable, testimony.error().message + " any more");
+  }
+  if (testimony && !testimony->is_contradicted()) {
+    testimony_ = *testimony;
+    witnessed_ = std::move(files);
+  }
+  return testimony;
+}
+
 Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
   const Tuning& tuning = operation_.shared.tuning;
-  // A pass whose files do not add up is repeated with fewer left out. 0 leaves out none.
-  for (const std::uint64_t threshold : {tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL}) {
-    // After a flush, the listed size is that of the files.
-    if (last_.is_worth_listing) {
-      const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
-      if (!flushed) return tl::unexpected(flushed.error());
+  // A pass whose files do not add up is repeated with fewer left out.
+  const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
+  datanode::NodeFigures::Lease hold;
+  for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
+    const Result<bool> adds_up = ScanOnce(evidence, thresholds.at(step), is_needed);
+    if (!adds_up) return tl::unexpected(adds_up.error());
+    if (!*adds_up) {
+      ++step;
+      continue;
     }
-    const std::optional<HeldShard> listing = Listing();
-    const bool is_unchanged = listing && listing == last_.listing;
-    const bool is_known =
-        evidence == Evidence::kAny || (evidence == Evidence::kWhole && last_.is_whole);
-    if (is_unchanged && is_known && !(is_needed && std::ranges::any_of(last_.files, is_needed))) {
-      return last_.files;
+    const Result<datanode::Testimony> testimony = Confirm();
+    if (!testimony) return tl::unexpected(testimony.error());
+    if (!testimony->is_contradicted()) return last_.files;
+
+    last_.listing.reset();
+    last_.is_whole = false;
+    operation_.shared.notes.SetPass(key_, last_);
+    step = std::max(step, contradictions);
+    if (++contradictions == kContradictionsMax) {
+      return Fail(ErrorCode::kPrecondition, testimony->reason());
     }
-    const bool may_omit = listing && evidence == Evidence::kAny && threshold > 0;
-    Omission omission = may_omit ? Omit(last_, threshold, is_needed) : Omission();
-    auto walked = Walk(omission, nullptr, nullptr);
-    if (!walked) return tl::unexpected(walked.error());
-    std::optional<KnownFiles> files = std::move(*walked);
-    const bool is_short = !omission.files.empty();
-    if (files && listing && is_short) {
-      files = Reconcile(last_.files, std::move(omission), std::move(*files), listing->size_bytes);
-    }
-    if (!files) continue;
-    const bool is_whole = !is_short || (is_unchanged && last_.is_whole &&
-                                        VersionOf(*files) == VersionOf(last_.files));
-    Remember(std::move(*files), is_whole, listing);
-    return last_.files;
+    // The files that were just read have not changed, and the witness checks their exact number and
+    // size. An upload to the node would delay its figures until they no longer describe the pass.
+    evidence = Evidence::kAny;
+    auto held = operation_.shared.witness.figures().HoldUploads(operation_.client, node());
+    if (!held) return tl::unexpected(held.error());
+    hold = std::move(*held);
   }
   return KeepsChanging();
 }
@@ -197,7 +255,7 @@ TailMark CopyReader::MarkAfter(const KnownFiles& files) const {
 
 Result<TailMark> CopyReader::VisitFlushes(TailMark mark, const FileVisitor& visitor) {
   FileWalk walk(operation_, node(), last_.files);
-  if (Status opened = walk.Open(mark.since, /*proves_flush=*/false); !opened) {
+  if (Status opened = walk.Open({.since = mark.since, .proves_flush = false}); !opened) {
     return tl::unexpected(opened.error());
   }
   KnownFiles flushes;

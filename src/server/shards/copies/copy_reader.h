@@ -11,7 +11,9 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "server/shards/copies/file_streams.h"
 #include "server/shards/copies/operation.h"
@@ -33,9 +35,23 @@ class CopyReader {
   CopyReader(const CopyReader&) = delete;
   CopyReader& operator=(const CopyReader&) = delete;
 
-  /// The files that hold all that the node had accepted before the call. Those that `is_needed`
-  /// selects are streamed, if it is set.
+  /// Call it before the first stream of an operation; see datanode::Witness::GuardFlush().
+  [[nodiscard]] Status GuardFlush() const;
+  /// From now on, Scan() has the node confirm its result. The arguments are as in
+  /// datanode::StreamClaim.
+  void RequireWitness(Instant since, bool expects_files) {
+    if (!claim_) claim_ = {.since = since, .expects_files = expects_files};
+  }
+  /// The files that the node streams after a flush. Those that `is_needed` selects are streamed, if
+  /// it is set. They hold all that the node had accepted only if testimony() says so.
+  /// kPrecondition, besides the errors of the witness: the node keeps cutting its streams.
   [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
+  /// For the last Scan(). It is never a contradiction.
+  [[nodiscard]] const datanode::Testimony& testimony() const { return testimony_; }
+  /// VersionOf() the last Scan(), for a deletion. Empty unless those files are the whole copy.
+  [[nodiscard]] std::string WholeVersion() const {
+    return testimony_.is_whole() ? VersionOf(last_.files) : "";
+  }
 
   /// Says where a file's bytes go. With a null sink, the file is left out.
   using Relay = std::function<Result<tsm::Sink>(const datanode::ShardFile&)>;
@@ -59,6 +75,12 @@ class CopyReader {
   [[nodiscard]] const std::string& node() const { return key_.first; }
 
  private:
+  /// Updates `last_`, and leaves out files of at least `threshold` bytes; 0 leaves out none. False
+  /// if the files do not add up.
+  [[nodiscard]] Result<bool> ScanOnce(Evidence evidence, std::uint64_t threshold,
+                                      const FileFilter& is_needed);
+  /// Asks the witness about `last_`, unless that still has every file that it has confirmed.
+  [[nodiscard]] Result<datanode::Testimony> Confirm();
   /// Nothing for a small copy, and if the node does not respond in time.
   [[nodiscard]] std::optional<HeldShard> Listing() const;
   /// The files that arrive. Lone tombstones go to the files of `omission`. Nothing if one has no
@@ -73,6 +95,10 @@ class CopyReader {
   const CopyKey key_;
   LastPass last_;
   FileStreams streams_;
+  std::optional<datanode::StreamClaim> claim_;  ///< Nothing: no witness is required.
+  datanode::Testimony testimony_;
+  /// The files to which `testimony_` applies; nothing before the witness was first asked.
+  std::optional<std::set<std::pair<tsm::FileName, Digest>>> witnessed_;
 };
 
 }  // namespace almanac::server::copies

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 
+#include "datanode/fixed_texts.h"
 #include "datanode/upload.h"
 #include "server/shards/copies/comparison.h"
 #include "server/shards/copies/copy_reader.h"
@@ -82,15 +83,31 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
 /// A comparison would check no file, because all of them cancel.
 MergeReport CheckCopy(const Operation& operation, const std::string& node) {
   CopyReader reader(operation, node);
+  const auto check_file = [&](const KnownFile& file) {
+    return VisitKeys(reader, file, &FileCursor::CheckBlocks);
+  };
   for (int checks = 1;; ++checks) {
-    const auto files = reader.Stream(nullptr, [&](const KnownFile& file) {
-      return VisitKeys(reader, file, &FileCursor::CheckBlocks);
-    });
-    if (files) return {.outcome = Outcome::kDone, .source_version = VersionOf(*files)};
+    const auto files =
+        reader.GuardFlush().and_then([&] { return reader.Stream(nullptr, check_file); });
+    if (files) return {.outcome = Outcome::kDone};
     if (reader.streams().TakeDisturbed() && checks < kChecksMax) continue;
     const Failure failure = FirstReadFailure(files.error()).value();
     return {failure.outcome, failure.reason};
   }
+}
+
+/// Returns the size of the source's first file, or 0. A copy that has opened without its files is
+/// reopened now, because a merge would have to send its values one by one.
+Attempt<std::uint64_t> PrepareSource(const Operation& operation, const std::string& node,
+                                     bool expects_files) {
+  CopyReader source(operation, node);
+  const auto first_bytes = source.GuardFlush().and_then([&] { return source.Peek(); });
+  if (!first_bytes) return FirstReadFailure(first_bytes.error());
+  if (*first_bytes > 0 || !expects_files) return *first_bytes;
+  source.RequireWitness(datanode::NodeFigures::kNow, expects_files);
+  const auto files = source.Scan(Evidence::kAny);
+  if (!files) return ReadFailure(files.error(), Side::kSource);
+  return files->empty() ? 0 : files->front().size();
 }
 
 /// Relays one pass over the source, and checks each file before the destination takes it in.
@@ -99,21 +116,26 @@ class FileRelay {
   FileRelay(const Operation& operation, const Pair& pair, const UploadOptions& options)
       : operation_(operation), pair_(pair), options_(options) {}
 
-  Attempt<> Run() {
-    const Status uploaded = datanode::UploadShard(
-        operation_.client, pair_.destination, operation_.path(),
-        [this](datanode::UploadWriter& writer) { return Send(writer); },
-        operation_.shared.tuning.upload_guard);
+  /// `is_long`: other operations should not have to wait for its end.
+  Attempt<> Run(bool is_long) {
+    datanode::NodeFigures& figures = operation_.shared.witness.figures();
+    if (is_long) {
+      // These responses then serve GuardFlush() until the upload ends. Without them it only waits.
+      static_cast<void>(
+          figures.Read(operation_.client, pair_.destination, datanode::NodeFigures::kNow));
+      static_cast<void>(
+          figures.List(operation_.client, pair_.destination, datanode::NodeFigures::kNow));
+    }
+    const Status uploaded =
+        figures.BeginUpload(operation_.client, pair_.destination).and_then([&](const auto&) {
+          return datanode::UploadShard(
+              operation_.client, pair_.destination, operation_.path(),
+              [this](datanode::UploadWriter& writer) { return Send(writer); },
+              operation_.shared.tuning.upload_guard);
+        });
     if (!uploaded && failure_) return tl::unexpected(*failure_);
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
-    const auto first_bytes = destination.Peek();
-    if (!first_bytes) return Rejection(first_bytes.error());
-    if (*first_bytes == 0 && bytes_ > 0) {
-      return tl::unexpected(Failure{Outcome::kNotAccepted,
-                                    "data node " + pair_.destination +
-                                        " did not keep the uploaded files; its log has the cause"});
-    }
     destination.Assume(uploaded_, sent_at_);
     operation_.shared.notes.SetTail({pair_.source, pair_.shard.id}, mark_);
     return {};
@@ -127,6 +149,7 @@ class FileRelay {
     if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
     if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNotAccepted;
     if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
+    if (error.code == ErrorCode::kUnknownOutcome) outcome = Outcome::kHung;
     return tl::unexpected(Failure{outcome, error.message});
   }
 
@@ -211,7 +234,7 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
   if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
   if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
   const std::optional<TailMark> mark = shared_.notes.TailOf({pair.source, pair.shard.id});
-  if (!mark) return CompareAndMerge(operation, pair, {});
+  if (!mark) return CompareAndMerge(operation, pair, {.is_provisional = true});
   ValueWriter writer(operation, pair);
   const Attempt<> written = WriteTail(operation, pair, *mark, writer);
   MergeReport report{.outcome = Outcome::kDone, .written = writer.written()};
@@ -254,18 +277,20 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
   shared_.notes.Forget({pair.destination, pair.shard.id});
   operation.task.Forget(pair.destination);
   FileRelay relay(operation, pair, options);
-  Attempt<> step;
-  if (const auto peeked = CopyReader(operation, pair.source).Peek(); !peeked) {
-    step = FirstReadFailure(peeked.error());
-  }
-  if (step) step = CreateUpcoming(operation.client, pair, options.upcoming);
-  if (step) step = relay.Run();
+  const Attempt<> step =
+      PrepareSource(operation, pair.source, options.expects_files)
+          .and_then([&](std::uint64_t first_bytes) {
+            return CreateUpcoming(operation.client, pair, options.upcoming).and_then([&] {
+              return relay.Run(first_bytes >= shared_.tuning.listed_bytes());
+            });
+          });
   if (step) return {Outcome::kDone, "", relay.bytes()};
   if (step.error().outcome == Outcome::kNotAccepted &&
-      datanode::IsOutOfSpace(operation.client, pair.destination, operation.path())) {
+      datanode::CannotStoreFiles(operation.client, pair.destination, operation.path())) {
     return {Outcome::kNoSpace,
-            "data node " + pair.destination + " has no space for shard " +
-                std::to_string(pair.shard.id.value()),
+            "data node " + pair.destination + " cannot store shard " +
+                std::to_string(pair.shard.id.value()) + ": " +
+                std::string(datanode::kStorageFailureText),
             relay.bytes()};
   }
   const std::lock_guard lock(mutex_);
@@ -277,8 +302,11 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
                                      const std::string& version, std::stop_token stop) {
   Progress unobserved;
   const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
-  const auto files = CopyReader(task.get(), node).Scan(Evidence::kWhole);
-  if (files) return VersionOf(*files) == version;
+  CopyReader reader(task.get(), node);
+  // The proof has dealt with a copy that has no files. One that has lost them has another version.
+  reader.RequireWitness(datanode::NodeFigures::kNow, /*expects_files=*/false);
+  const auto files = reader.GuardFlush().and_then([&] { return reader.Scan(Evidence::kWhole); });
+  if (files) return !version.empty() && reader.WholeVersion() == version;
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;
   return tl::unexpected(files.error());

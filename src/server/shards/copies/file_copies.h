@@ -23,10 +23,13 @@ namespace almanac::server::copies {
 /// Nine concurrent calls take about 250 MB at most, whatever the sizes of the shards, and no disk.
 class FileCopies final : public ShardCopies {
  public:
-  /// `handoff` outlives it. Each call obeys its own stop token instead of the client's.
-  FileCopies(datanode::Client client, const datanode::HandoffProbe& handoff, Rates rates,
-             const Tuning& tuning = {})
-      : client_(std::move(client)), handoff_(handoff), shared_(client_.clock(), rates, tuning) {}
+  /// `handoff` and `witness` outlive it. Each call obeys its own stop token instead of the
+  /// client's.
+  FileCopies(datanode::Client client, const datanode::HandoffProbe& handoff,
+             datanode::Witness& witness, Rates rates, const Tuning& tuning = {})
+      : client_(std::move(client)),
+        handoff_(handoff),
+        shared_(client_.clock(), witness, rates, tuning) {}
 
   [[nodiscard]] Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                                            std::stop_token stop) override;

@@ -14,21 +14,27 @@ namespace {
 using enum tsm::ValueType;
 using ::testing::HasSubstr;
 
-TEST_F(FileCopiesTest, ASmallMoveNeedsNoListing) {
+// Other moves share all of these listings but the last, which precedes the deletion.
+TEST_F(FileCopiesTest, ASmallMoveNeedsThreeListingsAndNoStatistics) {
+  client_clock_ = &nodes_.clock;
+  Restart({});
+  const Instant since = nodes_.clock.Now();
+  nodes_.clock.Advance(std::chrono::seconds(1));
   const ModelValues values = Integers("m#!~#v", 0, 100);
   Fill(s_, values);
   const UploadReport uploaded = Upload();
   ASSERT_EQ(uploaded.outcome, Outcome::kDone) << uploaded.reason;
   EXPECT_EQ(uploaded.bytes, s_.copy->files.begin()->second.bytes.size());
   EXPECT_TRUE(CheckUpload().IsSettled());
-  EXPECT_TRUE(Merge({.mode = Mode::kSourceWins}).IsSettled());
+  EXPECT_TRUE(Merge({.mode = Mode::kSourceWins, .since = since}).IsSettled());
   EXPECT_TRUE(Merge({.mode = Mode::kTail}).IsSettled());
-  const MergeReport proof = Merge({.is_proof = true});
+  const MergeReport proof = Merge({.is_proof = true, .since = since});
   EXPECT_TRUE(proof.IsSettled() && IsUnchanged(proof));
   EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
   EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
   EXPECT_EQ(d_.copy->Values(), values);
-  EXPECT_EQ(s_.listings + d_.listings, 0);
+  EXPECT_EQ(s_.listings + d_.listings, 3);
+  EXPECT_EQ(s_.statistics_reads + d_.statistics_reads, 0);
 }
 
 TEST_F(FileCopiesTest, ALargeFileIsNotStreamedAgainForNewWrites) {
@@ -215,7 +221,7 @@ TEST_F(FileCopiesTest, ASeparatorIsCopiedOnlyAsPartOfAFieldName) {
   EXPECT_EQ(Upload().outcome, Outcome::kRefused);
   EXPECT_EQ(Merge({}).outcome, Outcome::kRefused);
   EXPECT_TRUE(d_.copy->Values().empty());
-  s_.knows_fields = true;
+  s_.field_type = dn::MapTypeAnswer::kInteger;
   EXPECT_EQ(Merge({}).written, 5U);
   EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
 }

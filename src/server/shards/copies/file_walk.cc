@@ -25,8 +25,7 @@ tsm::TimeRange TimesShownAs(std::int64_t rounded_ns) {
 
 }  // namespace
 
-Status FileWalk::Open(std::int64_t since, bool proves_flush) {
-  datanode::StreamOptions options{.since = since, .proves_flush = proves_flush};
+Status FileWalk::Open(datanode::StreamOptions options) {
   options.on_lone_tombstone = [this](datanode::ShardFile file) {
     return KeepDeletions(std::move(file.tombstones)).map([&](std::shared_ptr<Deletions> kept) {
       lone_deletions_.emplace_back(file.name, std::move(kept));

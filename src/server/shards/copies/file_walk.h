@@ -26,7 +26,7 @@ class FileWalk {
   FileWalk(const Operation& operation, const std::string& node, const KnownFiles& known)
       : operation_(operation), node_(node), known_(known) {}
 
-  [[nodiscard]] Status Open(std::int64_t since, bool proves_flush);
+  [[nodiscard]] Status Open(datanode::StreamOptions options);
   /// The next file, or null at the end.
   [[nodiscard]] Result<const datanode::ShardFile*> Next();
   /// Reads the current file. `relay`, if set, gets its bytes. With `keeps`, and as far as memory is

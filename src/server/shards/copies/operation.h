@@ -17,6 +17,7 @@
 #include "datanode/client.h"
 #include "datanode/throttle.h"
 #include "datanode/upload.h"
+#include "datanode/witness.h"
 #include "server/shards/copies/copy_notes.h"
 #include "server/shards/copies/memory_budget.h"
 #include "server/shards/copies/shard_copies.h"
@@ -54,13 +55,15 @@ struct Tuning {
 
 /// What all operations share. Thread-safe.
 struct SharedState {
-  SharedState(const Clock& clock, Rates rates, const Tuning& chosen)
+  SharedState(const Clock& clock, datanode::Witness& of_nodes, Rates rates, const Tuning& chosen)
       : tuning(chosen),
+        witness(of_nodes),
         read_bytes(clock, rates.read_bytes_per_second),
         written_values(clock, rates.written_values_per_second),
         memory(chosen.shared_bytes, [this] { return idle_tasks.DropOldest(); }) {}
 
   const Tuning tuning;
+  datanode::Witness& witness;
   datanode::Throttle read_bytes;
   datanode::Throttle written_values;
   IdleTasks idle_tasks;
@@ -92,6 +95,10 @@ using Attempt = tl::expected<T, Failure>;
 enum class Side : std::uint8_t { kSource, kDestination };
 
 inline constexpr std::array kBothSides{Side::kSource, Side::kDestination};
+
+[[nodiscard]] constexpr Side OtherSide(Side side) {
+  return side == Side::kSource ? Side::kDestination : Side::kSource;
+}
 
 /// One `T` for each side.
 template <typename T>

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
@@ -47,8 +48,8 @@ enum class Outcome : std::uint8_t {
   /// The source has no such shard: it was never written, was dropped, or failed to open. Its
   /// contents are unknown, not empty. Nothing was written.
   kSourceUnlisted,
-  /// The source responds, but its cache cannot be flushed or its files cannot be streamed, as on a
-  /// full disk.
+  /// The source responds, but its cache cannot be flushed or its files cannot all be streamed, as
+  /// on a full disk or without free file descriptors.
   kSourceUnflushed,
   kDestinationUnflushed,  ///< The same for the destination.
   /// The destination lacks more than `MergeOptions::missing_max` values, or rejected values with
@@ -58,7 +59,11 @@ enum class Outcome : std::uint8_t {
   kTombstones,
   /// Upload: the destination received the files, but did not take them in, for an unknown reason.
   kNotAccepted,
-  kNoSpace,  ///< The destination's disk is full.
+  kNoSpace,  ///< The destination cannot store anything, as on a full disk.
+  kHung,     ///< Upload: the destination has hung after it. Removing the copy would hang too.
+  /// The copies give a field different types. All other values were compared and written, and the
+  /// counts leave out the values of that field.
+  kTypeConflict,
   /// A node was unreachable or stalled, a stream was cut, or an upload was cut to let the
   /// destination's writes continue. Repeating is safe.
   kRetry,
@@ -87,9 +92,15 @@ struct MergeOptions {
   bool explains_missing = false;
   /// Sets `surplus`, which saves a comparison in the other direction.
   bool counts_surplus = false;
+  /// The result will only decide whether to continue, and a later merge checks the same values. So
+  /// the source's node need not confirm its stream.
+  bool is_provisional = false;
+  /// These two are as in datanode::StreamClaim.
+  Instant since = Instant::max();
+  bool expects_files = false;
 };
 
-/// The counts are complete only with kDone.
+/// The counts are complete only with kDone and kTypeConflict.
 struct MergeReport {
   Outcome outcome = Outcome::kRetry;
   std::string reason{};  ///< For a person; names the node. Empty with kDone.
@@ -102,15 +113,19 @@ struct MergeReport {
   std::uint64_t written = 0;    ///< Only a later comparison proves that they arrived.
   /// With `explains_missing`: tombstones seen on the destination cover every missing value.
   bool is_explained = false;
-  /// Identifies the source's files that were read, for IsUnchanged().
+  /// Identifies the source's files, for IsUnchanged(). Empty unless its node has confirmed that
+  /// they are the whole copy.
   std::string source_version{};
   /// With `counts_surplus` and kDone: values of the destination that the source lacks. If it is
   /// absent, compare in the other direction.
   std::optional<std::uint64_t> surplus{};
+  /// Why a node could not confirm a stream on which the counts rest; empty if each did. Such a
+  /// result justifies no deletion, and does not show that replicas are equal.
+  std::string unconfirmed{};
 
   /// Each value of the source was in the destination's flushed files.
   [[nodiscard]] bool IsSettled() const {
-    return outcome == Outcome::kDone && missing == 0 && written == 0;
+    return outcome == Outcome::kDone && missing == 0 && written == 0 && unconfirmed.empty();
   }
 };
 
@@ -120,6 +135,7 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
+  bool expects_files = false;  ///< As in datanode::StreamClaim, of the source.
 };
 
 struct UploadReport {
@@ -140,7 +156,8 @@ struct Progress {
 };
 
 /// Thread-safe. Every wait has a deadline, also on a frozen node, and every call returns within a
-/// second after `stop` is triggered. Only List() costs more as a node holds more shards.
+/// second after `stop` is triggered. Calls share the nodes' listings, whose cost grows with the
+/// shards.
 class ShardCopies {
  public:
   virtual ~ShardCopies() = default;
@@ -163,8 +180,8 @@ class ShardCopies {
                                           Progress& progress, std::stop_token stop) = 0;
 
   /// Creates the shard on the destination, which must have no copy, and relays the source's files
-  /// to it. Unless the outcome is kDone, the caller removes what the destination has. The caller
-  /// runs one upload or removal at a time on a node.
+  /// to it. Unless the outcome is kDone or kHung, the caller removes what the destination has. The
+  /// caller runs one upload or removal at a time on a node.
   [[nodiscard]] virtual UploadReport Upload(const Pair& pair, const UploadOptions& options,
                                             Progress& progress, std::stop_token stop) = 0;
 

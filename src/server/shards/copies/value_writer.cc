@@ -31,7 +31,8 @@ Status NameCheck::Check(std::string_view key) {
   if (fields_.contains(field)) return {};
   // The files cannot tell whether the second separator is part of the field's name.
   const auto is_field =
-      operation_.client.KnowsField(source_, operation_.shard.id, field.first, field.second);
+      operation_.client.TypeOfField(source_, operation_.shard.id, field.first, field.second)
+          .map([](const auto& type) { return type.has_value(); });
   const bool is_unanswered = !is_field && is_field.error().code == ErrorCode::kInternal;
   if (!is_field && !is_unanswered) return tl::unexpected(is_field.error());
   if (!is_field.value_or(false)) {

@@ -145,7 +145,6 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   const auto job = RunJob(std::move(start), origin);
   if (!job) return tl::unexpected(job.error());
   const model::ShardTask& done = *job->tasks.at(0);
-  if (done.result == model::TaskResult::kDone) return Completion{};
   if (done.result == model::TaskResult::kShardGone) {
     return Fail(ErrorCode::kRejected, ShardName(shard) + " expired or was dropped during the copy");
   }

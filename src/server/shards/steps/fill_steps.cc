@@ -134,8 +134,9 @@ bool StepReplay::Fits(std::uint64_t node_bytes) {
 
 void StepReplay::CompleteUpload(NodeId donor) {
   const NodeId target = task_.destination;
-  const ShardObservation* check =
-      Ask({Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload});
+  ShardOperation compare{Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload};
+  compare.is_provisional = true;
+  const ShardObservation* check = Ask(compare);
   if (check == nullptr) return;
   // The upload has values that the donor lacks: a DELETE ran meanwhile, and uploads carry no
   // tombstones. The next attempt compares again, and deletes the upload.
@@ -189,6 +190,7 @@ void StepReplay::CatchUp() {
   bool is_any_listed = false;
   std::uint64_t missing = 0;
   std::uint64_t written = 0;
+  std::string unconfirmed;
   for (const NodeId donor : donors) {
     const Mode mode = donor != source  ? Mode::kAddMissing
                       : awaits_handoff ? Mode::kTail
@@ -206,6 +208,7 @@ void StepReplay::CatchUp() {
     is_any_listed = is_any_listed || pass->code == Code::kOk;
     missing += pass->merge.missing;
     written += pass->merge.written;
+    if (unconfirmed.empty()) unconfirmed = pass->merge.unconfirmed;
   }
   if (of_source == Code::kNodeDown && (!is_any_listed || !IsOverdue(WaitCause::kNode))) {
     // If no other donor lists the shard, wait without a limit: giving up would disown the
@@ -221,11 +224,12 @@ void StepReplay::CatchUp() {
   } else if (missing > 0) {
     GiveUp(TaskResult::kNodeFailed, Address(target) + " still lacks values after every merge");
   } else {
-    Leave(of_source, is_any_listed, unread != nullptr ? unread->reason : doubt);
+    Leave(of_source, is_any_listed, unread != nullptr ? unread->reason : doubt, unconfirmed);
   }
 }
 
-void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt) {
+void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt,
+                       const std::string& unconfirmed) {
   if (!Exists(task_.source) && !is_any_listed) {
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
   }
@@ -245,7 +249,7 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt
   } else if (!doubt.empty()) {
     Finish(TaskResult::kDiffers, "the new replica may lack values: " + doubt, replace);
   } else {
-    Finish(TaskResult::kDone, "", replace);
+    Finish(TaskResult::kDone, unconfirmed, replace);
   }
 }
 

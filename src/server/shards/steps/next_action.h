@@ -67,6 +67,9 @@ struct ShardOperation {
   bool omits_tombstoned = false;  ///< kUpload.
   std::string version{};          ///< kRemove with kProof: delete only this version of the copy.
   bool counts_surplus = false;    ///< kMerge: also counts what `node` lacks.
+  bool is_provisional = false;    ///< kMerge: see copies::MergeOptions.
+  /// kMerge: this task has created the copy on `node`, so the copy has no older files.
+  bool is_own_copy = false;
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 
@@ -74,19 +77,20 @@ struct ShardOperation {
 struct ShardObservation {
   enum class Code : std::uint8_t {
     kOk,
-    kNotYet,       ///< The node's shared listing cannot be renewed yet; retry after `pause`.
-    kUnlisted,     ///< `node` has no such shard. Its copy is unknown, not empty.
-    kHidden,       ///< kHandoff: a node does not show its queues.
-    kQueued,       ///< kHandoff: a queue still exists.
-    kOutOfWindow,  ///< kWindow: a deletion now could hide series.
-    kChanged,      ///< kRemove: the copy or the owners have changed since the proof.
-    kTombstones,   ///< kUpload: the source has deletes that it has yet to compact.
-    kNeedsUpload,  ///< kMerge: `target` lacks too much for a merge, and needs an upload.
-    kNodeDown,     ///< kUpload, kMerge: `node` does not respond.
-    kUnflushed,    ///< kUpload, kMerge: `node` responds, but cannot flush or stream the shard.
-    kFailed,       ///< Anything else that a retry may change.
-    kExhausted,    ///< kUpload: `target` has not accepted this job's last uploads.
-    kRefused,      ///< Needs an operator.
+    kNotYet,        ///< The node's shared listing cannot be renewed yet; retry after `pause`.
+    kUnlisted,      ///< `node` has no such shard. Its copy is unknown, not empty.
+    kHidden,        ///< kHandoff: a node does not show its queues.
+    kQueued,        ///< kHandoff: a queue still exists.
+    kOutOfWindow,   ///< kWindow: a deletion now could hide series.
+    kChanged,       ///< kRemove: the copy or the owners have changed since the proof.
+    kTombstones,    ///< kUpload: the source has deletes that it has yet to compact.
+    kNeedsUpload,   ///< kMerge: `target` lacks too much for a merge, and needs an upload.
+    kTypeConflict,  ///< kMerge: the copies give a field different types. The rest was merged.
+    kNodeDown,      ///< kUpload, kMerge: `node` does not respond.
+    kUnflushed,     ///< kUpload, kMerge: `node` responds, but cannot flush or stream the shard.
+    kFailed,        ///< Anything else that a retry may change.
+    kExhausted,     ///< kUpload: `target` has not accepted this job's last uploads.
+    kRefused,       ///< Needs an operator.
   };
   ShardOperation operation{};
   Code code = Code::kOk;

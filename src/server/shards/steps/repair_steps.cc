@@ -28,6 +28,8 @@ void StepReplay::MergeOwners() {
   std::uint64_t differing = 0;
   bool is_any_listed = owners.size() < 2;
   NodeId starved;  // Lacks values, and has no space for them.
+  std::string type_conflict;
+  std::string unconfirmed;
   // By (from, to): how many values of `from` are missing on `to`. The reverse merge counts them.
   std::map<std::pair<NodeId, NodeId>, std::uint64_t> lacks;
   for (const NodeId to : owners) {
@@ -45,13 +47,16 @@ void StepReplay::MergeOwners() {
       ShardOperation merge{Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare,
                            purpose};
       merge.counts_surplus = from > to;
-      const ShardObservation* pass = Ask(merge, {Code::kUnlisted, Code::kNeedsUpload});
+      const ShardObservation* pass =
+          Ask(merge, {Code::kUnlisted, Code::kNeedsUpload, Code::kTypeConflict});
       if (pass == nullptr) return;
       if (pass->code == Code::kNeedsUpload) {
         return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
       }
       if (const auto& surplus = pass->merge.surplus) lacks[{to, from}] = *surplus;
-      is_any_listed = is_any_listed || pass->code == Code::kOk;
+      is_any_listed = is_any_listed || pass->code != Code::kUnlisted;
+      if (pass->code == Code::kTypeConflict) type_conflict = pass->reason;
+      if (unconfirmed.empty()) unconfirmed = pass->merge.unconfirmed;
       if (repairs && !writes && pass->merge.missing > 0) starved = to;
       missing += pass->merge.missing;
       differing = std::max(differing, pass->merge.differing);
@@ -64,7 +69,9 @@ void StepReplay::MergeOwners() {
     action_ = TaskRetry{};
     return;
   }
+  if (!type_conflict.empty()) return GiveUp(TaskResult::kRefused, type_conflict);
   model::AdvanceTask command = Command(TaskStep::kFinished, std::nullopt);
+  command.detail = unconfirmed;
   command.result = TaskResult::kDone;
   command.differing_values = differing;
   if (!repairs) command.missing_values = missing;

@@ -12,8 +12,6 @@ namespace {
 
 /// The limit on consecutive proofs of a copy that keeps changing. After it, the task waits.
 constexpr int kProofsMax = 5;
-/// Creating a shard writes 6 bytes to its log. A copy with even one point is larger than this.
-constexpr std::uint64_t kBytesWithoutAPointMax = 18;
 
 }  // namespace
 
@@ -117,6 +115,7 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   // Listing fails if the address reaches another node, whose copy must not be deleted instead.
   if (List(node) == nullptr) return Spare::kInProgress;
   ShardOperation merge{.kind = Kind::kMerge, .node = node, .mode = mode};
+  merge.is_own_copy = memory_.created.contains(node);
   // Merge now, so that queries see the copy's values during the waits below. A move skips this,
   // because its catch-up has just merged the source.
   const bool has_caught_up = task_.kind == TaskKind::kMove && IsRetiring();
@@ -141,7 +140,7 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   if (IsRefillOfLostCopy(task_)) {
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return Spare::kInProgress;
-    is_empty = listed->copy_bytes <= kBytesWithoutAPointMax;
+    is_empty = listed->copy_bytes <= datanode::kBytesWithoutAPointMax;
   }
   if (!(is_empty ? TakeTurn(node) : TakeTurnToDelete(node))) return Spare::kInProgress;
   merge.purpose = Purpose::kProof;
@@ -168,6 +167,10 @@ std::optional<StepReplay::Spare> StepReplay::MergeIntoOwners(const Nodes& owners
       GiveUp(TaskResult::kRefused, Address(merge.node) + " has a stray copy with " +
                                        FormatCount(pass->merge.missing, "value") +
                                        " that an owner lacks; " + StrayAdvice(merge.node));
+      return Spare::kInProgress;
+    }
+    if (merge.purpose == Purpose::kProof && !pass->merge.unconfirmed.empty()) {
+      WaitOrGiveUp(WaitCause::kNode, pass->merge.unconfirmed, TaskResult::kNodeFailed);
       return Spare::kInProgress;
     }
     // Keep the oldest version seen, so that any change during these merges blocks the deletion.

@@ -204,6 +204,7 @@ void StepReplay::OnFailure(const ShardObservation& seen) {
       return;
     case Code::kRefused:
     case Code::kNeedsUpload:
+    case Code::kTypeConflict:
       return GiveUp(TaskResult::kRefused, seen.reason);
     case Code::kExhausted:
       return GiveUp(TaskResult::kNodeFailed, seen.reason);

@@ -48,8 +48,10 @@ class StepReplay {
   void CompleteUpload(NodeId donor);
   void Admit();
   void CatchUp();
-  /// `doubt`: why the destination may lack values; empty if it does not.
-  void Leave(Code source, bool is_any_listed, const std::string& doubt);
+  /// `doubt`: why the destination may lack values; empty if it does not. `unconfirmed` is as in
+  /// copies::MergeReport.
+  void Leave(Code source, bool is_any_listed, const std::string& doubt,
+             const std::string& unconfirmed);
 
   // retire_steps.cc
   enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };

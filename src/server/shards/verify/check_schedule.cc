@@ -10,6 +10,7 @@
 #include "model/observations.h"
 #include "model/shard_jobs.h"
 #include "server/census/activity.h"
+#include "server/census/lost_shards.h"
 
 namespace almanac::server {
 namespace {
@@ -92,6 +93,7 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
       if (verdict != nullptr) check.compared_at = verdict->compared_at;
+      check.has_had_points = HasHadPoints(cluster, shard.id);
       if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
         changed.push_back(std::move(check));
       }

@@ -41,7 +41,9 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
       .is_proof =
           check.urgency == CheckUrgency::kSuspect || (check.is_at_rest && check.compared_at != 0),
       .missing_max = std::max(kCountedValuesMin, check.largest() / kShardBytesPerCountedValue),
-      .counts_surplus = true};
+      .counts_surplus = true,
+      .since = check.listed_at,
+      .expects_files = check.has_had_points};
   model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
   std::map<NodeId, std::uint64_t> missing;
   const std::size_t count = check.owners.size();
@@ -68,8 +70,10 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
       if (report.outcome == Outcome::kSourceUnlisted) continue;
       if (report.outcome != Outcome::kDone && report.outcome != Outcome::kNeedsUpload) {
         verdict.problem = report.reason;
-        continue;
+        if (report.outcome != Outcome::kTypeConflict) continue;
       }
+      // This matches no listing, so the shard does not count as verified.
+      if (!report.unconfirmed.empty()) verdict.listings = 0;
       note(to, report.missing);
       note(from, report.surplus.value_or(0));
       if (report.surplus) counted.emplace(to, from);

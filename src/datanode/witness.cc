@@ -1,0 +1,230 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/witness.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/text/quantities.h"
+#include "datanode/backup_response.h"
+#include "datanode/fan_out.h"
+#include "datanode/upload.h"
+
+namespace almanac::datanode {
+namespace {
+
+constexpr std::string_view kHiddenFaultAdvice =
+    "; it is probably out of file descriptors, or its disk fails, so check its log";
+
+/// A listed size is that of the files and of the log. Without a point in the log, it is exact.
+bool AgreesWithListing(const FileTally& files, const HeldShard& listed) {
+  return IsExactSize(listed.size_bytes, files.tsm_bytes);
+}
+
+/// The node counts a tombstone file only from its next flush or compaction on.
+bool AgreesWithCounters(const FileTally& files, const ShardCounters& counted) {
+  return files.count == counted.files && files.tsm_bytes <= counted.file_bytes &&
+         counted.file_bytes <= files.tsm_bytes + files.tombstone_bytes;
+}
+
+/// A reopening resets the log's count of writes, but not the shard's.
+bool WasReopened(const ShardCounters& counters) { return counters.stored > counters.log_writes; }
+
+/// A copy that was created after the node's start has created the fields of its points. One that
+/// has points without that was opened at the start, so it may have files that the node missed.
+bool MayFlushOverFiles(const ShardCounters& counters) {
+  return counters.files == 0 && counters.cache_bytes > 0 && counters.fields_created == 0 &&
+         !WasReopened(counters);
+}
+
+const ShardCounters* FindCounters(const NodeStatistics& statistics, ShardId shard) {
+  const auto found = statistics.shards.find(shard);
+  return found == statistics.shards.end() ? nullptr : &found->second;
+}
+
+bool AreShown(const NodeStatistics& statistics) {
+  return statistics.handoff.state == HandoffQueues::State::kListed;
+}
+
+/// Only the node that took a statement from the client shows it. A silent node counts as idle.
+bool IsAnyNodeDeleting(const Client& client, const std::vector<NodeAddresses>& nodes) {
+  const auto deleting =
+      AskEach(nodes, [&](const NodeAddresses& node) { return client.IsRunningDelete(node.tcp); });
+  return std::ranges::any_of(deleting, [](const Result<bool>& is) { return is.value_or(false); });
+}
+
+}  // namespace
+
+struct Witness::Copy {
+  const Client& client;
+  const std::string& address;
+  ShardId shard;
+
+  [[nodiscard]] std::string name() const { return ShardOn(shard, address); }
+  /// `held` says what the node has instead.
+  [[nodiscard]] Testimony Contradiction(const FileTally& files, const std::string& held) const {
+    return {Testimony::Kind::kContradicted,
+            "data node " + address + " sent " + FormatCount(files.count, "file") + " of shard " +
+                std::to_string(shard.value()) + " (" + FormatCount(files.tsm_bytes, "byte") +
+                "), but " + held + std::string(kHiddenFaultAdvice)};
+  }
+};
+
+Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
+  const auto listing = figures_.List(copy.client, copy.address, since);
+  if (!listing) return tl::unexpected(listing.error());
+  const auto found = (*listing)->find(copy.shard);
+  if (found == (*listing)->end()) {
+    return Fail(ErrorCode::kNotFound, "data node " + copy.address + " does not list shard " +
+                                          std::to_string(copy.shard.value()));
+  }
+  if (found->second.error.empty()) return found->second;
+  return Fail(ErrorCode::kPrecondition,
+              copy.name() + " is not open (" + found->second.error + "); restart that node");
+}
+
+Status Witness::GuardFlush(const Client& client, const std::string& address, ShardId shard) {
+  const Instant since = figures_.SameProcessSince(client.clock(), address);
+  const auto listing = figures_.List(client, address, since);
+  if (!listing) return tl::unexpected(listing.error());
+  const auto listed = (*listing)->find(shard);
+  // A cold copy has nothing to flush.
+  if (listed == (*listing)->end() || listed->second.state == "cold") return {};
+  if (const std::lock_guard lock(mutex_); flushable_[address][shard] == listed->second) return {};
+
+  const auto statistics = figures_.Read(client, address, since);
+  if (!statistics) return tl::unexpected(statistics.error());
+  NodeFigures::Listing flushable;
+  for (const auto& [id, held] : **listing) {
+    const ShardCounters* counters = FindCounters(**statistics, id);
+    if (counters != nullptr && !MayFlushOverFiles(*counters)) flushable.emplace(id, held);
+  }
+  if (const std::lock_guard lock(mutex_); AreShown(**statistics)) {
+    flushable_[address] = std::move(flushable);
+  }
+  const ShardCounters* counters = FindCounters(**statistics, shard);
+  if (counters == nullptr || !MayFlushOverFiles(*counters)) return {};
+  return Reopen({client, address, shard}, **statistics);
+}
+
+Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
+  const auto failure = Fail(ErrorCode::kPrecondition,
+                            copy.name() + " may have opened without its files, and reopening it " +
+                                "failed; check that node's log, and restart it");
+  const Result<NodeFigures::Lease> hold = figures_.HoldUploads(copy.client, copy.address);
+  if (!hold) return tl::unexpected(hold.error());
+  // A reopening that meets a delete can deadlock the node.
+  if (IsAnyNodeDeleting(copy.client, figures_.nodes())) {
+    return Fail(ErrorCode::kUnavailable,
+                copy.name() + " must be reopened, which has to wait for a running DELETE or DROP");
+  }
+  // The empty write makes the reopening show in the counters, also to other processes.
+  if (Status written = copy.client.WriteShard(copy.address, copy.shard, {}); !written) {
+    return written.error().code == ErrorCode::kClosed ? written : failure;
+  }
+  const std::tuple attempt(copy.address, copy.shard,
+                           statistics.started.value_or(WallTime()).unix_nanos);
+  if (const std::lock_guard lock(mutex_); !attempted_.insert(attempt).second) return failure;
+  if (Status reopened = ReopenShard(copy.client, copy.address, copy.shard); !reopened) {
+    return reopened;
+  }
+  // This also replaces the kept listing, which no longer describes the copy.
+  if (const auto listed = Listed(copy, NodeFigures::kNow); !listed) {
+    return tl::unexpected(listed.error());
+  }
+  const std::optional<ShardCounters> counters = ReadCounters(copy.client, copy.address, copy.shard);
+  if (!counters || !WasReopened(*counters)) return failure;
+  const std::lock_guard lock(mutex_);
+  attempted_.erase(attempt);
+  return {};
+}
+
+std::optional<ShardCounters> Witness::ReadCounters(const Client& client, const std::string& address,
+                                                   ShardId shard) {
+  const auto statistics = figures_.Read(client, address, NodeFigures::kNow);
+  const ShardCounters* counters = statistics ? FindCounters(**statistics, shard) : nullptr;
+  return counters != nullptr ? std::optional(*counters) : std::nullopt;
+}
+
+Result<Testimony> Witness::Confirm(const Client& client, const std::string& address, ShardId shard,
+                                   const StreamClaim& claim) {
+  const Copy copy{client, address, shard};
+  Result<Testimony> testimony = Compare(copy, claim);
+  const bool is_empty = testimony && testimony->is_whole() && claim.files.count == 0;
+  return is_empty && claim.expects_files ? ConfirmEmpty(copy) : testimony;
+}
+
+Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
+  const FileTally& files = claim.files;
+  const Testimony whole(Testimony::Kind::kWhole, "");
+  if (claim.counters && AgreesWithCounters(files, *claim.counters)) return whole;
+
+  const Instant began = copy.client.clock().Now();
+  Result<HeldShard> listed = Listed(copy, claim.since);
+  if (claim.since < began && !(listed && AgreesWithListing(files, *listed))) {
+    listed = Listed(copy, began);
+  }
+  if (!listed) return tl::unexpected(listed.error());
+  if (AgreesWithListing(files, *listed)) return whole;
+
+  const auto statistics = figures_.Read(copy.client, copy.address, NodeFigures::kNow);
+  if (!statistics) return tl::unexpected(statistics.error());
+  if (!AreShown(**statistics)) {
+    return CompareWithoutStatistics(copy, files, *listed, (*statistics)->handoff.reason);
+  }
+  const ShardCounters* counted = FindCounters(**statistics, copy.shard);
+  if (counted == nullptr) return copy.Contradiction(files, "its statistics lack the shard");
+  if (AgreesWithCounters(files, *counted)) return whole;
+  return copy.Contradiction(files, "it counts " + FormatCount(counted->files, "file") + " (" +
+                                       FormatCount(counted->file_bytes, "byte") + ")");
+}
+
+// Only the listing of a copy at rest is exact. `listed` disagrees with the stream.
+Result<Testimony> Witness::CompareWithoutStatistics(const Copy& copy, const FileTally& files,
+                                                    const HeldShard& listed,
+                                                    const std::string& why_hidden) {
+  const auto flush_and_list = [&] {
+    return StreamsShard(copy.client, copy.address, copy.shard).and_then([&](bool) {
+      return Listed(copy, NodeFigures::kNow);
+    });
+  };
+  Result<HeldShard> again = flush_and_list();
+  if (!again) return tl::unexpected(again.error());
+  const bool is_at_rest =
+      again->size_bytes == listed.size_bytes && again->last_modified == listed.last_modified;
+  if (is_at_rest) {
+    // A log whose points were deleted stays in the listed size until the next write and flush.
+    again = copy.client.WriteShard(copy.address, copy.shard, {}).and_then(flush_and_list);
+    if (!again) return tl::unexpected(again.error());
+    if (AgreesWithListing(files, *again)) return Testimony(Testimony::Kind::kWhole, "");
+  }
+  const bool fits_tombstones =
+      IsExactSize(again->size_bytes, files.tsm_bytes + files.tombstone_bytes);
+  // A flushed copy that has taken writes has at least one file.
+  if (files.count == 0 || (is_at_rest && !fits_tombstones)) {
+    return copy.Contradiction(files, "it lists " + FormatCount(again->size_bytes, "byte"));
+  }
+  return Testimony(Testimony::Kind::kUnconfirmed,
+                   "cannot confirm that all files of " + copy.name() + " were read: " + why_hidden);
+}
+
+Result<Testimony> Witness::ConfirmEmpty(const Copy& copy) {
+  const auto statistics = figures_.Read(
+      copy.client, copy.address, figures_.SameProcessSince(copy.client.clock(), copy.address));
+  if (!statistics) return tl::unexpected(statistics.error());
+  if (!AreShown(**statistics)) {
+    return Testimony(
+        Testimony::Kind::kUnconfirmed,
+        "cannot confirm that " + copy.name() + " has no files: " + (*statistics)->handoff.reason);
+  }
+  const ShardCounters* counters = FindCounters(**statistics, copy.shard);
+  if (counters == nullptr || !WasReopened(*counters)) {
+    if (const Status reopened = Reopen(copy, **statistics); !reopened) {
+      return tl::unexpected(reopened.error());
+    }
+  }
+  // The reopening may have followed the stream, and found files.
+  return Compare(copy, {.since = figures_.SameProcessSince(copy.client.clock(), copy.address)});
+}
+
+}  // namespace almanac::datanode

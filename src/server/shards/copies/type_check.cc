@@ -1,0 +1,55 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/copies/type_check.h"
+
+#include <array>
+#include <optional>
+#include <string_view>
+
+#include "datanode/point_encoder.h"
+
+namespace almanac::server::copies {
+namespace {
+
+/// A verdict keeps 300 bytes of its text, and the advice must fit too.
+constexpr std::size_t kShownNameBytesMax = 60;
+
+std::string TypeName(tsm::ValueType type) {
+  constexpr std::array<std::string_view, 5> kNames{"float", "integer", "boolean", "string",
+                                                   "unsigned"};
+  return std::string(kNames.at(static_cast<std::size_t>(type)));
+}
+
+std::string ShownName(const std::string& name) {
+  return "\"" + name.substr(0, kShownNameBytesMax) +
+         (name.size() > kShownNameBytesMax ? "...\"" : "\"");
+}
+
+}  // namespace
+
+bool TypeCheck::IsConflicting(const ColumnName& column, Side side) {
+  const auto parts = datanode::KeyParts::Of(column.key);
+  const auto [entry, is_new] =
+      is_conflicting_.try_emplace({parts.Measurement(), std::string(parts.field)}, false);
+  if (!is_new) return entry->second;
+
+  const std::string& measurement = entry->first.first;
+  const std::string& field = entry->first.second;
+  const auto type_on = [&](const std::string& node) {
+    return operation_.client.TypeOfField(node, operation_.shard.id, measurement, field)
+        .value_or(std::nullopt);
+  };
+  const std::string& other = nodes_[OtherSide(side)];
+  const std::optional<tsm::ValueType> theirs = type_on(other);
+  // Both nodes must say so, because a node gives a few reserved names a type of its own.
+  if (!theirs || theirs == column.type || type_on(nodes_[side]) != column.type) return false;
+  if (finding_.empty()) {
+    finding_ = "field " + ShownName(field) + " of measurement " + ShownName(measurement) +
+               " has two types; run heal and backup, then remove-shard -force for the replica " +
+               "with the wrong type, and heal again (" + TypeName(column.type) + " on " +
+               nodes_[side] + ", " + TypeName(*theirs) + " on " + other + ")";
+  }
+  return entry->second = true;
+}
+
+}  // namespace almanac::server::copies
