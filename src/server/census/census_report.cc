@@ -23,7 +23,7 @@ std::optional<Instant> FirstSeen(const CensusReport& report, const model::Shard&
     const DataNodeReport* node = report.Find(owner.node_id);
     if (node == nullptr || !node->listing) continue;
     const ListedCopy* copy = node->listing->Find(shard.id);
-    if (copy == nullptr || copy->bytes == 0) continue;
+    if (copy == nullptr || !copy->has_points()) continue;
     first = std::min(first.value_or(Instant::max()), copy->seen_since);
   }
   return first;
@@ -35,7 +35,7 @@ std::optional<Instant> FirstSeenUnowned(const CensusReport& report, ShardId shar
   for (const DataNodeReport& node : report.nodes) {
     const auto copy = std::ranges::lower_bound(node.unowned, shard, {}, &UnownedCopy::shard);
     if (copy == node.unowned.end() || copy->shard != shard) continue;
-    if (copy->bytes == 0 || !copy->can_be_merged()) continue;
+    if (copy->bytes <= datanode::kBytesWithoutAPointMax || !copy->can_be_merged()) continue;
     first = std::min(first.value_or(Instant::max()), node.listing->Find(shard)->seen_since);
   }
   return first;
@@ -134,7 +134,7 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
   };
   std::ranges::for_each(previous->lost, check);
   for (const ListedCopy& copy : previous->copies) {
-    if (copy.bytes > 0) check(copy.shard);
+    if (copy.has_points()) check(copy.shard);
   }
   std::ranges::sort(lost);
 }

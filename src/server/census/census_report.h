@@ -42,6 +42,9 @@ struct ListedCopy {
   std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
   bool is_hot = false;        ///< It has unflushed points or uncompacted files, so it will shrink.
   std::int64_t modified_at = 0;  ///< Unix nanoseconds, by the node's clock. 0: unknown.
+
+  /// A job can create a copy with an empty write, which leaves a few bytes in its log.
+  [[nodiscard]] bool has_points() const { return bytes > datanode::kBytesWithoutAPointMax; }
 };
 
 /// One response to ListShards. It omits shards that were never written or failed to open.

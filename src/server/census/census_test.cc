@@ -103,7 +103,9 @@ TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
   List(0, {}, kLate, shard);
   List(1, {}, kLate, shard);
   EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "never written";
-  List(0, {{kId, 7, false, kEarly}}, kLate, shard);
+  List(0, {{kId, 6, false, kEarly}}, kLate, shard);
+  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "only an empty write";
+  List(0, {{kId, 70, false, kEarly}}, kLate, shard);
   EXPECT_EQ(report.Classify(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
   List(1, {}, kEarly, shard);
   EXPECT_TRUE(report.Classify(shard, 2).is_doubtful) << "listed during the first write";
@@ -118,10 +120,10 @@ TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
   const model::Shard shard = OwnedBy({1});
   report.cluster = ClusterWith(shard);
   List(0, {}, kLate, shard);
-  List(1, {{kId, 7, false, kEarly}}, kLate, shard);
+  List(1, {{kId, 70, false, kEarly}}, kLate, shard);
   EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "a job works on the copy";
   report.nodes[1].node.tcp_address = "b:8088";
-  report.nodes[1].unowned = {{kId, 7, model::CopyOrigin::kFormerOwner}};
+  report.nodes[1].unowned = {{kId, 70, model::CopyOrigin::kFormerOwner}};
   EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kUnavailable);
   report.shards = std::make_shared<const ShardTally>(TallyShards(report));
   EXPECT_EQ(RescueCommands(report), std::vector<std::string>{"influxd-ctl strays merge b:8088 1"});

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/census/lost_shards.h"
 
+#include "datanode/data_node_rpc.h"
 #include "model/lookups.h"
 #include "model/observations.h"
 
@@ -19,7 +20,8 @@ std::vector<ShardId> LostShards(const model::Cluster& cluster) {
 
 bool HasHadPoints(const model::Cluster& cluster, ShardId shard) {
   const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
-  return note != nullptr && note->bytes > 0 && note->presence != model::ShardPresence::kGivenUp;
+  return note != nullptr && note->bytes > datanode::kBytesWithoutAPointMax &&
+         note->presence != model::ShardPresence::kGivenUp;
 }
 
 bool IsGivenUp(const model::Cluster& cluster, ShardId shard) {

@@ -109,14 +109,14 @@ void LostCopies::Compare(const LossFacts& facts, const DataNodeReport& node,
   if (!has_restarted) return;
   const auto held =
       static_cast<std::size_t>(std::ranges::count_if(before.copies, [&](const ListedCopy& copy) {
-        return copy.bytes > 0 && OwnsKeptShard(facts.cluster, copy.shard, id);
+        return copy.has_points() && OwnsKeptShard(facts.cluster, copy.shard, id);
       }));
   if (vanished > 0 && 2 * vanished >= held) {
     for (const DataNodeReport& other : facts.census.nodes) {
       if (!other.listing) continue;
       for (const ListedCopy& copy : other.listing->copies) {
         const ListedCopy* own = listing.Find(copy.shard);
-        if (copy.bytes > 0 && (own == nullptr || own->is_hot) &&
+        if (copy.has_points() && (own == nullptr || own->is_hot) &&
             OwnsKeptShard(*listing.cluster, copy.shard, id)) {
           suspects_.try_emplace({copy.shard, id}, suspect);
         }

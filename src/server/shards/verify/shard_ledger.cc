@@ -70,14 +70,15 @@ Sighting Sight(const CensusReport& report, const model::Shard& shard) {
 }
 
 bool IsFarFrom(std::uint64_t noted, std::uint64_t bytes) {
-  return bytes / 2 > noted || bytes < noted / 2 || (noted == 0 && bytes > 0);
+  return bytes / 2 > noted || bytes < noted / 2 ||
+         (noted <= datanode::kBytesWithoutAPointMax && bytes > noted);
 }
 
 /// A change that only the owners' statistics can interpret.
 enum class Doubt : std::uint8_t { kNone, kShrunk, kAbsent, kJumped };
 
 Doubt DoubtOf(const model::ShardNote& note, const Sighting& seen) {
-  if (!seen.is_complete || note.bytes == 0) return Doubt::kNone;
+  if (!seen.is_complete || note.bytes <= datanode::kBytesWithoutAPointMax) return Doubt::kNone;
   if (note.presence == ShardPresence::kWritten) {
     return !seen.is_listed               ? Doubt::kAbsent
            : seen.bytes < note.bytes / 4 ? Doubt::kShrunk
