@@ -173,6 +173,16 @@ TEST(JobDriver, ComparesAndRepairs) {
   });
 }
 
+TEST(JobDriver, CountsAValueOnceThatTwoOtherReplicasHave) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB, kC}, 10);
+    for (const NodeId owner : {kA, kC}) world.node(owner).copies[shard].points.insert({888, 999});
+    const JobId id = StartTask(world, {shard, TaskKind::kCompare});
+    EXPECT_EQ(ResultOf(world, id), TaskResult::kDiffers);
+    EXPECT_EQ(TaskOf(world, id).missing_values, 2U);
+  });
+}
+
 TEST(JobDriver, ReassignsAnUnlistedCopyAndMarksItsNode) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kC}, 10);

@@ -37,11 +37,13 @@ void StepReplay::MergeOwners() {
     // The task's destination is the last node refilled. Only higher ids follow, so none repeats.
     const Purpose purpose =
         writes && may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
+    // The other owners mostly have the same values, so their counts must not be added.
+    std::uint64_t lacking = 0;
     for (const NodeId from : owners) {
       if (from == to) continue;
       const auto known = lacks.find({from, to});
       if (known != lacks.end() && (known->second == 0 || !repairs)) {
-        missing += known->second;
+        lacking = std::max(lacking, known->second);
         continue;
       }
       ShardOperation merge{Kind::kMerge, from, to, writes ? Mode::kAddMissing : Mode::kCompare,
@@ -58,9 +60,10 @@ void StepReplay::MergeOwners() {
       if (pass->code == Code::kTypeConflict) type_conflict = pass->reason;
       if (unconfirmed.empty()) unconfirmed = pass->merge.unconfirmed;
       if (repairs && !writes && pass->merge.missing > 0) starved = to;
-      missing += pass->merge.missing;
+      lacking = std::max(lacking, pass->merge.missing);
       differing = std::max(differing, pass->merge.differing);
     }
+    missing += lacking;
   }
   if (starved != NodeId()) {
     return GiveUp(TaskResult::kRefused, placement::FullText(Address(starved)));
