@@ -5,7 +5,7 @@ import lint_cpp
 from lint_files import ROOT, output_of, run_tool
 
 #: Its CI ran the linters on every file.
-LAST_RELEASE = "b94cc4c"
+LAST_RELEASE = "bfe9eca"
 
 
 def has_same_code(path: str) -> bool:
