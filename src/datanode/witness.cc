@@ -37,6 +37,13 @@ bool MayFlushOverFiles(const ShardCounters& counters) {
          !WasReopened(counters);
 }
 
+/// A copy whose log has entries, although it has neither cached points nor writes since the node's
+/// start, may have failed to list the log's files. It then hides the points that were not flushed.
+bool MayHideLog(const HeldShard& listed, const ShardCounters& counters) {
+  return counters.stored == 0 && counters.cache_bytes == 0 &&
+         listed.size_bytes > counters.file_bytes + kBytesWithoutAPointMax;
+}
+
 const ShardCounters* FindCounters(const NodeStatistics& statistics, ShardId shard) {
   const auto found = statistics.shards.find(shard);
   return found == statistics.shards.end() ? nullptr : &found->second;
@@ -109,7 +116,7 @@ Status Witness::GuardFlush(const Client& client, const std::string& address, Sha
 
 Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   const auto failure = Fail(ErrorCode::kPrecondition,
-                            copy.name() + " may have opened without its files, and reopening it " +
+                            copy.name() + " may have opened without its points, and reopening it " +
                                 "failed; check that node's log, and restart it");
   const Result<NodeFigures::Lease> hold = figures_.HoldUploads(copy.client, copy.address);
   if (!hold) return tl::unexpected(hold.error());
@@ -157,7 +164,8 @@ Result<Testimony> Witness::Confirm(const Client& client, const std::string& addr
 Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
   const FileTally& files = claim.files;
   const Testimony whole(Testimony::Kind::kWhole, "");
-  if (claim.counters && AgreesWithCounters(files, *claim.counters)) return whole;
+  const bool is_counted = claim.counters && AgreesWithCounters(files, *claim.counters);
+  if (is_counted && claim.counters->stored > 0) return whole;
 
   const Instant began = copy.client.clock().Now();
   Result<HeldShard> listed = Listed(copy, claim.since);
@@ -174,7 +182,12 @@ Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
   }
   const ShardCounters* counted = FindCounters(**statistics, copy.shard);
   if (counted == nullptr) return copy.Contradiction(files, "its statistics lack the shard");
-  if (AgreesWithCounters(files, *counted)) return whole;
+  if (MayHideLog(*listed, *counted)) {
+    return Reopen(copy, **statistics).map([&] {
+      return copy.Contradiction(files, "it had not loaded its write-ahead log");
+    });
+  }
+  if (is_counted || AgreesWithCounters(files, *counted)) return whole;
   return copy.Contradiction(files, "it counts " + FormatCount(counted->files, "file") + " (" +
                                        FormatCount(counted->file_bytes, "byte") + ")");
 }

@@ -194,6 +194,17 @@ TEST(JobDriver, ReassignsAnUnlistedCopyAndMarksItsNode) {
   });
 }
 
+TEST(JobDriver, KeepsTheOwnerOfAnUnlistedOnlyCopyThatHasHadPoints) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    world.Commit(model::NoteShards{
+        {{.shard = shard, .presence = model::ShardPresence::kWritten, .bytes = 1000}}, {}});
+    world.node(kA).copies.erase(shard);
+    EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kRefused);
+    EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
+  });
+}
+
 TEST(JobDriver, DeletesNoSourceThatCannotBeMerged) {
   for (const TaskStep step : {TaskStep::kCopy, TaskStep::kCatchUp, TaskStep::kRetire}) {
     InWorld([&](World& world) {

@@ -188,6 +188,7 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
     case kNoSpace:
       MarkFull(request.target->id, reason);
       return Observed(OperationCode::kFailed, reason);
+    case kPartlyRead:
     case kNotAccepted:
     case kHung:
     case kRetry:
@@ -295,7 +296,8 @@ ShardObservation ShardIo::Remove(const Request& request) {
     const copies::MergeReport checked =
         env_.copies.Merge({{shard, "", ""}, address, address}, {.mode = copies::Mode::kCompare},
                           request.progress, request.stop);
-    if (checked.outcome == copies::Outcome::kRetry)
+    if (checked.outcome == copies::Outcome::kRetry ||
+        checked.outcome == copies::Outcome::kPartlyRead)
       return failed({ErrorCode::kUnavailable, checked.reason});
     if (checked.outcome == copies::Outcome::kSourceUnflushed) {
       return Observed(OperationCode::kRefused,

@@ -92,6 +92,7 @@ struct MemoryCopy {
 
   /// The files on the disk that the node missed when it opened the copy.
   std::map<tsm::FileName, File> unread{};
+  ModelValues unread_log{};             ///< The same for the values in its write-ahead log.
   std::uint64_t deleted_log_bytes = 0;  ///< Listed until the next write.
   /// As the node counts them: since its start, and the last since the copy was reopened.
   std::uint64_t fields_created = 0;
@@ -312,8 +313,8 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     if (!node.copy) return dn::EncodeAnswer(dn::ListShardsAnswer{"{}", std::nullopt});
     constexpr std::size_t kLogBytesPerValue = 20;
     const MemoryCopy& copy = *node.copy;
-    const std::uint64_t size =
-        copy.cache.size() * kLogBytesPerValue + copy.deleted_log_bytes + copy.FileBytes();
+    const std::uint64_t size = (copy.cache.size() + copy.unread_log.size()) * kLogBytesPerValue +
+                               copy.deleted_log_bytes + copy.FileBytes();
     const std::string state = copy.cache.empty() && copy.files.size() < 2 ? "cold" : "hot";
     return dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{"id":1,"state":")" + state +
                                                      R"(","last-modified":")" +
@@ -350,6 +351,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     if (node.fails_to_reopen) return "";
     if (node.copy) {
       node.copy->files.merge(node.copy->unread);
+      node.copy->cache.merge(node.copy->unread_log);
       node.copy->log_writes = 0;
     }
     tsm::MemorySource source(bytes);

@@ -217,7 +217,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     operation_.shared.notes.SetPass(key_, last_);
     step = std::max(step, contradictions);
     if (++contradictions == kContradictionsMax) {
-      return Fail(ErrorCode::kPrecondition, testimony->reason());
+      return Fail(ErrorCode::kUnknownOutcome, testimony->reason());
     }
     // The files that were just read have not changed, and the witness checks their exact number and
     // size. An upload to the node would delay its figures until they no longer describe the pass.

@@ -44,7 +44,7 @@ class CopyReader {
   }
   /// The files that the node streams after a flush. Those that `is_needed` selects are streamed, if
   /// it is set. They hold all that the node had accepted only if testimony() says so.
-  /// kPrecondition, besides the errors of the witness: the node keeps cutting its streams.
+  /// kUnknownOutcome, besides the errors of the witness: the node keeps cutting its streams.
   [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
   /// For the last Scan(). It is never a contradiction.
   [[nodiscard]] const datanode::Testimony& testimony() const { return testimony_; }

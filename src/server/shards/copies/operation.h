@@ -117,6 +117,8 @@ struct Both {
     outcome = Outcome::kStopped;
   } else if (error.code == ErrorCode::kInvalid || error.code == ErrorCode::kCorrupt) {
     outcome = Outcome::kRefused;
+  } else if (error.code == ErrorCode::kUnknownOutcome) {
+    outcome = Outcome::kPartlyRead;
   } else if (error.code == ErrorCode::kPrecondition) {
     outcome = side == Side::kSource ? Outcome::kSourceUnflushed : Outcome::kDestinationUnflushed;
   }

@@ -48,10 +48,13 @@ enum class Outcome : std::uint8_t {
   /// The source has no such shard: it was never written, was dropped, or failed to open. Its
   /// contents are unknown, not empty. Nothing was written.
   kSourceUnlisted,
-  /// The source responds, but its cache cannot be flushed or its files cannot all be streamed, as
-  /// on a full disk or without free file descriptors.
+  /// The source responds, but its cache cannot be flushed or its files cannot be streamed, as on a
+  /// full disk.
   kSourceUnflushed,
   kDestinationUnflushed,  ///< The same for the destination.
+  /// Either node keeps sending only some of its files, as it does without free file descriptors. It
+  /// may hold values that no other copy has.
+  kPartlyRead,
   /// The destination lacks more than `MergeOptions::missing_max` values, or rejected values with
   /// `partial write`. Only an upload can complete it.
   kNeedsUpload,

@@ -45,7 +45,7 @@ TEST_F(UnreliableNodes, ACutStreamProvesNothingWhateverTheCopysSize) {
         s_.hides_statistics = hides_statistics;
         s_.streamed_files_max = files;
         const MergeReport proof = Prove();
-        EXPECT_EQ(proof.outcome, Outcome::kSourceUnflushed) << files;
+        EXPECT_EQ(proof.outcome, Outcome::kPartlyRead) << files;
         EXPECT_EQ(proof.source_version, "");
         EXPECT_THAT(proof.reason, AllOf(HasSubstr("data node s sent " + std::to_string(files)),
                                         HasSubstr("file descriptors")));
@@ -69,7 +69,7 @@ TEST_F(UnreliableNodes, ACutStreamOfTheDestinationOverwritesNoNewerValue) {
   Fill(d_, Integers("m#!~#v", 0, 20));
   const ModelValues newer = Fill(d_, Integers("m#!~#v", 20, 10, /*seed=*/2)).Values();
   d_.streamed_files_max = 1;
-  EXPECT_EQ(Merge({}).outcome, Outcome::kDestinationUnflushed);
+  EXPECT_EQ(Merge({}).outcome, Outcome::kPartlyRead);
   EXPECT_EQ(d_.copy->Values(), newer);
 }
 
@@ -77,8 +77,7 @@ TEST_F(UnreliableNodes, ACutStreamOfEitherReplicaHidesNoSurplus) {
   Fill(s_, Integers("m#!~#v", 0, 10));
   FillFiles(d_);
   d_.streamed_files_max = 1;
-  EXPECT_EQ(Merge({.mode = Mode::kCompare, .counts_surplus = true}).outcome,
-            Outcome::kDestinationUnflushed);
+  EXPECT_EQ(Merge({.mode = Mode::kCompare, .counts_surplus = true}).outcome, Outcome::kPartlyRead);
 }
 
 TEST_F(UnreliableNodes, TheLastCheckBeforeADeletionSeesAFileThatTheStreamLacks) {
@@ -158,6 +157,15 @@ TEST_F(UnreliableNodes, AnEmptyCopyIsReopenedBeforeItCountsAsEmpty) {
   Restart({});
   EXPECT_GT(Upload({.expects_files = true}).bytes, 0U);
   EXPECT_EQ(d_.copy->Values(), all);
+}
+
+TEST_F(UnreliableNodes, ACopyThatHasNotLoadedItsLogIsReopenedBeforeItProvesAnything) {
+  FillFiles(d_);
+  MemoryCopy& copy = FillFiles(s_);
+  copy.unread_log = Integers("m#!~#v", 30, 5);
+  copy.writes = copy.log_writes = 0;
+  EXPECT_EQ(Prove().missing, 5U);
+  EXPECT_EQ(s_.reopenings, 1);
 }
 
 TEST_F(UnreliableNodes, ACopyIsReopenedOnceEvenIfTheLeaderChanges) {

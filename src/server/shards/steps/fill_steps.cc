@@ -6,6 +6,7 @@
 
 #include "base/text/quantities.h"
 #include "model/copy_records.h"
+#include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
 #include "server/shards/steps/step_replay.h"
@@ -90,7 +91,19 @@ void StepReplay::UploadFromBestDonor() {
     if (upload->code != Code::kUnlisted) unread = upload;
   }
   if (unread != nullptr && !IsExpendable()) return OnFailure(*unread);
+  if (task_.kind == TaskKind::kMove && !IsExpendable() && HasHadPoints(cluster_, task_.shard)) {
+    // The copy may only have failed to open. An empty owner in its place would hide its points.
+    return RefuseUnlessDropped(
+        "the shard has had points, but no owner lists it; check the log of " +
+        Address(task_.source) + " and restart it, or accept the loss with give-up-shards " +
+        std::to_string(task_.shard.value()));
+  }
   Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
+}
+
+void StepReplay::RefuseUnlessDropped(const std::string& why) {
+  if (Waited(WaitCause::kNode) >= kDropLag) return GiveUp(TaskResult::kRefused, why);
+  action_ = TaskRetry{0, WaitCause::kNode, why};
 }
 
 // Deletes the copy that an earlier upload of this task left. The source may have lost files since

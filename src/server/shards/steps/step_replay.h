@@ -45,6 +45,8 @@ class StepReplay {
   [[nodiscard]] bool DropEarlierAttempt();
   [[nodiscard]] bool Fits(std::uint64_t node_bytes);
   void UploadFromBestDonor();
+  /// Gives a DROP, which also makes copies vanish, time to reach the metadata.
+  void RefuseUnlessDropped(const std::string& why);
   void CompleteUpload(NodeId donor);
   void Admit();
   void CatchUp();
