@@ -607,6 +607,24 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /usage:
+    get:
+      operationId: usage
+      summary: The size, write rate and series of each database, the largest first.
+      x-right: authenticated
+      parameters:
+        - {name: limit, in: query, description: The most databases to list; all if absent., schema: {type: integer, minimum: 1}, example: 10}
+        - {name: refresh, in: query, description: Lists every data node's shards first., schema: {type: boolean, default: false}, example: true}
+      responses:
+        "200":
+          description: From the leader.
+          headers: *answered
+          content: {application/json: {schema: {$ref: "#/components/schemas/Usage"}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /shard-health:
     get:
       operationId: shardHealth
@@ -838,6 +856,26 @@ paths:
                 bytes: {type: integer}
                 doubts: {type: integer}
                 selection: {type: string, description: What the backup was limited to.}
+      responses: *done
+  /merges:
+    post:
+      operationId: recordMerge
+      summary: Records the start or the end of `restore -merge` as an event. Needs feature level 7.
+      x-right: admin
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [database, backup, finished, values, rejected]
+              properties:
+                database: {type: string}
+                backup: {type: string, description: The manifest's file name.}
+                selection: {type: string, description: What the merge is limited to.}
+                finished: {type: boolean}
+                values: {type: integer, description: The values that were written.}
+                rejected: {type: integer, description: The values that could not be stored.}
       responses: *done
   /truncate-shards:
     post:
@@ -1441,6 +1479,22 @@ components:
               policies:
                 type: array
                 items: {required: [name, default, duration, shard-duration, replication, groups, bytes, subscriptions, unavailable, under-replicated]}
+    Usage:
+      type: object
+      required: [total, unlisted, databases]
+      properties:
+        unlisted: {type: array, items: {type: string}, description: The data nodes whose sizes are old or missing.}
+        databases:
+          type: array
+          items:
+            type: object
+            required: [name, bytes, all-bytes, policies]
+            properties:
+              bytes: {type: integer, description: Of the largest replica of each shard.}
+              all-bytes: {type: integer, description: Of all replicas.}
+              points-per-second: {type: number, description: Counts each point once. Absent without statistics.}
+              series: {type: integer, description: On the data node that has the most. Absent without statistics.}
+              policies: {type: array, items: {required: [name, bytes, all-bytes]}}
     ShardMap:
       type: object
       required: [replication, groups, columns]

@@ -193,7 +193,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.is_directory_gone,
           [this] { return upgrade.blockers(); },
           data_nodes.census(),
-          [this] { return OwnAnnouncement(options, environment); }};
+          [this] { return OwnAnnouncement(options, environment); },
+          config.shards.capacity_percent};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

@@ -78,6 +78,7 @@ struct NodeStatistics {
   std::uint64_t handoff_writes = 0;      ///< Stays 0 if hinted handoff is disabled.
   std::uint64_t queries = 0;             ///< Finished.
   std::uint64_t query_nanos = 0;
+  std::map<std::string, std::uint64_t> database_series{};  ///< With `_internal`.
 };
 
 struct HandoffAccess {

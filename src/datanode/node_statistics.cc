@@ -97,7 +97,10 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
 
 void ReadNodeCounters(std::string_view text, NodeStatistics* out) {
   ForEachStatistic(text, "database", [&](const Statistic& entry) {
-    if (entry.Tag("database") != kMonitorDatabaseName) out->series += entry.Value("numSeries");
+    const std::string database = entry.Tag("database");
+    const std::uint64_t series = entry.Value("numSeries");
+    out->database_series[database] = series;
+    if (database != kMonitorDatabaseName) out->series += series;
   });
   ForEachStatistic(text, "write", [&](const Statistic& entry) {
     out->points_offered += entry.Value("pointReqLocal");

@@ -402,7 +402,7 @@ using CommandVariant = std::variant<
     ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels, RestoreNodeLabels, SetNodeDraining,
     SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
-    NoteLeader, NoteShards, GiveUpShards>;
+    NoteLeader, NoteShards, GiveUpShards, RecordMerge>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

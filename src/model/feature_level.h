@@ -21,6 +21,7 @@ enum class FeatureLevel : std::uint32_t {
   kAccess,         ///< Roles and permissions: ChangeAccess, RestoreAccess.
   kShardFiles,     ///< Records of copies, refills, deletions by a job, restores, observations.
   kShardNotes,     ///< Notes on written and lost shards; new groups avoid full nodes.
+  kMerges,         ///< RecordMerge.
   kEnd,
 };
 

@@ -125,4 +125,18 @@ struct RecordBackup {
   std::uint64_t doubts = 0;
 };
 
+/// Records that a tool begins or has finished writing a backup's points into an existing database.
+/// Its only effect is an event.
+struct RecordMerge {
+  static constexpr int kType = 1075;
+  static constexpr std::string_view kName = "RecordMerge";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kMerges;
+  std::string database{};
+  std::string backup{};
+  std::string selection{};  ///< Empty for the whole database.
+  bool is_finished = false;
+  std::uint64_t values = 0;    ///< Written.
+  std::uint64_t rejected = 0;  ///< Values that could not be stored.
+};
+
 }  // namespace almanac::model

@@ -9,11 +9,12 @@ import { h } from './dom.js';
 import { jobsTable } from './jobs.js';
 import { ago, bytes, count, linkTo, name, section, span, state, table } from './parts.js';
 import { statusReport, useDataNodes, useHealth, useStatus } from './status.js';
-import { workload } from './workload.js';
+import { rate, workload } from './workload.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./status.js').DataNode} DataNode */
 /** @typedef {{httpAddr: string, role: string, state: string, lag: number | null}} MetaNode */
+/** @typedef {{name: string, series?: number, 'points-per-second'?: number}} Usage */
 
 const DATABASES_SHOWN = 10;
 const unknown = () => h('span.muted', {}, 'unknown');
@@ -76,13 +77,23 @@ const dataTable = (nodes) => {
     ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);
 };
 
-/** @type {(page: {total: number, databases: import('./catalog.js').Database[]}) => Child} */
-const databaseTable = ({ total, databases }) => {
+/** @type {(page: {total: number, databases: import('./catalog.js').Database[]}, usage: Usage[]) => Child} */
+const databaseTable = ({ total, databases }, usage) => {
   const largest = databases.filter((database) => database.name !== '_internal');
+  const hasActivity = usage.some((each) => each.series !== undefined);
+  /** @type {(database: string, key: 'series' | 'points-per-second', format: (value: number) => string) => Child} */
+  const figure = (database, key, format) => {
+    const found = usage.find((each) => each.name === database);
+    const value = found && found[key];
+    return value === undefined ? '–' : format(value);
+  };
+  const headings = ['Database', 'Size of all replicas', hasActivity && '#Points/s', hasActivity && '#Series (most on a node)'];
   return [
-    table(['Database', 'Size of all replicas'], largest.slice(0, DATABASES_SHOWN).map((database) => [
+    table(headings, largest.slice(0, DATABASES_SHOWN).map((database) => [
       [h('a', { href: linkTo('databases', { search: database.name }) }, name(database.name)), faults(database.policies)],
       bar(database.bytes, largest[0].bytes, bytes(database.bytes)),
+      figure(database.name, 'points-per-second', rate),
+      figure(database.name, 'series', count),
     ]), 'This server knows no databases yet.'),
     largest.length > DATABASES_SHOWN &&
       h('p', {}, `The largest ${DATABASES_SHOWN} of `, h('a', { href: linkTo('databases') }, `${count(total)} databases`), '.'),
@@ -95,6 +106,9 @@ export const overview = () => {
   /** @type {import('./jobs.js').Job[]} */
   const active = (jobs.data || { jobs: [] }).jobs.filter((/** @type {any} */ job) => !job.finished);
   const health = useHealth();
+  // Only a leader has the rates and series.
+  const isLed = status.data && status.data.servers.some((server) => server.role === 'leader');
+  const usage = isLed && use('usage', { limit: 2 * DATABASES_SHOWN }, { every: 5000 }).data;
   // Without a status, for example before it has joined a cluster, this server's own reasons say what to do.
   const own = status.error && !health.error && health.data ? health.data.reasons : [];
   return [
@@ -105,6 +119,7 @@ export const overview = () => {
     h('div', {}, status.data && workload(status.data)),
     section('Meta servers', use('meta-nodes'),
       ({ nodes }) => metaTable(nodes, status.data ? status.data.servers : [], self ? self.httpAddr : '')),
-    section('Databases', use('databases', { order: 'size' }, { every: 5000 }), databaseTable),
+    section('Databases', use('databases', { order: 'size' }, { every: 5000 }),
+      (page) => databaseTable(page, usage ? usage.databases : [])),
   ];
 };

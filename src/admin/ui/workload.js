@@ -18,7 +18,7 @@ const [WIDTH, HEIGHT] = [84, 22];
 const AXIS_SECONDS_MIN = 120;
 
 /** @type {(value: number) => string} A rate above zero never reads 0. */
-const rate = (value) => {
+export const rate = (value) => {
   if (value > 0 && value < 0.1) return '<0.1';
   return value > 0 && value < 10 ? value.toFixed(1) : count(Math.round(value));
 };

@@ -263,4 +263,10 @@ Outcome ApplyTo(Draft& draft, const RecordBackup& command, const EntryContext& e
   return {};
 }
 
+Outcome ApplyTo(Draft& draft, const RecordMerge& command, const EntryContext&) {
+  // The end is recorded even if the database was dropped meanwhile.
+  if (command.is_finished || draft.state.databases.Find(command.database) != nullptr) return {};
+  return RestoreRejected(RestoreRejection::kNotFound, "database not found: " + command.database);
+}
+
 }  // namespace almanac::model

@@ -81,6 +81,7 @@ Outcome ApplyTo(Draft& draft, const HoldRestore& command, const EntryContext& en
 Outcome ApplyTo(Draft& draft, const FinishRestore& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const AbortRestore& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RecordBackup& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RecordMerge& command, const EntryContext& entry);
 /// Rejects a name that an open restore has reserved.
 Outcome CheckNotBeingRestored(const Draft& draft, const std::string& database);
 /// After SetData: keeps the reservations of open restores, or rejects metadata that breaks one.

@@ -126,6 +126,7 @@ void Describe(EventScope& scope, const BeginRestore& command);
 void Describe(EventScope& scope, const FinishRestore& command);
 void Describe(EventScope& scope, const AbortRestore& command);
 void Describe(EventScope& scope, const RecordBackup& command);
+void Describe(EventScope& scope, const RecordMerge& command);
 
 // describe_observations.cc
 void Describe(EventScope& scope, const NoteNode& command);

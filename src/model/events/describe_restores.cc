@@ -45,4 +45,15 @@ void Describe(EventScope& scope, const RecordBackup& command) {
   scope.Add("backup.finish", "", command.name, detail);
 }
 
+void Describe(EventScope& scope, const RecordMerge& command) {
+  std::string detail = "from " + command.backup;
+  if (command.is_finished) {
+    detail += ", values: " + std::to_string(command.values) +
+              ", rejected: " + std::to_string(command.rejected);
+  }
+  if (!command.selection.empty()) detail += ", only " + command.selection;
+  scope.Add(command.is_finished ? "restore.merge-finish" : "restore.merge-begin", command.database,
+            command.database, detail);
+}
+
 }  // namespace almanac::model

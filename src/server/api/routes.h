@@ -50,6 +50,7 @@ void DataReady(const CallPtr& call);
 void ShowDataNodes(const CallPtr& call);
 void ShowShardHealth(const CallPtr& call);
 void ShowWorkload(const CallPtr& call);
+void ShowUsage(const CallPtr& call);
 void DryRun(const CallPtr& call);
 
 // routes_execute.cc

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_census
   SOURCES activity_watch.cc census.cc census_calls.cc census_report.cc inventory.cc lost_shards.cc
-          queue_watch.cc shard_map.cc unowned_copies.cc write_watch.cc
+          queue_watch.cc shard_map.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
 almanac_test(census_test SOURCES activity_watch_test.cc census_test.cc shard_map_test.cc

@@ -69,6 +69,8 @@ struct NodeActivity {
   std::set<std::pair<NodeId, ShardId>> pending{};  ///< Queues that hold points, by target.
   std::map<NodeId, std::size_t> stalled{};         ///< How many of them are overdue, by target.
   bool is_suspect = false;  ///< There may be a fault, so the census reads the statistics sooner.
+  /// Points per second of the shards that took writes, over the same time as `workload.rates`.
+  std::map<ShardId, double> shard_rates{};
 };
 
 }  // namespace almanac::server

@@ -34,15 +34,17 @@ bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeSt
          now.points_offered < before.points_offered || now.queries < before.queries;
 }
 
-std::uint64_t PointsStoredBetween(const datanode::NodeStatistics& before,
-                                  const datanode::NodeStatistics& now) {
-  std::uint64_t points = 0;
+/// Omits the shards that have stored none.
+std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatistics& before,
+                                                     const datanode::NodeStatistics& now) {
+  std::map<ShardId, std::uint64_t> stored;
   for (const auto& [id, shard] : now.shards) {
-    if (shard.is_internal) continue;
     const auto old = before.shards.find(id);
-    points += CounterRise(old == before.shards.end() ? 0 : old->second.points, shard.points);
+    const std::uint64_t points =
+        CounterRise(old == before.shards.end() ? 0 : old->second.points, shard.points);
+    if (points > 0) stored[id] = points;
   }
-  return points;
+  return stored;
 }
 
 /// Clears a shard's dropped handoff if a repair or comparison, begun later, left no difference.
@@ -92,11 +94,17 @@ void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* n
     totals = {{timing.asked_at}};
     return;
   }
-  const Totals last = totals.back();
-  totals.push_back({timing.asked_at, last.points + PointsStoredBetween(before, now),
-                    last.failed_writes + failed,
-                    last.queries + CounterRise(before.queries, now.queries),
-                    last.query_nanos + CounterRise(before.query_nanos, now.query_nanos)});
+  const Totals& last = totals.back();
+  Totals sums{timing.asked_at,
+              last.points,
+              last.failed_writes + failed,
+              last.queries + CounterRise(before.queries, now.queries),
+              last.query_nanos + CounterRise(before.query_nanos, now.query_nanos),
+              PointsStoredBetween(before, now)};
+  for (const auto& [shard, points] : sums.new_points) {
+    if (!now.shards.at(shard).is_internal) sums.points += points;
+  }
+  totals.push_back(std::move(sums));
   while (timing.asked_at - totals[1].at >= kRateSpan) totals.pop_front();
 }
 
@@ -112,6 +120,17 @@ std::optional<WorkloadRates> ActivityWatch::WatchedNode::Rates() const {
                        queries > 0 ? rise(&Totals::query_nanos) / 1e9 / queries : 0};
 }
 
+std::map<ShardId, double> ActivityWatch::WatchedNode::ShardRates() const {
+  std::map<ShardId, double> rates;
+  const double span = std::chrono::duration<double>(totals.back().at - totals.front().at).count();
+  for (std::size_t i = 1; i < totals.size() && span > 0; ++i) {
+    for (const auto& [shard, points] : totals[i].new_points) {
+      rates[shard] += static_cast<double>(points) / span;
+    }
+  }
+  return rates;
+}
+
 void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
                             const CallTiming& timing, const CensusReport& report) {
   WatchedNode& watched = nodes_[node];
@@ -125,6 +144,7 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   }
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
                    next.pending.size()};
+  next.shard_rates = watched.ShardRates();
   for (const auto& queue : next.pending) {
     next.workload.handoff_bytes += next.statistics.handoff.queues.at(queue).disk_bytes;
   }

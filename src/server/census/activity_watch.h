@@ -43,6 +43,8 @@ class ActivityWatch {
     std::uint64_t failed_writes = 0;
     std::uint64_t queries = 0;
     std::uint64_t query_nanos = 0;
+    /// Not a running sum: the points that each shard has stored since the previous response.
+    std::map<ShardId, std::uint64_t> new_points{};
   };
   struct WatchedNode {
     std::shared_ptr<const NodeActivity> activity;
@@ -53,6 +55,7 @@ class ActivityWatch {
 
     void Count(const CallTiming& timing, NodeActivity* next);
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;
+    [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
 
   std::map<NodeId, WatchedNode> nodes_;

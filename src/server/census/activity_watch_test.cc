@@ -101,6 +101,8 @@ TEST_F(ActivityWatchTest, RatesSurviveARestartAndTheHistoryKeepsAnHour) {
   EXPECT_EQ(activity.restarted_at, now_);
   const WorkloadRates rates = activity.workload.rates.value_or(WorkloadRates());
   EXPECT_DOUBLE_EQ(rates.points, 50);
+  ASSERT_EQ(activity.shard_rates.size(), 1U);
+  EXPECT_DOUBLE_EQ(activity.shard_rates.begin()->second, 50);
   EXPECT_DOUBLE_EQ(rates.queries, 2);
   EXPECT_DOUBLE_EQ(rates.query_seconds, 0.25);
   EXPECT_EQ(After(1000, work).history.size(), 121U);

@@ -307,6 +307,7 @@ ShardTally TallyShards(const CensusReport& report) {
     }
   };
   ForEachKeptShard(*report.cluster, count);
+  tally.databases = SizesOfDatabases(report);
   for (auto& [health, faults] : by_kind) {
     std::ranges::sort(faults, {}, &ShardFault::shard);
     faults.resize(std::min(faults.size(), ShardTally::kFaultsMax - tally.faults.size()));

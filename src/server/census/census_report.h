@@ -26,6 +26,7 @@
 #include "model/cluster.h"
 #include "server/census/activity.h"
 #include "server/census/unowned_copies.h"
+#include "server/census/usage.h"
 
 namespace almanac::server {
 
@@ -161,6 +162,7 @@ struct ShardTally {
   std::map<ShardId, NodeId> ownerless_files;   ///< The live node with the largest copy of each.
   /// By hung node: its shards that have no replica on a node that is not hung.
   std::map<NodeId, std::size_t> stranded;
+  std::vector<DatabaseSize> databases;  ///< The largest first, `_internal` included.
 };
 
 /// Immutable once published.

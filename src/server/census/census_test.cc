@@ -133,6 +133,28 @@ TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
   EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "an empty copy";
 }
 
+TEST_F(ClassifyTest, UsageCountsEachPointOnceAndIgnoresCopiesThatAreNotOwned) {
+  const model::Shard shard = OwnedBy({1, 2});
+  report.cluster = ClusterWith(shard, 2);
+  List(0, {{ShardId(1), 100, false, kEarly}, {ShardId(2), 30, false, kEarly}}, kLate, shard);
+  List(1, {{ShardId(1), 90, false, kEarly}, {ShardId(2), 40, false, kEarly}}, kLate, shard);
+  List(2, {{ShardId(1), 5000, false, kEarly}}, kLate, shard);
+  const NamedSize size = TallyShards(report).databases.at(0).total;
+  EXPECT_EQ(std::tuple(size.name, size.bytes, size.all_bytes), std::tuple("db", 140U, 260U));
+  EXPECT_FALSE(SeriesOfDatabases(report));
+  EXPECT_FALSE(RatesOfDatabases(report));
+
+  for (const std::size_t node : {0U, 1U}) {
+    NodeActivity activity{kLate};
+    activity.statistics.database_series["db"] = 7 + node;
+    activity.workload.rates.emplace();
+    activity.shard_rates = {{ShardId(1), 10}, {ShardId(2), node == 0 ? 2 : 1}, {ShardId(70), 99}};
+    report.nodes[node].activity = std::make_shared<const NodeActivity>(activity);
+  }
+  EXPECT_EQ(SeriesOfDatabases(report), (std::map<std::string, std::uint64_t>{{"db", 8}}));
+  EXPECT_EQ(RatesOfDatabases(report), (std::map<std::string, double>{{"db", 12}}));
+}
+
 TEST(StrayCommands, MergeOnlyWhatTheMetadataKnows) {
   const UnownedCopy known{ShardId(1), 5, std::nullopt};
   const UnownedCopy swept{ShardId(2), 5, model::CopyOrigin::kFormerOwner};

@@ -106,19 +106,6 @@ std::map<NodeId, CopyActivity> ActivitiesOf(const model::ShardTask& task,
   return activities;
 }
 
-std::uint64_t BytesOfPolicy(const CensusReport& census, const model::RetentionPolicy& policy) {
-  std::uint64_t bytes = 0;
-  policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
-    if (!group->is_live()) return;
-    for (const model::Shard& shard : group->shards) {
-      for (const model::ShardOwner owner : shard.owners) {
-        bytes += census.BytesOf(owner.node_id, shard.id).value_or(0);
-      }
-    }
-  });
-  return bytes;
-}
-
 std::vector<const model::ShardGroup*> LiveGroupsIn(const model::RetentionPolicy& policy,
                                                    StartRange range) {
   std::vector<const model::ShardGroup*> groups;

@@ -86,10 +86,6 @@ struct CellListing {
 [[nodiscard]] std::map<NodeId, CopyActivity> ActivitiesOf(const model::ShardTask& task,
                                                           const model::Shard& shard);
 
-/// The listed size of all owners' copies.
-[[nodiscard]] std::uint64_t BytesOfPolicy(const CensusReport& census,
-                                          const model::RetentionPolicy& policy);
-
 [[nodiscard]] std::vector<const model::ShardGroup*> LiveGroupsIn(
     const model::RetentionPolicy& policy, StartRange range);
 

@@ -34,7 +34,8 @@ struct ClusterFacts {
   WallTime now;
   std::map<std::string, Announcement> announced{};  ///< By TCP address.
   Instant instant{};                                ///< `now`, for the ages of the census's facts.
-  bool watches_activity = false;  ///< Otherwise writes and handoff are not checked.
+  bool watches_activity = false;         ///< Otherwise writes and handoff are not checked.
+  std::uint64_t capacity_percent = 100;  ///< A data node that is fuller gets a warning.
 };
 
 struct ServerStatus {

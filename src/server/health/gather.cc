@@ -107,6 +107,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
     facts.announced.emplace(address, std::move(heard));
   }
   facts.announced[facts.health.self_raft] = sources.own_announcement();
+  facts.capacity_percent = sources.capacity_percent;
   facts.instant = sources.clock.Now();
   facts.watches_activity = sources.census.watches_activity();
   return facts;

@@ -35,6 +35,7 @@ struct HealthSources {
   std::function<std::string()> upgrade_blockers;
   const Census& census;
   std::function<Announcement()> own_announcement;
+  std::uint64_t capacity_percent = 100;
 };
 
 /// Never blocks.

@@ -13,6 +13,8 @@
 #include "base/text/quantities.h"
 #include "model/observations.h"
 #include "server/health/losses.h"
+#include "server/placement/capacity.h"
+#include "server/placement/room.h"
 
 namespace almanac::server {
 namespace {
@@ -89,6 +91,20 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
   out->Add(id, {.code = "data-node-unproven",
                 .text = DataNodeName(node) + " has not listed its shards to the leader " + lack,
                 .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
+}
+
+void AddFilling(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
+  const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id);
+  if (!capacity || placement::FitsCapacity(*capacity, facts.capacity_percent, node.bytes(), 0, 0))
+    return;
+  out->Add(node.node.id,
+           {.code = "data-node-filling",
+            .text = DataNodeName(node) + " holds " + FormatBytes(node.bytes()) +
+                    ", which is over " + std::to_string(facts.capacity_percent) +
+                    " % of its capacity of " + FormatBytes(*capacity),
+            .advice = "find what fills it; then delete points, shorten a retention policy, enlarge "
+                      "its disk and its label, or add a node and rebalance",
+            .commands = {"influxd-ctl usage"}});
 }
 
 /// "0.03", "2.5" or "120".
@@ -225,6 +241,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   NodeReasonList list;
   for (const DataNodeReport& node : census.nodes) {
     AddListing(facts, node, is_leader, &list);
+    AddFilling(facts, node, &list);
     if (node.is_full) {
       list.Add(
           node.node.id,

@@ -20,6 +20,7 @@
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
 #include "server/membership/cluster_members.h"
+#include "server/placement/capacity.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "server/watch/deltas.h"
@@ -264,6 +265,11 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
           [](const DataNodeReport& each) { return Number(each.shard_count); });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",
           [](const DataNodeReport& each) { return Number(each.bytes()); });
+  by_node("data_node_capacity_bytes", "The data node's label `capacity`.",
+          [&](const DataNodeReport& each) {
+            const auto capacity = placement::CapacityOf(*report.cluster, each.node.id);
+            return capacity ? std::optional(Number(*capacity)) : std::nullopt;
+          });
   by_node("data_node_listing_age_seconds", "Age of the data node's last listing of its shards.",
           [&](const DataNodeReport& each) {
             return each.listing ? std::optional(Seconds(now - each.listing->asked_at))
@@ -308,6 +314,39 @@ void AddWorkload(const CensusReport& report, Instant now, Families& to) {
   };
   AddByNode(report, "data_node_statistics_age_seconds", "Age of the data node's last statistics.",
             age, to);
+}
+
+/// Bounds the series of each metric by database.
+constexpr std::size_t kDatabasesWithMetricsMax = 100;
+
+/// `values` are by database. Only the greatest are reported.
+void AddByDatabase(std::string_view name, std::string_view help,
+                   std::vector<std::pair<std::uint64_t, std::string_view>> values, Families& to) {
+  if (values.empty()) return;
+  const std::size_t count = std::min(values.size(), kDatabasesWithMetricsMax);
+  std::ranges::partial_sort(values, values.begin() + static_cast<std::ptrdiff_t>(count),
+                            std::greater());
+  values.resize(count);
+  to.Begin(name, help, MetricType::Gauge);
+  for (const auto& [value, database] : values)
+    to.Value(Number(value), {{"database", std::string(database)}});
+}
+
+void AddDatabases(const ClusterFacts& facts, Families& to) {
+  const CensusReport& report = *facts.health.census;
+  auto counted = facts.watches_activity ? SeriesOfDatabases(report) : std::nullopt;
+  std::vector<std::pair<std::uint64_t, std::string_view>> bytes;
+  std::vector<std::pair<std::uint64_t, std::string_view>> series;
+  for (const DatabaseSize& size : report.shards->databases) {
+    const std::string& name = size.total.name;
+    if (name == kMonitorDatabaseName) continue;
+    bytes.emplace_back(size.total.all_bytes, name);
+    if (counted) series.emplace_back((*counted)[name], name);
+  }
+  AddByDatabase("database_bytes", "Size of all replicas of the 100 largest databases.",
+                std::move(bytes), to);
+  AddByDatabase("database_series", "Series on the node with the most, for the top 100 databases.",
+                std::move(series), to);
 }
 
 /// A follower leaves the verdict to its leader.
@@ -437,6 +476,7 @@ std::string MetricsText(const MetricsSources& sources) {
   AddCensus(*facts.health.census, families);
   AddDataNodes(*facts.health.census, facts.instant, families);
   if (facts.watches_activity) AddWorkload(*facts.health.census, facts.instant, families);
+  AddDatabases(facts, families);
   AddVerdict(facts, families);
   AddVerification(sources.verifier, *view->cluster, families);
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);

@@ -250,6 +250,14 @@ void Read(Line& l, RecordBackup& c) {
   c = {l.Text("name"), l.MaybeText("selection").value_or(""), l.NumberOr("shards", 0),
        l.NumberOr("bytes", 0), l.NumberOr("doubts", 0)};
 }
+void Read(Line& l, RecordMerge& c) {
+  c = {l.Text("db"),
+       l.Text("backup"),
+       l.MaybeText("selection").value_or(""),
+       l.MaybeText("finished") == "true",
+       l.NumberOr("values", 0),
+       l.NumberOr("rejected", 0)};
+}
 void Read(Line& l, SetBarrier& c) { c = {l.Number("token")}; }
 
 void Read(Line& l, RegisterMember& c) {

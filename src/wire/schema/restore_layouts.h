@@ -105,4 +105,13 @@ struct Layout<model::RecordBackup> {
                  Required(5, "doubts", &T::doubts)};
 };
 
+template <>
+struct Layout<model::RecordMerge> {
+  using T = model::RecordMerge;
+  static constexpr auto kRows = std::tuple{
+      Required(1, "database", &T::database),   Required(2, "backup", &T::backup),
+      Required(3, "selection", &T::selection), Required(4, "is_finished", &T::is_finished),
+      Required(5, "values", &T::values),       Required(6, "rejected", &T::rejected)};
+};
+
 }  // namespace almanac::wire

@@ -97,7 +97,7 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
   boost::json::array policies;
   std::uint64_t total_bytes = 0;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-    const std::uint64_t bytes = BytesOfPolicy(census, policy);
+    const std::uint64_t bytes = SizeOfPolicy(census, policy).all_bytes;
     total_bytes += bytes;
     if (policies.size() == kPoliciesListedMax) return;
     policies.push_back(boost::json::object{
@@ -123,7 +123,7 @@ void SortLargestFirst(const CensusReport& census, std::vector<const model::Datab
   std::map<std::string_view, std::uint64_t> bytes;
   for (const model::Database* database : databases) {
     database->retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      bytes[database->name] += BytesOfPolicy(census, policy);
+      bytes[database->name] += SizeOfPolicy(census, policy).all_bytes;
     });
   }
   std::ranges::stable_sort(databases, std::greater(),

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/api/metadata/routes_restores.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -121,6 +122,22 @@ void ReportBackup(const CallPtr& call) {
   if (command.name.empty() || command.name.size() > limits::kNameBytesMax ||
       command.selection.size() > 4 * limits::kKiB) {
     parameters.Reject("'name' must have 1 to 255 bytes, and 'selection' at most 4096");
+  }
+  if (parameters.Accept()) ExecuteRestoreCommand(call, command);
+}
+
+void ReportMerge(const CallPtr& call) {
+  JobParameters parameters(call);
+  const std::string finished = call->Parameter("finished");
+  const model::RecordMerge command{call->Parameter("database"),  call->Parameter("backup"),
+                                   call->Parameter("selection"), finished == "true",
+                                   parameters.Number("values"),  parameters.Number("rejected")};
+  if (finished != "true" && finished != "false")
+    parameters.Reject("'finished' must be true or false");
+  if (command.database.empty() || command.backup.empty() ||
+      std::max({command.database.size(), command.backup.size(), command.selection.size()}) >
+          4 * limits::kKiB) {
+    parameters.Reject("'database' and 'backup' are required, and a text has at most 4096 bytes");
   }
   if (parameters.Accept()) ExecuteRestoreCommand(call, command);
 }

@@ -14,5 +14,6 @@ namespace almanac::server::routes {
 void ShowRestores(const CallPtr& call);
 void ChangeRestore(const CallPtr& call);
 void ReportBackup(const CallPtr& call);
+void ReportMerge(const CallPtr& call);
 
 }  // namespace almanac::server::routes

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Routes that report on data nodes and their copies: /data-nodes, /shard-health, /workload and
-// /dry-run.
+// Routes that report on data nodes and their copies: /data-nodes, /shard-health, /workload, /usage
+// and /dry-run.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -147,6 +147,25 @@ void ShowWorkload(const CallPtr& call) {
                             {"reported_by", context.member.options().http_address},
                             {"interval_seconds", kActivityInterval.count()},
                             {"data_nodes", std::move(nodes)}}));
+  });
+}
+
+void ShowUsage(const CallPtr& call) {
+  const std::string limit_text = call->Parameter("limit");
+  const std::uint64_t limit =
+      limit_text.empty() ? ~std::uint64_t{0} : ParseUnsigned(limit_text).value_or(0);
+  if (limit == 0) return call->Fail(400, "'limit' must be a whole number from 1 on");
+  const std::string refresh = call->Parameter("refresh");
+  if (!refresh.empty() && refresh != "true" && refresh != "false") {
+    return call->Fail(400, "'refresh' must be true or false");
+  }
+  const Member& member = call->context().member;
+  if (member.LeaderAddress().http != member.options().http_address) return call->RedirectToLeader();
+  OnDataWorker(call, [call, limit, asks_nodes = refresh == "true"] {
+    Census& census = call->context().data.census;
+    const auto report = asks_nodes ? census.Refresh() : census.report();
+    if (!report) return call->Fail(report.error());
+    call->Json(boost::json::serialize(UsageJson(**report, census.watches_activity(), limit)));
   });
 }
 

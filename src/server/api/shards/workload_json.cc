@@ -25,6 +25,10 @@ boost::json::object WorkloadJson(const Workload& workload) {
   return out;
 }
 
+boost::json::object SizeJson(const NamedSize& size) {
+  return {{"name", size.name}, {"bytes", size.bytes}, {"all-bytes", size.all_bytes}};
+}
+
 }  // namespace
 
 void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
@@ -49,6 +53,29 @@ boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime no
     out.push_back(std::move(one));
   }
   return out;
+}
+
+boost::json::object UsageJson(const CensusReport& census, bool has_statistics, std::size_t limit) {
+  auto series = has_statistics ? SeriesOfDatabases(census) : std::nullopt;
+  auto rates = has_statistics ? RatesOfDatabases(census) : std::nullopt;
+  boost::json::array databases;
+  for (const DatabaseSize& size : census.shards->databases) {
+    if (databases.size() == limit) break;
+    boost::json::object one = SizeJson(size.total);
+    if (rates) one["points-per-second"] = (*rates)[size.total.name];
+    if (series) one["series"] = (*series)[size.total.name];
+    boost::json::array policies;
+    for (const NamedSize& policy : size.policies) policies.push_back(SizeJson(policy));
+    one["policies"] = std::move(policies);
+    databases.push_back(std::move(one));
+  }
+  boost::json::array unlisted;
+  for (const DataNodeReport& node : census.nodes) {
+    if (!node.is_listed()) unlisted.emplace_back(node.node.tcp_address);
+  }
+  return {{"total", census.shards->databases.size()},
+          {"unlisted", std::move(unlisted)},
+          {"databases", std::move(databases)}};
 }
 
 }  // namespace almanac::server

@@ -20,4 +20,8 @@ void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
 /// The samples of the last hour, oldest first.
 [[nodiscard]] boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime now);
 
+/// The response of GET /usage, with the `limit` largest databases.
+[[nodiscard]] boost::json::object UsageJson(const CensusReport& census, bool has_statistics,
+                                            std::size_t limit);
+
 }  // namespace almanac::server
