@@ -167,6 +167,36 @@ groups:
             receivers, or check the network between the nodes.
           command: influxd-ctl status
 
+      # A node grows quickly while it receives shards, so the rule waits until no copy is left in its six hours.
+      - alert: AlmanacDataNodeFilling
+        expr: >-
+          (max by (job, id, address) (predict_linear(almanac_data_node_bytes[6h], 3 * 86400)
+            and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          > max by (job, id, address) (almanac_data_node_capacity_bytes))
+          unless on (job) (increase(almanac_job_uploaded_bytes_total[6h]) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} will reach its capacity within three days"
+          description: >-
+            This follows from its growth in the last six hours. Find the database that grows, and then delete points,
+            shorten a retention policy, enlarge the disk, or add a node.
+          command: influxd-ctl usage
+
+      - alert: AlmanacSeriesDoubled
+        expr: >-
+          (max by (job, database) (last_over_time(almanac_database_series[90s])) > 10000)
+          >= 2 * min by (job, database) (min_over_time(almanac_database_series[1h]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The series of database {{ $labels.database }} have doubled within an hour, to {{ $value | humanize }}"
+          description: >-
+            A client probably writes a tag whose values never repeat. Each series costs memory on the data nodes. The
+            command lists the tag keys with the most values.
+          command: >-
+            influxd-ctl usage -flush -db '{{ $labels.database | reReplaceAll "'" "'\\''" }}'
+
       - alert: AlmanacShardsUnderReplicated
         expr: job:almanac_shards{health="under-replicated"} > 0
         for: 10m

@@ -109,6 +109,7 @@ class Live(unittest.TestCase):
             self.cluster.create_database(database, copies)
             first.write(database, data_node.points(16, START, DAY // 32), consistency="all")
         (third,) = self.cluster.join_data(1, settings)
+        self.cluster.must("node-labels", "set", "-nodeid", third.tcp, "-labels", '{"capacity":"1TiB"}')
         self.cluster.must("move-shard", first.tcp, third.tcp, str(min(first.shards())))
 
     def expect(self, what, observe, expected):
@@ -152,7 +153,8 @@ class Live(unittest.TestCase):
 
     def check_the_commands_work(self):
         for command in {rule["annotations"]["command"] for rule in shipped.alerts()}:
-            program, *words = shlex.split(command.replace("{{ $labels.instance }}", self.cluster.nodes[1].http))
+            line = command.replace("{{ $labels.instance }}", self.cluster.nodes[1].http)
+            program, *words = shlex.split(re.sub(r"{{ \$labels.database .*}}", "double", line))
             if program == "influxd-ctl":
                 self.cluster.must(*words)
 

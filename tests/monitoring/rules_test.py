@@ -23,6 +23,8 @@ LEADER = 'role="leader"'
 INCOMPLETE = 'result="incomplete"'
 VERDICT = "almanac_cluster_verdict"
 FAILED_WRITES, HANDOFF = "almanac_data_node_failed_writes_per_second", "almanac_data_node_handoff_bytes"
+NODE_BYTES, SERIES = "almanac_data_node_bytes", "almanac_database_series"
+DATABASE = "database=\"it's\""
 DAY = 86400
 LAST_BACKUP = "almanac_last_complete_backup_timestamp_seconds"
 
@@ -58,7 +60,8 @@ def healthy():
                 ("up", "", 1), ("almanac_build_info", "", 1), ("almanac_raft_has_leader", "", 1),
                 ("almanac_raft_role", LEADER, int(server == A)), ("almanac_raft_term", "", 2),
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
-                ("almanac_data_node_hung", NODE, 0),
+                ("almanac_data_node_hung", NODE, 0), (NODE_BYTES, NODE, 10**9),
+                ("almanac_data_node_capacity_bytes", NODE, 10**10),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
                 ("almanac_shards_compared", 'result="verified"', 9), ("almanac_shards_compared", INCOMPLETE, 0),
@@ -69,6 +72,7 @@ def healthy():
         values["almanac_raft_peer_active", A, peer(server)] = 1
         values["almanac_raft_peer_lag_entries", A, peer(server)] = 0
     values[VERDICT, A, ""] = values[FAILED_WRITES, A, NODE] = values[HANDOFF, A, NODE] = 0
+    values[SERIES, A, DATABASE] = 6000
     return values
 
 
@@ -127,6 +131,7 @@ LEADERLESS = fault("almanac_raft_has_leader", 0) | fault("almanac_raft_role", 0,
 C_LAGS = fault("almanac_raft_peer_lag_entries", 101, [A], peer(C))
 C_IS_SILENT = C_LAGS | fault("almanac_raft_peer_active", 0, [A], peer(C))
 NODE_FAILS = fault("almanac_data_node_up", 0, labels=NODE)
+NODE_GROWS = {(NODE_BYTES, server, NODE): f"{10**9}+0x{BEFORE - 1} {2 * 10**9}+{10**7}x{AFTER}" for server in SERVERS}
 B_TAKES_OVER = {("almanac_raft_role", server, LEADER): f"{int(server == A)}+0x{BEFORE + 1} {int(server == B)}+0x{AFTER}"
                 for server in (A, B)}
 
@@ -173,6 +178,12 @@ FIRING = {
         (FAILED_WRITES, B, NODE): f"_x{BEFORE + 4} 0.03+0x{AFTER}"}, 2, [WRITES_FAIL]),
     "handoff backlog": Case(fault(HANDOFF, 3 << 20, [A], NODE), 14,
                             [of_node("AlmanacHandoffBacklog", "has 3MiB of undelivered handoff")]),
+    "filling data node": Case(NODE_GROWS, 14, [Alert(
+        "AlmanacDataNodeFilling", {"id": "4", "address": "d:8088"},
+        "Data node d:8088 will reach its capacity within three days", "influxd-ctl usage")]),
+    "doubled series": Case(fault(SERIES, 12000, [A], DATABASE), 1, [Alert(
+        "AlmanacSeriesDoubled", {"database": "it's"}, "The series of database it's have doubled within an hour, to 12k",
+        "influxd-ctl usage -flush -db 'it'\\''s'")]),
     "faults without a leader": Case(LEADERLESS | NODE_FAILS | shards("unavailable", 2), None,
                                     [NO_LEADER, NODE_DOWN, unavailable(2)]),
     "under-replicated shards": Case(shards("under-replicated", 2000000), 9, [Alert(
@@ -203,6 +214,10 @@ SILENT = {
     "handoff that is delivered after ten minutes": {(HANDOFF, A, NODE): f"0+0x{BEFORE} 9000000+0x20 0+0x{AFTER}"},
     "only a follower finds a node hung": fault("almanac_data_node_hung", 1, [C], NODE),
     "statistics are off": {(FAILED_WRITES, A, NODE): "_", (HANDOFF, A, NODE): "_"},
+    "a node grows by a rebalance": NODE_GROWS | {("almanac_job_uploaded_bytes_total", A, ""): turns(0, 10**9)},
+    "a node grows slowly": {(NODE_BYTES, server, NODE): f"{10**9}+{10**6}x{BEFORE + AFTER}" for server in SERVERS},
+    "series that do not quite double": fault(SERIES, 11999, [A], DATABASE),
+    "few series that multiply": {(SERIES, A, DATABASE): turns(10, 10000)},
     "new cluster without a backup": fault(LAST_BACKUP, 0),
     "old servers with a recent backup": fault("almanac_start_time_seconds", -9 * DAY),
     "idle disk": syncs(B, 0, 0),
