@@ -85,3 +85,11 @@ almanac_data_node_test(long_transfers_test 900 long)
 almanac_data_node_test(emptied_nodes_test 900 long)
 almanac_data_node_test(telegraf_test 400 long)
 almanac_data_node_test(upgrade_test 900 long)
+# The faults are injected into a real node's system calls.
+add_test(NAME real_nodes_fault_sweep_test
+         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/fault_sweep_test.py
+                 --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
+set_tests_properties(real_nodes_fault_sweep_test PROPERTIES TIMEOUT 1800 SKIP_RETURN_CODE 77 LABELS "real-nodes;long"
+                                                            PROCESSORS 1)
+add_test(NAME fault_injector_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/fault_injector_test.py)
+set_tests_properties(fault_injector_test PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77 LABELS unit)

@@ -123,17 +123,22 @@ class Cluster(harness.Cluster):
         pc.wait_for("every owner has all points", is_complete, seconds, 0.3)
 
 
-def main() -> None:
+def use_real_nodes() -> None:
+    """Exits if there is no real data node."""
     global REAL
+    try:
+        REAL = data_node.real_program()
+    except pc.ClusterError as error:
+        sys.exit(str(error))
+    if REAL is None:
+        print(f"skipped: set {data_node.VARIABLE} to the influxd of chengshiwen/influxdb-cluster 1.8.11-c1.2.0")
+        sys.exit(SKIPPED)
+
+
+def main() -> None:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
     options, sys.argv[1:] = parser.parse_known_args()
     if options.nodes == "real":
-        try:
-            REAL = data_node.real_program()
-        except pc.ClusterError as error:
-            sys.exit(str(error))
-        if REAL is None:
-            print(f"skipped: set {data_node.VARIABLE} to the influxd of chengshiwen/influxdb-cluster 1.8.11-c1.2.0")
-            sys.exit(SKIPPED)
+        use_real_nodes()
     harness.main()

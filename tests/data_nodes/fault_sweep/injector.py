@@ -45,17 +45,23 @@ class Watch:
     def __init__(self, fault: Fault | None = None) -> None:
         self.fault = fault
         self.counts: collections.Counter[Site] = collections.Counter()
-        #: When the first call failed, by time.monotonic().
-        self.reached_at: float | None = None
+        self.is_reached = False
+        #: When the nth call failed, by time.monotonic().
+        self.failing_since: float | None = None
+
+    def rewind(self) -> None:
+        """Counts from the beginning, for another start of the node."""
+        self.counts.clear()
+        self.failing_since = None
 
     def decide(self, site: Site) -> int:
         """The error number for this call, or 0."""
         self.counts[site] += 1
         if self.fault is None or site != self.fault.site or self.counts[site] < self.fault.nth:
             return 0
-        if self.reached_at is None:
-            self.reached_at = time.monotonic()
-        elif time.monotonic() - self.reached_at >= DURATIONS[self.fault.duration]:
+        if self.failing_since is None:
+            self.is_reached, self.failing_since = True, time.monotonic()
+        elif time.monotonic() - self.failing_since >= DURATIONS[self.fault.duration]:
             return 0
         return int(getattr(errno, self.fault.error))
 
@@ -136,4 +142,4 @@ def why_unavailable() -> str:
             done = subprocess.run(command, capture_output=True, text=True, timeout=30)
         except subprocess.TimeoutExpired:
             return "the kernel does not continue a filtered call; that needs Linux 5.5"
-    return "" if watch.reached_at else f"cannot fail the file calls of a child process: {done.stderr.strip()}"
+    return "" if watch.is_reached else f"cannot fail the file calls of a child process: {done.stderr.strip()}"

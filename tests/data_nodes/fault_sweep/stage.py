@@ -1,0 +1,170 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster whose data nodes run under injectors, and the databases of one batch."""
+import contextlib
+import dataclasses
+import http.client
+import os
+import pathlib
+import subprocess
+import time
+from collections.abc import Sequence
+from typing import Any
+
+import operator_kit
+import status_kit
+from scenario import data_node, pc
+
+from fault_sweep.cases import Case, Sites
+from fault_sweep.injector import Injector, Watch
+from fault_sweep.subject import FILES, UNFLUSHED, Subject
+
+#: What a request to a broken node raises.
+NODE_ERRORS = (OSError, ValueError, http.client.HTTPException)
+#: Without verification, every stream belongs to the operation, so a case can be repeated.
+KEYS = {"move-grace": "200ms", "verify-interval": "0s", "node-statistics": "on", "sweep-interval": "2s"}
+#: A starting node that makes no call for this long has hung.
+SILENT_SECONDS = 4
+#: The leader records that a shard has points this soon after it has listed it. No route shows the record.
+RECORDING_SECONDS = 4
+
+
+class Stage(contextlib.ExitStack):
+    def __init__(self, cases: Sequence[Case]) -> None:
+        super().__init__()
+        self.plan = cases[0].plan
+        suffix = "restored" if self.plan.operation == "restore" else ""
+        self.subjects = [Subject(case, f"case{n}", f"case{n}{suffix}") for n, case in enumerate(cases)]
+        self.cluster = operator_kit.Cluster(1, KEYS)
+        #: By role.
+        self.nodes: dict[str, data_node.DataNode] = {}
+        self.injectors: dict[str, Injector] = {}
+
+    def prepare(self) -> None:
+        """The destination joins last, so each database has one shard, on the other nodes."""
+        self.enter_context(self.cluster).form()
+        for role in self.plan.owners:
+            self._join(role)
+        source = self.nodes["source"]
+        for subject in self.subjects:
+            self.cluster.create_database(subject.database, self.plan.replicas)
+            for numbers in FILES:
+                subject.write(source, numbers)
+                if not subject.shard:
+                    (subject.shard,) = self.cluster.shards(subject.database)
+                if self.plan.state == "at-rest" and numbers is FILES[1]:
+                    subject.delete(source)
+                for node in self.nodes.values():
+                    node.flush_shard(subject.shard)
+            if self.plan.state != "at-rest":
+                subject.write(source, UNFLUSHED)
+            for node in self.nodes.values() if self.plan.state == "backlogged" else ():
+                pathlib.Path(node.data_dir, subject.database, "rp", str(subject.shard), "do_not_compact").touch()
+        if "destination" in self.plan.roles:
+            self._join("destination")
+        self.wait_listed()
+        if self.plan.begins == "start":
+            time.sleep(RECORDING_SECONDS)
+
+    def _join(self, role: str) -> None:
+        node = self.nodes[role] = self.cluster.new_data()
+        injector = self.injectors[role] = self.enter_context(Injector(node.root))
+        self.callback(node.kill)
+        node.settings = dataclasses.replace(operator_kit.QUICK, index=self.plan.index, prefix=injector.prefix)
+        self.cluster.must("add-data", node.start().tcp)
+
+    def members(self) -> list[data_node.DataNode]:
+        addresses = {entry["TCPAddr"] for entry in self.cluster.metadata()["DataNodes"]}
+        return [node for node in self.nodes.values() if node.tcp in addresses]
+
+    def wait_listed(self) -> None:
+        """Waits until the leader has a current listing of every node."""
+        unlisted = {"data-node-down", "data-node-hung", "data-node-unproven"}
+        status_kit.wait_status(self.cluster, "the leader reaches every data node",
+                               lambda found: not unlisted & status_kit.codes(found), 60, 0.5)
+
+    def is_responsive(self) -> bool:
+        try:
+            for node in self.members():
+                node.shards(timeout=5)
+        except NODE_ERRORS:
+            return False
+        return True
+
+    # Faults.
+
+    def arm(self, subject: Subject) -> None:
+        for role, injector in self.injectors.items():
+            watch = Watch(subject.case.fault if role == subject.case.role else None)
+            subject.watches[role] = injector.watches[subject.target] = watch
+
+    def disarm(self, subject: Subject) -> None:
+        for injector in self.injectors.values():
+            injector.watches.pop(subject.target, None)
+
+    def sites(self) -> Sites:
+        """The first database's calls since it was armed."""
+        return {(role, site): count for role, watch in self.subjects[0].watches.items()
+                for site, count in watch.counts.copy().items()}
+
+    # Processes.
+
+    def restart(self) -> None:
+        members = self.members()
+        for node in members:
+            node.kill()
+        for node in members:
+            node.start(wait=False)
+        for node in members:
+            node.wait_up(60)
+
+    def restart_with_faults(self) -> None:
+        """If a fault stops or hangs the node's start, that fault ends, and the start is repeated with the others."""
+        for node in self.nodes.values():
+            node.kill()
+        for subject in self.subjects:
+            self.arm(subject)
+        for role, node in self.nodes.items():
+            armed = [subject for subject in self.subjects if subject.case.role == role]
+            while not self._starts(role):
+                node.kill()
+                if not (reached := [subject for subject in armed if subject.watches[role].failing_since]):
+                    node.start()
+                    break
+                armed.remove(last := max(reached, key=lambda subject: subject.watches[role].failing_since))
+                self.disarm(last)
+                for subject in armed:
+                    subject.watches[role].rewind()
+        for subject in self.subjects:
+            if subject.case.fault:
+                subject.note_bad_files(self.nodes[subject.case.role])
+        self.wait_listed()
+
+    def _starts(self, role: str) -> bool:
+        node, injector = self.nodes[role], self.injectors[role]
+        injector.active_at = time.monotonic()
+        node.start(wait=False)
+        while node.alive() and time.monotonic() - injector.active_at < SILENT_SECONDS:
+            with contextlib.suppress(pc.ClusterError):
+                node.wait_up(0.5)
+                return True
+        return False
+
+    def launch(self, subjects: Sequence[Subject], words: Sequence[str]) -> None:
+        """Starts influxd-ctl on behalf of these databases."""
+        output = os.path.join(self.cluster.root, subjects[0].database + ".out")
+        command = [os.path.join(self.cluster.bin_dir, "influxd-ctl"), "-bind", self.cluster.nodes[0].http, *words]
+        with open(output, "wb") as file:
+            tool = self.enter_context(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file))
+        self.callback(tool.kill)
+        for subject in subjects:
+            subject.tool, subject.output = tool, output
+
+    def tasks(self) -> list[dict[str, Any]]:
+        """The tasks of all jobs."""
+        server = self.cluster.nodes[0]
+        return [task for job in server.get_json("/jobs")["jobs"]
+                for task in server.get_json(f"/jobs?id={job['id']}")["tasks"]]
+
+    def has_active_jobs(self) -> bool:
+        return any(not job["finished"] for job in self.cluster.nodes[0].get_json("/jobs")["jobs"])
