@@ -19,8 +19,10 @@ soak_begin() {
   [ $# -eq 0 ] || { echo "usage: ./dev soak $name [--minutes N] [--seed S]" >&2; exit 2; }
   mkdir -p "$state"
   [ -n "$seed" ] || seed=$(cat "$state/next" 2>/dev/null || echo 1)
-  [ -f build/release/build.ninja ] || cmake --preset release >&2
-  cmake --build build/release --target "${targets[@]}" >&2
+  if [ ${#targets[@]} -gt 0 ]; then
+    [ -f build/release/build.ninja ] || cmake --preset release >&2
+    cmake --build build/release --target "${targets[@]}" >&2
+  fi
   echo "# $(git rev-parse --short HEAD), from seed $seed, $minutes minutes, $(date -u +%FT%TZ)" | tee -a "$state/log"
 }
 
