@@ -25,6 +25,11 @@ def _file_set_aside(subject: Subject, problem: Problem) -> bool:
     return _follows_from(subject, problem, subject.set_aside)
 
 
+def _shard_not_opened(subject: Subject, problem: Problem) -> bool:
+    """A copy that fails to open at the node's start refuses writes until the next start."""
+    return problem.kind == "unwritable" and subject.failed_to_open
+
+
 def _log_truncated(subject: Subject, problem: Problem) -> bool:
     """At its start, the node takes a failed read of its log for corruption, and truncates the segment."""
     return _is_at(subject, r"read wal/SHARD/_N\.wal") and _follows_from(subject, problem, UNFLUSHED)
@@ -64,6 +69,7 @@ def _hang_in_reopen(subject: Subject, problem: Problem) -> bool:
 
 KNOWN_FAULTS: dict[str, Callable[[Subject, Problem], bool]] = {
     "file-set-aside": _file_set_aside,
+    "shard-not-opened": _shard_not_opened,
     "log-truncated": _log_truncated,
     "log-not-replayed": _log_not_replayed,
     "tombstone-omitted": _tombstone_omitted,

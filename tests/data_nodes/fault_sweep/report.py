@@ -19,6 +19,8 @@ class Report:
         cases = [outcome for outcome in played.outcomes if outcome.case.fault]
         counts = {"cases": len(cases), "reached their fault": sum(outcome.is_reached for outcome in cases),
                   "failed": sum(bool(outcome.problems) for outcome in played.outcomes)}
+        if spoilt := sum(played.fails_alone.get(outcome.case) is False and not outcome.problems for outcome in cases):
+            counts["spoilt by their batch"] = spoilt
         self.counts.update({**counts, "controls": len(played.outcomes) - len(cases), "errors": int(bool(played.error))})
         print(f"round {played.number}, {played.plan}, {played.seconds:.0f} s: "
               + ", ".join(f"{count} {what}" for what, count in counts.items()))

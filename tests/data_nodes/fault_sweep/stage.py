@@ -137,7 +137,7 @@ class Stage(contextlib.ExitStack):
                     subject.watches[role].rewind()
         for subject in self.subjects:
             if subject.case.fault:
-                subject.note_bad_files(self.nodes[subject.case.role])
+                subject.note_start(self.nodes[subject.case.role])
         self.wait_listed()
 
     def _starts(self, role: str) -> bool:

@@ -53,6 +53,7 @@ class Subject:
     #: Acknowledged, and not deleted.
     points: set[int] = dataclasses.field(default_factory=set)
     deleted: set[int] = dataclasses.field(default_factory=set)
+    failed_to_open: bool = False
     #: The points in the files that the node renamed to .tsm.bad at its start, before the operation.
     set_aside: set[int] = dataclasses.field(default_factory=set)
     #: By role.
@@ -86,7 +87,9 @@ class Subject:
         rows = node.query("SELECT v FROM m", self.target, timeout=10)
         return {row["time"] - START for row in rows if row["v"] == row["time"] - START}
 
-    def note_bad_files(self, node: data_node.DataNode) -> None:
+    def note_start(self, node: data_node.DataNode) -> None:
+        """Records what the fault did to the node's start."""
+        self.failed_to_open = self.shard not in node.shards()
         for path in disk_kit.files_of(node, self.database, self.shard, ".tsm.bad"):
             with open(path, "rb") as file:
                 self.set_aside |= numbers_in(tsm_files.values_in({"bad.tsm": file.read()}))
