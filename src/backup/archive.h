@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "backup/manifest.h"
-#include "backup/sha256.h"
+#include "base/sha256.h"
 #include "backup/shard_files.h"
 #include "base/error.h"
 #include "base/os/file_system.h"

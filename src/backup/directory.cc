@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/sha256.h"
+#include "base/sha256.h"
 #include "base/go/go_time.h"
 #include "base/os/real_path.h"
 #include "wire/portable_backup.h"
@@ -13,8 +13,6 @@
 namespace almanac::backup {
 namespace {
 
-/// The largest metadata that a client accepts.
-constexpr std::uint64_t kMetaFileBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kStampLength = 16;
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 

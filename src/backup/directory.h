@@ -7,6 +7,7 @@
 // Layer: backup. Every error names its file.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -22,6 +23,8 @@
 namespace almanac::backup {
 
 inline constexpr std::string_view kManifestEnding = ".manifest";
+/// The largest metadata that a client accepts.
+inline constexpr std::uint64_t kMetaFileBytesMax = std::uint64_t{1} << 30;
 
 /// The time with which a file's name begins, as in "20261224T081400Z.s3.tar.gz".
 [[nodiscard]] std::optional<WallTime> TimeOfName(std::string_view name);

@@ -11,7 +11,7 @@
 
 #include <boost/json.hpp>
 
-#include "backup/sha256.h"
+#include "base/sha256.h"
 #include "base/go/go_time.h"
 #include "base/text/lists.h"
 

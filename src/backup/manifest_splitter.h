@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "backup/sha256.h"
+#include "base/sha256.h"
 #include "base/error.h"
 
 namespace almanac::backup {

@@ -6,10 +6,13 @@
 // Layer: backup.
 #include "backup/verify.h"
 
+#include <algorithm>
 #include <map>
 
 #include "backup/archive.h"
 #include "backup/directory.h"
+#include "base/os/checksum_file.h"
+#include "base/os/named_file.h"
 
 namespace almanac::backup {
 namespace {
@@ -51,6 +54,26 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
   return {};
 }
 
+std::vector<VerifiedBackup> VerifyMetadataBackups(FileSystem& files, const std::string& directory,
+                                                  const std::vector<DirectoryEntry>& entries) {
+  std::vector<VerifiedBackup> backups;
+  for (const DirectoryEntry& entry : entries) {
+    if (!entry.name.ends_with(".meta") || entry.name.starts_with('.') ||
+        !std::ranges::binary_search(entries, entry.name + std::string(kChecksumEnding), {},
+                                    &DirectoryEntry::name)) {
+      continue;
+    }
+    const std::string path = JoinPath(directory, entry.name);
+    const Status intact =
+        ReadNamedFile(files, path, kMetaFileBytesMax).and_then([&](const std::string& bytes) {
+          return CheckChecksumFile(files, path, bytes);
+        });
+    backups.emplace_back().manifest = entry.name;
+    if (!intact) backups.back().faults.push_back(intact.error().message);
+  }
+  return backups;
+}
+
 }  // namespace
 
 Result<std::vector<VerifiedBackup>> VerifyDirectory(
@@ -59,8 +82,15 @@ Result<std::vector<VerifiedBackup>> VerifyDirectory(
   options.depth = tsm::CheckDepth::kValues;
   const Result<std::vector<std::string>> names = ListManifests(options.files, directory);
   if (!names) return tl::unexpected(names.error());
-  if (names->empty()) return tl::unexpected(ExplainMissingManifests(options.files, directory));
-  std::vector<VerifiedBackup> backups;
+  const auto entries = options.files.List(ThroughLink(options.files, directory));
+  if (!entries) return tl::unexpected(entries.error());
+  std::vector<VerifiedBackup> backups = VerifyMetadataBackups(options.files, directory, *entries);
+  const auto is_archive = [](const DirectoryEntry& entry) {
+    return entry.name.ends_with(".tar.gz");
+  };
+  if (names->empty() && (backups.empty() || std::ranges::any_of(*entries, is_archive))) {
+    return tl::unexpected(ExplainMissingManifests(options.files, directory));
+  }
   ArchiveVerdicts verdicts;
   for (const std::string& name : *names) {
     VerifiedBackup& backup = backups.emplace_back();

@@ -18,15 +18,16 @@
 namespace almanac::backup {
 
 struct VerifiedBackup {
-  std::string manifest;
+  std::string manifest;  ///< Of a backup of only the metadata, its `.meta` file.
   std::uint64_t shards = 0;
   std::uint64_t doubts = 0;
   std::vector<std::string> faults;  ///< Each names a file; after 1,000, one counts the others.
 };
 
 /// Checks checksums, and decodes every block. An archive that several backups share is read once.
-/// `check_meta` receives the bytes and the path of each `.meta` file. Fails only if the check
-/// cannot be made, as without a manifest of a known format or without room for temporary files.
+/// `check_meta` receives the bytes and the path of each manifest's `.meta` file. A backup of only
+/// the metadata counts if it has a checksum. Fails only if the check cannot be made, as without a
+/// backup of a known format or without room for temporary files.
 [[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyDirectory(
     const std::string& directory, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta);

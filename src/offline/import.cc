@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "base/os/checksum_file.h"
 #include "base/os/named_file.h"
 #include "model/apply/apply.h"
 #include "offline/read_only_files.h"
@@ -120,7 +121,9 @@ std::string SummarizeMetadata(const model::PublicState& state) {
 Result<wire::Backup> ReadBackupFile(FileSystem& files, const std::string& path) {
   const auto bytes = ReadNamedFile(files, path, kImportBytesMax);
   if (!bytes) return tl::unexpected(bytes.error());
-  return wire::DecodeBackup(*bytes, path);
+  return wire::DecodeBackup(*bytes, path).and_then([&](wire::Backup backup) {
+    return CheckChecksumFile(files, path, *bytes).map([&] { return std::move(backup); });
+  });
 }
 
 Status CheckImportTarget(const ImportTarget& target, const OfflineEnvironment& environment) {

@@ -27,7 +27,7 @@ struct ImportTarget {
   std::string raft_address;
 };
 
-/// Reads a backup file, and checks that a cluster can run on it.
+/// Reads a backup file, and checks its checksum, if it has one, and that a cluster can run on it.
 [[nodiscard]] Result<wire::Backup> ReadBackupFile(FileSystem& files, const std::string& path);
 
 /// Makes the checks of Import() on the directory and the clock, and writes nothing.

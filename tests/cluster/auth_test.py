@@ -209,7 +209,7 @@ class Auth(unittest.TestCase):
         self.assertFalse(os.path.exists(directory))
         as_cluster = cluster.ctl("-auth-type", "jwt", "-secret", INTERNAL, *command)
         self.assertEqual((as_cluster.returncode, as_cluster.stderr), (0, ""))
-        name, = os.listdir(directory)
+        name, _ = sorted(os.listdir(directory))
         with open(os.path.join(directory, name), "rb") as f:
             self.assertEqual({u["Name"]: u["Hash"] for u in wire.decode_state(f.read())["Users"]}, users)
 

@@ -232,6 +232,25 @@ class Restore(unittest.TestCase):
             self.assertIn('lists database "db" twice', cluster.ctl(*RESTORE, "-y", backup).stderr)
             self.assertEqual(state(cluster), before)
 
+    def test_a_backup_that_fails_its_checksum_is_refused(self):
+        with harness.Cluster(1) as cluster:
+            backup = Path(populate(cluster))
+            directory, before = os.fspath(backup.parent), state(cluster)
+            subprocess.run(["sha256sum", "--check", "--status", backup.name + ".sha256"], cwd=directory, check=True)
+            self.assertIn(backup.name + ": intact", cluster.ctl("backup", "-verify", directory).stdout)
+            backup.write_bytes(backup.read_bytes().replace(b"autogen", b"autogem"))
+            link = Path(cluster.root, "latest.meta")
+            link.symlink_to(backup)
+            config = pc.Node(harness.BIN, os.path.join(cluster.root, "new"), "new").write_config()
+            importing = [os.path.join(harness.BIN, "influxd-meta"), "import", "-config", config, "-file", backup]
+            for done in (cluster.ctl(*RESTORE, "-y", os.fspath(backup)), cluster.ctl(*RESTORE, "-y", os.fspath(link)),
+                         cluster.ctl("backup", "-verify", directory),
+                         subprocess.run(importing, capture_output=True, text=True, timeout=60)):
+                self.assertEqual((done.returncode, "does not have the SHA-256" in done.stderr), (1, True), done)
+            self.assertEqual(state(cluster), before)
+            os.remove(f"{backup}.sha256")  # As with a backup of an earlier release.
+            self.assertEqual(cluster.ctl(*RESTORE, "-dry-run", os.fspath(backup)).returncode, 0)
+
     def test_with_authentication(self):
         with harness.Cluster(1, auth_test.SETTINGS) as cluster:
             (server,) = cluster.nodes

@@ -32,7 +32,7 @@ class ServerCase(unittest.TestCase):
         return unpack(self.release, name, self.cluster.root)
 
     def import_backup(self, name):
-        backup, = self.unpack(name).iterdir()
+        backup, = self.unpack(name).glob("*.meta")
         run(program("influxd-meta"), "import", "-config", self.node.write_config(), "-file", backup)
 
 

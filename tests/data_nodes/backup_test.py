@@ -60,7 +60,7 @@ class Backups(unittest.TestCase):
             only_meta = json.loads(cluster.must("backup", "-strategy", "only-meta", "-o", "json", first.directory))
             full = back_up(cluster, "-full", "-keep", "1")
             self.assertEqual((full.answer["copied"], len(full.answer["pruned"])), (3, 5))
-            self.assertEqual(len(files_of(full.directory)), 3 + 2 + 1)
+            self.assertEqual(len(files_of(full.directory)), 3 + 2 + 2)
             self.assertEqual({stat.S_IMODE(entry.stat().st_mode) for entry in os.scandir(full.directory)}, {0o600})
             self.assertEqual(stat.S_IMODE(os.stat(full.directory).st_mode), 0o700)
             for path in (only_meta["path"], os.path.join(full.directory, full.manifest["meta"]["fileName"])):

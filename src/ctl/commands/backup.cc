@@ -8,6 +8,7 @@
 #include "backup/repository.h"
 #include "base/check.h"
 #include "base/go/go_duration.h"
+#include "base/os/checksum_file.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
@@ -32,8 +33,10 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
   const auto stamp = backup::FreeStamp(files, directory, environment.clock.WallNow());
   if (!stamp) return OperationError(stamp.error().message);
   const std::string name = *stamp + ".meta";
-  const Status saved =
-      ReplaceFile(files, backup::ThroughLink(files, directory), name, fetched->bytes);
+  const std::string target = backup::ThroughLink(files, directory);
+  const Status saved = ReplaceFile(files, target, name, fetched->bytes).and_then([&] {
+    return WriteChecksumFile(files, target, name, fetched->bytes);
+  });
   if (!saved) return OperationError(saved.error().message);
   invocation.out() << "Backed up to " << directory << " in "
                    << FormatGoDuration(environment.clock.Now() - began) << ", transferred " << bytes

@@ -15,6 +15,7 @@
 #include "backup/restore/restore_plan.h"
 #include "base/check.h"
 #include "base/os/await.h"
+#include "base/os/checksum_file.h"
 #include "base/os/named_file.h"
 #include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
@@ -326,6 +327,8 @@ CommandResult RestoreMetadata(Invocation& invocation, const CommandFlags& flags,
   }
   auto backup = wire::DecodeBackup(*bytes, path);
   if (!backup) return NotRestored(backup.error().message);
+  const Status intact = CheckChecksumFile(*invocation.environment().files, path, *bytes);
+  if (!intact) return NotRestored(intact.error().message);
   return RestoreRun(invocation, flags, std::move(*backup)).Run();
 }
 

@@ -3,15 +3,15 @@
 //
 // SHA-256 through OpenSSL.
 //
-// Layer: backup.
-#include "backup/sha256.h"
+// Layer: base.
+#include "base/sha256.h"
 
 #include <openssl/evp.h>
 
 #include "base/check.h"
 #include "base/text/hex.h"
 
-namespace almanac::backup {
+namespace almanac {
 
 Sha256::Sha256() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
   CHECK(context_ != nullptr && EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) == 1);
@@ -34,4 +34,4 @@ std::string Sha256::Of(std::string_view bytes) {
   return hash.Finish();
 }
 
-}  // namespace almanac::backup
+}  // namespace almanac

@@ -3,7 +3,7 @@
 //
 // SHA-256 of a stream, as `sha256sum` prints it.
 //
-// Layer: backup.
+// Layer: base.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@
 
 struct evp_md_ctx_st;
 
-namespace almanac::backup {
+namespace almanac {
 
 /// Thread-compatible.
 class Sha256 {
@@ -27,4 +27,4 @@ class Sha256 {
   std::unique_ptr<evp_md_ctx_st, void (*)(evp_md_ctx_st*)> context_;
 };
 
-}  // namespace almanac::backup
+}  // namespace almanac
