@@ -175,13 +175,13 @@ Status ReadArchive(const std::string& directory, const ArchiveEntry& entry,
 }
 
 Status ReadArchives(const std::string& directory, const ShardArchives& archives,
-                    const ShardFileOptions& options, const FileVisitor& visit) {
+                    const ShardFileOptions& options, const FileVisitor& visit,
+                    NewerArchives* seen) {
   if (archives.size() == 1) return ReadArchive(directory, archives.front(), options, visit);
-  NewerArchives newer;
   for (const ArchiveEntry& entry : archives) {
-    if (Status read = ReadArchive(directory, entry, options, visit, &newer); !read) return read;
+    if (Status read = ReadArchive(directory, entry, options, visit, seen); !read) return read;
   }
-  const std::optional<tsm::FileName> missing = newer.FindMissing();
+  const std::optional<tsm::FileName> missing = seen->FindMissing();
   if (!missing) return {};
   return Fail(ErrorCode::kCorrupt,
               "no archive of shard " + std::to_string(archives.front().shard.value()) + " in " +

@@ -12,10 +12,10 @@
 #include <string_view>
 
 #include "backup/manifest.h"
-#include "base/sha256.h"
 #include "backup/shard_files.h"
 #include "base/error.h"
 #include "base/os/file_system.h"
+#include "base/sha256.h"
 
 namespace almanac::backup {
 
@@ -31,9 +31,10 @@ namespace almanac::backup {
                                  NewerArchives* newer = nullptr);
 /// Visits each TSM file of a shard's archives once, from the newest archive that has it, in no
 /// particular order. kCorrupt also if a tombstone's TSM file is in none of them, which means that a
-/// backup is missing.
+/// backup is missing. If there are several archives, it records them in `*seen`.
 [[nodiscard]] Status ReadArchives(const std::string& directory, const ShardArchives& archives,
-                                  const ShardFileOptions& options, const FileVisitor& visit);
+                                  const ShardFileOptions& options, const FileVisitor& visit,
+                                  NewerArchives* seen);
 /// Compares the archive with its SHA-256, without unpacking it.
 [[nodiscard]] Status CheckArchiveChecksum(FileSystem& files, const std::string& directory,
                                           const ArchiveEntry& entry);

@@ -22,6 +22,14 @@ std::string TarMember(const std::string& path, const std::string& content) {
          std::string(tsm::TarPadding(content.size()));
 }
 
+std::string FileOfKeys(const std::vector<std::pair<std::string, tsm::ValueType>>& keys) {
+  std::string file;
+  tsm::FileWriter writer(tsm::AppendTo(&file));
+  for (const auto& [key, type] : keys) CHECK(writer.Add(key, {type, {1}, {1}, ""}).has_value());
+  CHECK(writer.Finish().has_value());
+  return file;
+}
+
 class ArchiveTest : public ::testing::Test {
  protected:
   ArchiveTest() { CHECK(files_.MakeDirectory("/d")); }
@@ -141,21 +149,52 @@ TEST_F(ArchiveTest, AnIncrementDeletesFromOlderArchivesButNotFromLaterWrites) {
 }
 
 TEST_F(ArchiveTest, AFieldKeepsTheTypeThatItHasInTheNewestArchive) {
-  const auto file_of = [](const std::vector<std::pair<std::string, tsm::ValueType>>& keys) {
-    std::string file;
-    tsm::FileWriter writer(tsm::AppendTo(&file));
-    for (const auto& [key, type] : keys) CHECK(writer.Add(key, {type, {1}, {1}, ""}).has_value());
-    CHECK(writer.Finish().has_value());
-    return file;
-  };
   using enum tsm::ValueType;
-  const std::string retyped = file_of({{"m,h=new#!~#f", kInteger}});
+  const std::string retyped = FileOfKeys({{"m,h=new#!~#f", kInteger}});
   NewerArchives newer;
   ASSERT_TRUE(Untar(TarMember("db/rp/3/2-1.tsm", retyped), &newer));
-  const std::string old = file_of({{"m,h=old#!~#f", kFloat}, {"n#!~#f", kFloat}});
+  const std::string old = FileOfKeys({{"m,h=old#!~#f", kFloat}, {"n#!~#f", kFloat}});
   ASSERT_TRUE(Untar(TarMember("db/rp/3/1-1.tsm", old), &newer));
-  EXPECT_EQ(seen_.at("000000001-000000001.tsm"), file_of({{"n#!~#f", kFloat}}));
+  EXPECT_EQ(seen_.at("000000001-000000001.tsm"), FileOfKeys({{"n#!~#f", kFloat}}));
   EXPECT_EQ(seen_.at("000000002-000000001.tsm"), retyped);
+}
+
+TEST_F(ArchiveTest, RefusesAFieldWithTwoTypesUnlessOneWasDeleted) {
+  using enum tsm::ValueType;
+  const std::string floats = TarMember("db/rp/3/1-1.tsm", FileOfKeys({{"m\\,1,h=a#!~#f", kFloat}}));
+  const auto integers = [](const std::string& key) {
+    return TarMember("db/rp/3/2-1.tsm", FileOfKeys({{key, kInteger}}));
+  };
+  EXPECT_THAT(Untar(floats + integers("m\\,1#!~#f")).error().message,
+              ::testing::StartsWith(R"(field "f" of measurement "m,1" has float and integer)"));
+  EXPECT_TRUE(Untar(floats + integers("m\\,2#!~#f")));
+  EXPECT_TRUE(Untar(floats + integers("m\\,1#!~#g")));
+  tsm::Tombstones all;
+  all.Add("m\\,1,h=a#!~#f", {});
+  EXPECT_TRUE(
+      Untar(TarMember("db/rp/3/1-1.tombstone", all.Encode()) + floats + integers("m\\,1#!~#f")));
+}
+
+TEST_F(ArchiveTest, SplitsAFileIntoOnePartForEachForeignType) {
+  using enum tsm::ValueType;
+  for (const std::uint64_t memory : {1U << 20, 10U}) {
+    options_.memory_bytes_max = memory;
+    HeldFile file(options_);
+    ASSERT_TRUE(file.Append(FileOfKeys({{"m,h=a#!~#f", kFloat},
+                                        {"m,h=b#!~#f", kInteger},
+                                        {"m,h=b#!~#g", kInteger},
+                                        {"m,h=c#!~#f", kBoolean}})));
+    std::map<std::optional<tsm::ValueType>, std::string> parts;
+    FieldTypes types;
+    ASSERT_TRUE(SplitByType(file, &types, options_, [&](auto type, const HeldFile& part) {
+      return tsm::ReadAppending(*part.ReadFrom(0), part.size(), &parts[type]);
+    }));
+    EXPECT_EQ(parts,
+              (decltype(parts){
+                  {std::nullopt, FileOfKeys({{"m,h=a#!~#f", kFloat}, {"m,h=b#!~#g", kInteger}})},
+                  {kInteger, FileOfKeys({{"m,h=b#!~#f", kInteger}})},
+                  {kBoolean, FileOfKeys({{"m,h=c#!~#f", kBoolean}})}}));
+  }
 }
 
 TEST_F(ArchiveTest, AFileWhoseNameWasUsedAgainIsNotCutByTheOldTombstone) {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/sha256.h"
 #include "base/go/go_time.h"
 #include "base/os/real_path.h"
+#include "base/sha256.h"
 #include "wire/portable_backup.h"
 
 namespace almanac::backup {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "backup/held_file.h"
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -14,6 +15,8 @@ Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
         JoinPath(options.scratch_directory, ".almanac-scratch-" + std::to_string(counter++));
     Result<std::unique_ptr<File>> file = options.files.Open(path, OpenMode::kCreate);
     if (!file && file.error().code == ErrorCode::kExists && attempt < 1000) continue;
+    if (!file && file.error().code == ErrorCode::kNotFound)
+      file.error().code = ErrorCode::kExhausted;
     if (!file) return file;
     if (Status removed = options.files.RemoveFile(path); !removed) {
       return tl::unexpected(removed.error());
@@ -49,6 +52,13 @@ Result<tsm::FileReader> HeldFile::OpenAsTsm() const {
 std::unique_ptr<tsm::Source> HeldFile::ReadFrom(std::uint64_t offset) const {
   if (disk_ != nullptr) return std::make_unique<tsm::FileSource>(*disk_, offset);
   return std::make_unique<tsm::MemorySource>(std::string_view(memory_).substr(offset));
+}
+
+Result<std::uint64_t> HeldFile::ReadIndexOffset(std::uint64_t begin, std::uint64_t size) const {
+  std::string footer(std::min<std::uint64_t>(size, tsm::kFooterBytes), '\0');
+  return tsm::ReadExactly(*ReadFrom(begin + size - footer.size()), footer).and_then([&] {
+    return tsm::ParseFooter(footer, size);
+  });
 }
 
 Status HeldFile::MoveToDisk() {

@@ -29,6 +29,7 @@ struct ShardFileOptions {
 };
 
 /// Opens a temporary file and unlinks it at once, so that it disappears however the process ends.
+/// Never kNotFound, which would pass for a missing archive.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Thread-compatible.
@@ -44,6 +45,9 @@ class HeldFile {
 
   [[nodiscard]] Result<tsm::FileReader> OpenAsTsm() const;
   [[nodiscard]] std::unique_ptr<tsm::Source> ReadFrom(std::uint64_t offset) const;
+  /// Of the TSM file that takes `size` bytes from `begin` on. The result counts from `begin`.
+  [[nodiscard]] Result<std::uint64_t> ReadIndexOffset(std::uint64_t begin,
+                                                      std::uint64_t size) const;
   [[nodiscard]] bool is_on_disk() const { return disk_ != nullptr; }
   [[nodiscard]] std::uint64_t size() const { return size_; }
 

@@ -11,8 +11,9 @@
 
 #include <boost/json.hpp>
 
-#include "base/sha256.h"
+#include "backup/field_types.h"
 #include "base/go/go_time.h"
+#include "base/sha256.h"
 #include "base/text/lists.h"
 
 namespace almanac::backup {
@@ -32,14 +33,29 @@ json::object EntryJson(const ArchiveEntry& entry) {
                                   {"size", stamp.bytes},
                                   {"lastModified", stamp.modified.unix_nanos}});
   }
-  return {{"database", entry.database},     {"policy", entry.policy},
-          {"shardID", entry.shard.value()}, {"fileName", entry.file_name},
-          {"size", entry.tar_bytes},        {"lastModified", entry.copied_at.unix_nanos},
-          {"sha256", entry.sha256},         {"fileBytes", entry.file_bytes},
-          {"tsmBytes", entry.tsm_bytes},    {"copies", std::move(copies)}};
+  json::object object{
+      {"database", entry.database},     {"policy", entry.policy},
+      {"shardID", entry.shard.value()}, {"fileName", entry.file_name},
+      {"size", entry.tar_bytes},        {"lastModified", entry.copied_at.unix_nanos},
+      {"sha256", entry.sha256},         {"fileBytes", entry.file_bytes},
+      {"tsmBytes", entry.tsm_bytes},    {"copies", std::move(copies)}};
+  if (entry.proof != Proof::kUnrecorded) {
+    object["proof"] = kProofNames.at(static_cast<std::size_t>(entry.proof));
+  }
+  if (entry.type) object["type"] = NameOfType(*entry.type);
+  json::array set_aside;
+  for (const ArchiveEntry& part : entry.set_aside) set_aside.push_back(EntryJson(part));
+  if (!set_aside.empty()) object["setAside"] = std::move(set_aside);
+  return object;
 }
 
 }  // namespace
+
+std::vector<const ArchiveEntry*> PartsOf(const ArchiveEntry& entry) {
+  std::vector<const ArchiveEntry*> parts{&entry};
+  for (const ArchiveEntry& part : entry.set_aside) parts.push_back(&part);
+  return parts;
+}
 
 std::uint64_t TarBytesOf(const ShardArchives& archives) {
   std::uint64_t bytes = 0;
@@ -89,6 +105,8 @@ std::string EncodeManifest(const Manifest& manifest) {
   }
   root["doubts"] = std::move(doubts);
   root["unseenQueues"] = json::array(manifest.unseen_queues.begin(), manifest.unseen_queues.end());
+  root["unconfirmedNodes"] =
+      json::array(manifest.unconfirmed_nodes.begin(), manifest.unconfirmed_nodes.end());
   // The entries are serialized one by one, because a document takes several times its text.
   std::string rest = json::serialize(root).substr(1);
   rest.pop_back();

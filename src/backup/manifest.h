@@ -6,6 +6,7 @@
 // Layer: backup. Pure functions.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -33,6 +34,17 @@ struct CopyStamp {
 };
 using CopyStamps = std::map<NodeId, CopyStamp>;
 
+/// How it is known that an archive holds all files of the copies that it was read from.
+enum class Proof : std::uint8_t {
+  kUnrecorded,  ///< InfluxDB or an earlier release wrote it. It may be short, or have type
+                ///< conflicts.
+  kNone,        ///< A node could not confirm its stream.
+  kStream,      ///< The nodes confirmed the streams.
+  kSize,        ///< It was kUnrecorded, and a confirmed stream later had exactly its size.
+};
+/// The values of "proof" in a manifest, in the order of Proof.
+inline constexpr std::array<std::string_view, 4> kProofNames{"", "none", "stream", "size"};
+
 /// One shard's archive. File names are plain names within the backup's directory.
 struct ArchiveEntry {
   /// InfluxDB leaves these two empty if -shard is given without them.
@@ -47,8 +59,15 @@ struct ArchiveEntry {
   std::uint64_t tsm_bytes = 0;   ///< The sum of the TSM files; 0 for an emptied shard.
   CopyStamps copies = {};        ///< Empty if the next backup must not reuse the archive.
   std::uint64_t file_bytes = 0;  ///< Of the archive itself.
+  /// The values whose field has another type in this archive, in one archive for each type.
+  std::vector<ArchiveEntry> set_aside = {};
+  std::optional<tsm::ValueType> type = {};  ///< Only within `set_aside`.
+  Proof proof = Proof::kUnrecorded;
   friend bool operator==(const ArchiveEntry&, const ArchiveEntry&) = default;
 };
+
+/// The entry itself, and those in its `set_aside`.
+[[nodiscard]] std::vector<const ArchiveEntry*> PartsOf(const ArchiveEntry& entry);
 
 /// The archives whose union is one shard, newest first. Not empty.
 using ShardArchives = std::vector<ArchiveEntry>;
@@ -88,6 +107,8 @@ struct Manifest {
   std::map<ShardId, std::vector<std::string>> doubts;
   /// The data nodes that did not show their handoff queues.
   std::vector<std::string> unseen_queues;
+  /// The data nodes that could not confirm that they had sent all files of a shard.
+  std::vector<std::string> unconfirmed_nodes;
 
   [[nodiscard]] bool is_almanacs() const { return cluster_id.has_value(); }
   friend bool operator==(const Manifest&, const Manifest&) = default;

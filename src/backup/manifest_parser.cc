@@ -10,6 +10,7 @@
 
 #include <boost/json.hpp>
 
+#include "backup/field_types.h"
 #include "backup/manifest.h"
 #include "backup/manifest_splitter.h"
 #include "base/numbers.h"
@@ -102,6 +103,16 @@ ArchiveEntry EntryOf(const json::value& object, ManifestFields& fields) {
                                                         fields.Time(copy, "lastModified")};
   }
   if (entry.shard == ShardId()) fields.Reject("shardID");
+  // A kind of proof that only a later release knows counts as none.
+  const auto proof = std::ranges::find(kProofNames, fields.Text(object, "proof"));
+  entry.proof =
+      proof == kProofNames.end() ? Proof::kNone : static_cast<Proof>(proof - kProofNames.begin());
+  for (const json::value& value : fields.List(object, "setAside")) {
+    ArchiveEntry& part = entry.set_aside.emplace_back(EntryOf(value, fields));
+    part.type = TypeNamed(fields.Text(value, "type"));
+    if (!part.type || part.shard != entry.shard || !part.set_aside.empty())
+      fields.Reject("setAside");
+  }
   return entry;
 }
 
@@ -126,10 +137,20 @@ void ReadManifestHead(const json::value& root, ManifestFields& fields, Manifest*
       ShardId(fields.Count(root, "shard_id")),
       {fields.NumberAt(root, "start", all.first), fields.NumberAt(root, "end", all.last)}};
   manifest->unseen_queues = fields.Texts(root, "unseenQueues");
+  manifest->unconfirmed_nodes = fields.Texts(root, "unconfirmedNodes");
 }
 
 std::size_t HeapBytesOf(const std::string& text) {
   return text.size() > std::string().capacity() ? text.size() + kAllocationBytes : 0;
+}
+
+std::size_t MemoryOf(const ArchiveEntry& entry) {
+  std::size_t bytes = sizeof(entry) + HeapBytesOf(entry.database) + HeapBytesOf(entry.policy) +
+                      HeapBytesOf(entry.file_name) + HeapBytesOf(entry.sha256) +
+                      entry.copies.size() * (kTreeNodeBytes + sizeof(CopyStamps::value_type));
+  // The vector can have twice the room that it uses.
+  for (const ArchiveEntry& part : entry.set_aside) bytes += sizeof(part) + MemoryOf(part);
+  return bytes;
 }
 
 Result<json::value> ParseManifestPiece(std::string_view text) {
@@ -144,9 +165,9 @@ Result<json::value> ParseManifestPiece(std::string_view text) {
 /// Holds the result and one piece of the text, never the whole text.
 class ManifestParser {
  public:
-  /// The memory budget is 2.5 times the text. The most that a real manifest needs is 2.3 times, for
-  /// one of InfluxDB's without indentation.
-  explicit ManifestParser(std::uint64_t size) : budget_(size * 5 / 2 + (8 << 20)), size_(size) {}
+  /// The memory budget is 2.75 times the text. The most that a real manifest needs is 2.6 times,
+  /// for one of InfluxDB's without indentation.
+  explicit ManifestParser(std::uint64_t size) : budget_(size * 11 / 4 + (8 << 20)), size_(size) {}
 
   Status Add(std::string_view bytes) { return splitter_.Add(bytes); }
 
@@ -207,10 +228,7 @@ class ManifestParser {
     constexpr std::size_t kEntryTextBytesMin = 32;
     manifest_.files.reserve(std::min(budget_ / sizeof(ArchiveEntry), size_ / kEntryTextBytesMin) +
                             1);
-    const ArchiveEntry& entry = manifest_.files.emplace_back(EntryOf(object, fields_));
-    return sizeof(entry) + HeapBytesOf(entry.database) + HeapBytesOf(entry.policy) +
-           HeapBytesOf(entry.file_name) + HeapBytesOf(entry.sha256) +
-           entry.copies.size() * (kTreeNodeBytes + sizeof(CopyStamps::value_type));
+    return MemoryOf(manifest_.files.emplace_back(EntryOf(object, fields_)));
   }
 
   std::size_t AddDoubt(const json::value& object) {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/sha256.h"
 #include "base/error.h"
+#include "base/sha256.h"
 
 namespace almanac::backup {
 

@@ -19,6 +19,12 @@ Manifest SampleManifest() {
   manifest.selection = {"d\xff\"", "rp", ShardId(3), {-5, 7}};
   manifest.files = {
       {"d\xff\"", "rp", ShardId(3), "1.s3.tar.gz", 9, {8}, "bb", 7, {{NodeId(2), {6, {5}}}}, 4}};
+  ArchiveEntry set_aside = manifest.files[0];
+  set_aside.database = "d";
+  set_aside.type = tsm::ValueType::kUnsigned;
+  manifest.files[0].set_aside = {set_aside};
+  manifest.files[0].proof = Proof::kSize;
+  manifest.unconfirmed_nodes = {"data2:8088"};
   manifest.doubts[ShardId(3)] = {"one", "two"};
   manifest.unseen_queues = {"data1:8088"};
   return manifest;
@@ -71,6 +77,7 @@ TEST(Manifest, SurvivesTheConversionsOfText) {
   Manifest manifest = SampleManifest();
   manifest.selection = {};
   manifest.files[0].database = "a b";
+  manifest.files[0].set_aside.clear();
   for (std::uint64_t id = 4; id < 500; ++id) {
     manifest.files.push_back(manifest.files[0]);
     manifest.files.back().shard = ShardId(id);

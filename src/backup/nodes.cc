@@ -22,29 +22,20 @@ namespace {
 constexpr std::size_t kLanesAtOnceMax = 8;
 /// A node lists nothing while it receives a shard.
 constexpr std::chrono::seconds kListingPatience{60};
+/// The same, once the backup is under way and has more to lose.
+constexpr std::chrono::minutes kUploadPatience{5};
 /// A response costs a node with 2,000 shards 0.3 s and 6 MB, so the pause doubles up to the limit.
 constexpr std::chrono::seconds kFirstQueuePause{1};
 constexpr std::chrono::seconds kQueuePauseMax{15};
+/// For a whole backup, so that one long delete does not cost the wait for each empty copy.
+constexpr int kDeletePausesMax = 300;
+constexpr std::chrono::milliseconds kDeletePause{100};
 
-Listing ListingOf(const datanode::Client& client, const std::string& address) {
-  Listing listing;
-  listing.address = address;
-  const auto held = client.ListShards(address, kListingPatience);
-  if (!held) {
-    listing.failure = held.error().message;
-    return listing;
-  }
-  for (const auto& [shard, copy] : *held) {
-    if (!copy.error.empty()) {
-      listing.broken[shard] = copy.error;
-      continue;
-    }
-    // A shard without files has no time.
-    const WallTime modified =
-        ParseGoTime(copy.last_modified).value_or(std::nullopt).value_or(WallTime());
-    listing.copies[shard] = {copy.size_bytes, modified};
-  }
-  return listing;
+std::vector<datanode::NodeAddresses> AddressesOf(const std::vector<model::Node>& nodes) {
+  std::vector<datanode::NodeAddresses> addresses;
+  addresses.reserve(nodes.size());
+  for (const model::Node& node : nodes) addresses.push_back({node.tcp_address, node.http_address});
+  return addresses;
 }
 
 }  // namespace
@@ -58,18 +49,47 @@ void RunLanes(const Lanes& lanes) {
   });
 }
 
-Nodes::Nodes(datanode::Client client, const std::vector<model::Node>& nodes)
-    : client_(std::move(client)) {
+Nodes::Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
+             const std::vector<model::Node>& nodes)
+    : client_(std::move(client)),
+      probe_(probe),
+      witness_(probe, [addresses = AddressesOf(nodes)] { return addresses; }) {
   for (const model::Node& node : nodes) nodes_[node.id] = node;
 }
 
+Listing Nodes::ListingOf(const std::string& address) {
+  Listing listing;
+  listing.address = address;
+  const Deadline deadline = client_.clock().Now() + kListingPatience;
+  auto held = witness_.figures().List(client_, address, listed_since_);
+  while (!held && held.error().code == ErrorCode::kTimeout && client_.clock().Now() < deadline) {
+    held = witness_.figures().List(client_, address, listed_since_);
+  }
+  if (!held) {
+    listing.failure = held.error().message;
+    return listing;
+  }
+  for (const auto& [shard, copy] : **held) {
+    if (!copy.error.empty()) {
+      listing.broken[shard] = copy.error;
+      continue;
+    }
+    // A shard without files has no time.
+    const WallTime modified =
+        ParseGoTime(copy.last_modified).value_or(std::nullopt).value_or(WallTime());
+    listing.copies[shard] = {copy.size_bytes, modified};
+  }
+  return listing;
+}
+
 Listings Nodes::List() {
+  listed_since_ = client_.clock().Now();
   Listings listings = failed_;
   Lanes lanes;
   for (const auto& [id, node] : nodes_) {
     if (failed_.contains(id)) continue;
     lanes[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
-      *listing = ListingOf(client_, address);
+      *listing = ListingOf(address);
     });
   }
   RunLanes(lanes);
@@ -83,21 +103,19 @@ Listings Nodes::List() {
   return listings;
 }
 
-std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const datanode::HandoffProbe& probe,
-                                                            const std::set<NodeId>& asked) const {
+std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeId>& asked) const {
   std::map<NodeId, datanode::HandoffQueues> found;
   Lanes lanes;
   for (const NodeId id : asked) {
-    lanes[id].emplace_back([this, &probe, id, queues = &found[id]] {
-      *queues = probe.ListQueues(nodes_.at(id).http_address, client_.stop());
+    lanes[id].emplace_back([this, id, queues = &found[id]] {
+      *queues = probe_.ListQueues(nodes_.at(id).http_address, client_.stop());
     });
   }
   RunLanes(lanes);
   return found;
 }
 
-QueueDoubts Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<ShardId> shards,
-                               Duration patience,
+QueueDoubts Nodes::AwaitQueues(std::set<ShardId> shards, Duration patience,
                                const std::function<void(std::set<ShardId>*)>& on_wait) {
   using State = datanode::HandoffQueues::State;
   QueueDoubts result;
@@ -105,7 +123,7 @@ QueueDoubts Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<Sha
   std::set<NodeId> asked;
   for (const auto& [id, node] : nodes_) asked.insert(id);
   std::map<NodeId, datanode::QueueList> pending;
-  for (auto& [id, found] : ListQueues(probe, asked)) {
+  for (auto& [id, found] : ListQueues(asked)) {
     if (found.state != State::kListed) result.unseen[AddressOf(id)] = found.reason;
     std::erase_if(found.queues,
                   [&](const auto& queue) { return !shards.contains(queue.first.second); });
@@ -129,7 +147,7 @@ QueueDoubts Nodes::AwaitQueues(const datanode::HandoffProbe& probe, std::set<Sha
     if (asked.empty()) break;
     on_wait(&shards);
     SleepFor(clock, std::min<Duration>(pause, deadline - clock.Now()));
-    for (const auto& [id, found] : ListQueues(probe, asked)) {
+    for (const auto& [id, found] : ListQueues(asked)) {
       if (found.state != State::kListed) continue;
       const auto& present = found.queues;
       std::erase_if(pending[id], [&](const auto& queue) { return !present.contains(queue.first); });
@@ -152,12 +170,69 @@ Status Nodes::Call(NodeId node, const std::function<Status(const std::string&)>&
     }
   }
   Status status = call(AddressOf(node));
-  if (!status &&
-      !client_.KnowsDatabase(AddressOf(node), std::string(datanode::kMonitorDatabaseName))) {
+  if (!status && !Responds(AddressOf(node))) {
     const std::lock_guard lock(mutex_);
     down_.emplace(node, status.error());
   }
   return status;
+}
+
+bool Nodes::Responds(const std::string& address) const {
+  return client_.KnowsDatabase(address, std::string(datanode::kMonitorDatabaseName)).has_value();
+}
+
+template <typename Ask>
+auto Nodes::Patiently(const std::string& address, const Ask& ask) {
+  const Deadline deadline = client_.clock().Now() + kUploadPatience;
+  for (;; SleepFor(client_.clock(), kDeletePause)) {
+    auto result = ask();
+    if (result) return result;
+    const bool is_silent = result.error().code == ErrorCode::kTimeout;
+    const bool may_wait = is_silent ? client_.clock().Now() < deadline
+                                    : result.error().code == ErrorCode::kUnavailable;
+    if (may_wait && Responds(address) && (is_silent || delete_pauses_++ < kDeletePausesMax))
+      continue;
+    const std::lock_guard lock(mutex_);
+    for (const auto& [id, node] : nodes_) {
+      if (is_silent && node.tcp_address == address) down_.emplace(id, result.error());
+    }
+    return result;
+  }
+}
+
+Status Nodes::GuardFlush(const std::string& address, ShardId shard) {
+  return Patiently(address, [&] { return witness_.GuardFlush(client_, address, shard); });
+}
+
+Status Nodes::Flush(const std::string& address, ShardId shard) {
+  return GuardFlush(address, shard)
+      .and_then([&] { return datanode::StreamsShard(client_, address, shard); })
+      .map([](bool) {});
+}
+
+Result<std::unique_ptr<datanode::ShardStream>> Nodes::Open(const std::string& address,
+                                                           const datanode::ShardPath& shard,
+                                                           datanode::StreamOptions options) {
+  options.confirms_end = false;
+  return GuardFlush(address, shard.id).and_then([&] {
+    return datanode::ShardStream::Open(client_, address, shard, options);
+  });
+}
+
+std::optional<datanode::ShardCounters> Nodes::ReadCounters(const std::string& address,
+                                                           ShardId shard) {
+  const auto listing = witness_.figures().List(client_, address, listed_since_);
+  if (listing && (*listing)->contains(shard) && (*listing)->at(shard).state == "cold")
+    return std::nullopt;
+  return witness_.ReadCounters(client_, address, shard);
+}
+
+Result<datanode::Testimony> Nodes::Confirm(const std::string& address, ShardId shard,
+                                           const datanode::FileTally& files,
+                                           const std::optional<datanode::ShardCounters>& counters) {
+  // Nothing tells a copy that never had points from one that has opened without its files.
+  const datanode::StreamClaim claim{files, listed_since_, /*expects_files=*/true, counters};
+  return Patiently(address, [&] { return witness_.Confirm(client_, address, shard, claim); });
 }
 
 }  // namespace almanac::backup

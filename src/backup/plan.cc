@@ -21,7 +21,8 @@ bool IsSelected(const std::string& name, const std::string& wanted) {
 
 Need NeedOfListedShard(const ShardWork& shard) {
   if (!shard.archive && LargestCopyBytes(shard) <= kEmptyCopyBytesMax) return Need::kRecheck;
-  if (!shard.archive || !shard.may_reuse) return Need::kCopy;
+  if (!shard.archive || !shard.may_reuse || shard.archive->proof == Proof::kNone)
+    return Need::kCopy;
   Need need = Need::kNothing;
   for (const auto& [node, now] : shard.copies) {
     const auto before = shard.archive->copies.find(node);
@@ -29,9 +30,14 @@ Need NeedOfListedShard(const ShardWork& shard) {
         before->second.modified > now.modified) {
       return Need::kCopy;
     }
-    if (before->second != now) need = Need::kRecheck;
+    // A copy that has opened without its files can be listed just as it was before it had any.
+    if (before->second != now || now.bytes <= kEmptyCopyBytesMax) need = Need::kRecheck;
   }
-  return need;
+  if (shard.archive->proof != Proof::kUnrecorded) return need;
+  const auto has_its_size = [&](const auto& copy) {
+    return datanode::IsExactSize(copy.second.bytes, shard.archive->tsm_bytes);
+  };
+  return std::ranges::any_of(shard.copies, has_its_size) ? Need::kRecheck : Need::kCopy;
 }
 
 }  // namespace
@@ -114,6 +120,18 @@ std::vector<std::string> Assess(const Listings& listings, ShardWork* shard) {
   }
   shard->unlisted = std::move(unlisted);
   return doubts;
+}
+
+void ReuseArchive(ShardWork* shard) {
+  if (!shard->archive) return;
+  shard->need = Need::kNothing;
+  ArchiveEntry& archive = *shard->archive;
+  if (archive.proof == Proof::kUnrecorded) {
+    // Nothing shows that it holds the copies that were not listed.
+    archive.copies.clear();
+    archive.proof = Proof::kSize;
+  }
+  for (const auto& [node, stamp] : shard->copies) archive.copies[node] = stamp;
 }
 
 bool LacksCopy(const Listings& listings, const ShardWork& shard) {

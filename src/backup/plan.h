@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,10 @@ using Listings = std::map<NodeId, Listing>;
 enum class Need : std::uint8_t {
   kNothing,  ///< The earlier archive is current, or there is no copy to read.
   /// The copies may hold nothing new: only their times differ, as after a restart, or they are as
-  /// small as empty ones.
+  /// small as empty ones, or an earlier release's archive has the size of one.
   kRecheck,
+  /// An earlier release's archive agrees with one of the copies. It is current if they are equal.
+  kComparison,
   kCopy,
 };
 
@@ -59,6 +62,8 @@ struct ShardWork {
   bool has_conflicts = false;  ///< Copies have different values for a key and time.
   bool was_copied = false;
   std::vector<std::string> doubts = {};
+  /// The owners that could not confirm that they had sent all files.
+  std::set<NodeId> unconfirmed = {};
 };
 
 /// The shards of the groups that the metadata has not deleted, expired or not, by rising id.
@@ -70,6 +75,9 @@ struct ShardWork {
 
 /// Sets `copies`, `need` and `unlisted`. Returns the doubts that the listings raise.
 [[nodiscard]] std::vector<std::string> Assess(const Listings& listings, ShardWork* shard);
+
+/// Keeps the shard's archive, once confirmed streams have shown that it holds the present copies.
+void ReuseArchive(ShardWork* shard);
 
 /// Whether an owner that responded lacks the copy that it should have, or cannot open it.
 [[nodiscard]] bool LacksCopy(const Listings& listings, const ShardWork& shard);

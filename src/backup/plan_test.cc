@@ -19,6 +19,7 @@ class BackupPlan : public ::testing::Test {
     at(1).copies[id_] = at(2).copies[id_] = {100, {5}};
     const CopyStamps stamps = {{NodeId(1), {100, {5}}}, {NodeId(2), {100, {5}}}};
     shard_.archive = ArchiveEntry{"db", "rp", id_, "a", 1, {}, "", 90, stamps};
+    shard_.archive->proof = Proof::kStream;
     shard_.may_reuse = true;
   }
   Listing& at(std::uint64_t node) { return listings_[NodeId(node)]; }
@@ -41,6 +42,20 @@ TEST_F(BackupPlan, ReusesAnArchiveOnlyWhileEveryCopyIsAsItWas) {
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kCopy, 0));
   at(2).copies[id_] = {101, {5}};
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kCopy, 0));
+}
+
+TEST_F(BackupPlan, AnArchiveWithoutAProofIsNeverReusedUnchecked) {
+  ArchiveEntry entry = shard_.archive.value_or(ArchiveEntry());
+  const auto need_with = [&](Proof proof, std::uint64_t tsm_bytes) {
+    entry.proof = proof;
+    entry.tsm_bytes = tsm_bytes;
+    shard_.archive = entry;
+    return NeedAndDoubts().first;
+  };
+  EXPECT_EQ(need_with(Proof::kNone, 100), Need::kCopy);
+  EXPECT_EQ(need_with(Proof::kUnrecorded, 100), Need::kRecheck);
+  EXPECT_EQ(need_with(Proof::kUnrecorded, 50), Need::kCopy);
+  EXPECT_EQ(need_with(Proof::kSize, 100), Need::kNothing);
 }
 
 TEST_F(BackupPlan, DoubtsEveryCopyThatItDoesNotRead) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "backup/directory.h"
+#include "base/check.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "base/os/real_path.h"
@@ -19,7 +20,6 @@ namespace {
 
 constexpr std::string_view kLockName = "almanac.lock";
 constexpr std::string_view kJournalName = "almanac.journal";
-constexpr std::string_view kPendingEnding = ".pending";
 /// A pruned manifest keeps this name until its files are gone, so that a later prune can finish.
 constexpr std::string_view kPrunedEnding = ".manifest.pruned";
 constexpr std::int64_t kSecondNs = 1'000'000'000;
@@ -29,9 +29,13 @@ std::string StampOf(std::string_view file_name) {
   return std::string(file_name.substr(0, file_name.find('.')));
 }
 
+void AddNamesOf(const ArchiveEntry& entry, std::set<std::string>* names) {
+  for (const ArchiveEntry* part : PartsOf(entry)) names->insert(part->file_name);
+}
+
 void AddNamesOf(const Manifest& manifest, std::set<std::string>* names) {
   names->insert(manifest.meta.file_name);
-  for (const ArchiveEntry& entry : manifest.files) names->insert(entry.file_name);
+  for (const ArchiveEntry& entry : manifest.files) AddNamesOf(entry, names);
 }
 
 Result<Manifest> ReadOwnManifest(FileSystem& files, const std::string& directory,
@@ -52,13 +56,42 @@ Status CheckReplacements(FileSystem& files, const std::string& directory, const 
   }
   for (const ArchiveEntry& entry : kept.files) {
     if (!replaced.contains(entry.shard)) continue;
-    const Status intact = CheckArchiveChecksum(files, directory, entry);
-    if (intact) continue;
-    return Fail(intact.error().code,
-                intact.error().message + "; make a backup with -strategy full, then prune again");
+    for (const ArchiveEntry* part : PartsOf(entry)) {
+      const Status intact = CheckArchiveChecksum(files, directory, *part);
+      if (intact) continue;
+      return Fail(intact.error().code,
+                  intact.error().message + "; make a backup with -strategy full, then prune again");
+    }
   }
   return {};
 }
+
+/// Chooses the backups that a pruning keeps.
+struct Retention {
+  std::size_t count = 0;
+  // One manifest is in memory at a time, so only the names of these two are kept.
+  std::string newest{};
+  std::string complete{};  ///< The newest without doubts.
+  std::size_t seen = 0;
+  /// For the shards of the kept backups: whether all of their archives are unconfirmed.
+  std::map<ShardId, bool> lacks_proof{};
+
+  /// Call it for each backup, newest first.
+  bool Keeps(const Manifest& manifest) {
+    if (newest.empty()) newest = manifest.name;
+    const bool is_first_complete = manifest.doubts.empty() && complete.empty();
+    if (is_first_complete) complete = manifest.name;
+    const bool is_wanted = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
+    bool has_last_proof = false;
+    for (const ArchiveEntry& entry : manifest.files) {
+      if (is_wanted) lacks_proof.try_emplace(entry.shard, true);
+      const auto shard = lacks_proof.find(entry.shard);
+      if (shard == lacks_proof.end() || entry.proof == Proof::kNone) continue;
+      if (std::exchange(shard->second, false)) has_last_proof = true;
+    }
+    return is_wanted || has_last_proof;
+  }
+};
 
 /// A needed file may be a link to an unneeded one, as after a deduplication.
 void KeepLinkTargets(const std::string& directory, const std::vector<DirectoryEntry>& entries,
@@ -108,8 +141,10 @@ Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::strin
 }
 
 bool IsPresent(FileSystem& files, const std::string& directory, const ArchiveEntry& entry) {
-  const auto file = OpenToRead(files, JoinPath(directory, entry.file_name));
-  return file && (*file)->Size() == entry.file_bytes;
+  return std::ranges::all_of(PartsOf(entry), [&](const ArchiveEntry* part) {
+    const auto file = OpenToRead(files, JoinPath(directory, part->file_name));
+    return file && (*file)->Size() == part->file_bytes;
+  });
 }
 
 Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
@@ -226,7 +261,7 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
       if (IsPresent(files_, directory_, entry)) resumed_[entry.shard] = entry;
     }
   }
-  for (const auto& [shard, entry] : resumed_) needed.insert(entry.file_name);
+  for (const auto& [shard, entry] : resumed_) AddNamesOf(entry, &needed);
   const Result<std::string> stamp =
       SweepJournal(needed).and_then([&] { return FreeStamp(files_, directory_, now); });
   if (!stamp) return tl::unexpected(stamp.error());
@@ -251,28 +286,19 @@ Status Repository::ReplaceMeta(std::string_view meta_file, std::uint64_t metadat
   });
 }
 
-Status Repository::WriteArchive(ArchiveEntry* entry,
-                                const std::function<Status(ArchiveWriter&)>& fill) {
-  entry->file_name = stamp_ + ".s" + std::to_string(entry->shard.value()) + ".tar.gz";
-  const std::string pending = entry->file_name + std::string(kPendingEnding);
-  const Result<std::unique_ptr<File>> file = files_.Open(PathOf(pending), OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
-  std::uint64_t size = 0;
-  ArchiveWriter writer(
-      [&](std::string_view bytes) {
-        return (*file)->WriteAt(std::exchange(size, size + bytes.size()), bytes);
-      },
-      entry);
-  Status status =
-      fill(writer)
-          .and_then([&] { return writer.Finish(); })
-          .and_then([&] { return (*file)->Sync(); })
-          .and_then([&] { return files_.Rename(PathOf(pending), PathOf(entry->file_name)); });
-  if (!status) {
-    // If this fails too, the next run deletes the file.
-    static_cast<void>(Remove(pending));
-    return status;
-  }
+Status Repository::WriteArchive(
+    ArchiveEntry* entry, const std::function<Result<datanode::Testimony>(ShardWriter&)>& fill) {
+  ShardWriter writer(files_, directory_, stamp_,
+                     {entry->database, entry->policy, entry->shard, "", 0, entry->copied_at});
+  const Result<datanode::Testimony> testimony = fill(writer);
+  if (!testimony) return tl::unexpected(testimony.error());
+  CHECK(!testimony->is_contradicted());
+  Result<ArchiveEntry> written = writer.Finish();
+  if (!written) return tl::unexpected(written.error());
+  written->proof = testimony->is_whole() ? Proof::kStream : Proof::kNone;
+  for (ArchiveEntry& part : written->set_aside) part.proof = written->proof;
+  if (testimony->is_whole() && written->set_aside.empty()) written->copies = entry->copies;
+  *entry = std::move(*written);
   Manifest record = head_;
   record.files = {*entry};
   return AppendToJournal(record);
@@ -304,10 +330,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::set<std::string> needed;
   std::set<std::string> unneeded;
   std::vector<std::string> leftovers;
-  // One manifest is in memory at a time, so these two are read again.
-  std::string newest;
-  std::string complete;
-  std::size_t seen = 0;
+  Retention retention{count};
   std::map<std::string, ShardId> archives;  // Of the pruned backups.
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
     const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
@@ -323,10 +346,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
             ErrorCode::kPrecondition,
             PathOf(entry->name) + " was renamed or copied, so its age is unknown; move it away");
       }
-      if (newest.empty()) newest = entry->name;
-      const bool is_first_complete = manifest->doubts.empty() && complete.empty();
-      if (is_first_complete) complete = entry->name;
-      is_kept = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
+      is_kept = retention.Keeps(*manifest);
       if (!is_kept) pruned.manifests.push_back(entry->name);
       for (const ArchiveEntry& archive : manifest->files) {
         if (is_kept || needed.contains(archive.file_name)) continue;
@@ -339,11 +359,13 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   const auto read = [this](const std::string& name) {
     return ReadManifest(files_, directory_, name);
   };
+  const std::string& newest = retention.newest;
   Status status = ReadJournal();
   if (status && !archives.empty()) {
-    status = read(complete.empty() ? newest : complete).and_then([&](const Manifest& kept) {
-      return CheckReplacements(files_, directory_, kept, archives, needed);
-    });
+    status = read(retention.complete.empty() ? newest : retention.complete)
+                 .and_then([&](const Manifest& kept) {
+                   return CheckReplacements(files_, directory_, kept, archives, needed);
+                 });
   }
   if (status && !newest.empty() && !records_.empty()) {
     status = read(newest).and_then([this](const Manifest& kept) { return CloseJournal(kept); });

@@ -20,11 +20,12 @@
 #include <utility>
 #include <vector>
 
-#include "backup/archive.h"
 #include "backup/manifest.h"
+#include "backup/shard_writer.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/file_system.h"
+#include "datanode/witness.h"
 
 namespace almanac::backup {
 
@@ -39,7 +40,7 @@ namespace almanac::backup {
                                                            std::uint64_t cluster_id,
                                                            const Selection& selection);
 
-/// Whether the archive exists and has its recorded size.
+/// Whether the archive, and any that it has set aside, exist and have their recorded sizes.
 [[nodiscard]] bool IsPresent(FileSystem& files, const std::string& directory,
                              const ArchiveEntry& entry);
 
@@ -66,14 +67,16 @@ class Repository {
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& previous() const { return previous_; }
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& resumed() const { return resumed_; }
 
-  /// Makes the archive that `fill` writes durable, and completes `*entry`. A failure leaves no
-  /// file.
-  [[nodiscard]] Status WriteArchive(ArchiveEntry* entry,
-                                    const std::function<Status(ArchiveWriter&)>& fill);
+  /// Makes the archive that `fill` writes durable, and completes `*entry`. `fill` returns the
+  /// weakest testimony about its streams, which must not be a contradiction. An archive that is not
+  /// confirmed, or has set values aside, loses its `copies`, so that no later backup reuses it.
+  [[nodiscard]] Status WriteArchive(
+      ArchiveEntry* entry, const std::function<Result<datanode::Testimony>(ShardWriter&)>& fill);
   /// Adds to `*manifest` what Begin was given, and writes it.
   [[nodiscard]] Status Commit(Manifest* manifest);
 
-  /// Keeps the newest `count` backups, at least one, and the newest without doubts. Deletes nothing
+  /// Keeps the newest `count` backups, at least one, and the newest without doubts. If those have
+  /// only unconfirmed archives of a shard, it also keeps the newest with another. Deletes nothing
   /// if a manifest is unreadable or is not Almanac's.
   [[nodiscard]] Result<Pruned> Prune(std::size_t count);
 

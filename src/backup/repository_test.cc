@@ -26,6 +26,8 @@ struct BackupDirectory {
     bool has_doubt = false;
     bool commits = true;
     bool replaces_meta = false;
+    bool is_confirmed = true;
+    bool sets_aside = false;
     std::size_t keep = 0;
   };
 
@@ -42,12 +44,19 @@ struct BackupDirectory {
       } else if (!step.changed.contains(id.value()) && (*repository)->previous().contains(id)) {
         entry = (*repository)->previous().at(id);
       } else {
-        status = (*repository)->WriteArchive(&entry, [](ArchiveWriter& writer) {
+        status = (*repository)->WriteArchive(&entry, [&](ShardWriter& writer) {
           const std::string file = TsmFileUpTo(5);
-          tsm::MemorySource content(file);
-          return writer.Add({1, 1, false}, file.size(), content);
+          const auto add = [&](std::optional<tsm::ValueType> set_aside) {
+            tsm::MemorySource content(file);
+            return writer.Add(set_aside, {1, 1, false}, file.size(), content);
+          };
+          Status added = add(std::nullopt);
+          if (added && step.sets_aside) added = add(tsm::ValueType::kInteger);
+          return added.map([] { return datanode::Testimony(); });
         });
       }
+      // Only a node can confirm a stream.
+      if (step.is_confirmed || !step.changed.contains(id.value())) entry.proof = Proof::kStream;
       manifest.files.push_back(entry);
     }
     if (step.has_doubt) manifest.doubts[ShardId(1)] = {"why"};
@@ -104,6 +113,28 @@ TEST(Repository, PruningKeepsSharedArchivesTheNewestWithoutDoubtsAndOtherFiles) 
                           "03Z.manifest", "03Z.meta", "03Z.s1.tar.gz", "notes"));
 }
 
+TEST(Repository, PruningKeepsTheLastConfirmedArchiveOfEachShard) {
+  BackupDirectory directory;
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(directory.Run({}));
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(directory.Run({.is_confirmed = false, .keep = 1}));
+  EXPECT_THAT(directory.Names(),
+              ElementsAre("00Z.s2.tar.gz", "01Z.manifest", "01Z.meta", "01Z.s1.tar.gz",
+                          "03Z.manifest", "03Z.meta", "03Z.s1.tar.gz"));
+  ASSERT_TRUE(directory.Run({.keep = 1}));
+  EXPECT_THAT(directory.Names(), ::testing::SizeIs(4));
+}
+
+TEST(Repository, SetAsideValuesAreResumedVerifiedAndPrunedWithTheirArchive) {
+  BackupDirectory directory;
+  ASSERT_TRUE(directory.Run({.commits = false, .sets_aside = true}));
+  ASSERT_TRUE(directory.Run({}));
+  ASSERT_TRUE(directory.Run({.keep = 1}));
+  EXPECT_THAT(directory.Names(), ElementsAre("00Z.s2.integer.tar.gz", "00Z.s2.tar.gz",
+                                             "02Z.manifest", "02Z.meta", "02Z.s1.tar.gz"));
+  directory.files.FlipBit("/b/19700101T000100Z.s2.integer.tar.gz", 400);
+  EXPECT_THAT(directory.Faults(), ElementsAre(HasSubstr("s2.integer.tar.gz")));
+}
+
 TEST(Repository, ADamagedManifestStopsPruning) {
   BackupDirectory directory;
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(directory.Run({}));
@@ -148,13 +179,17 @@ TEST(Repository, AFaultAtAnyStepLeavesEveryListedBackupWhole) {
       BackupDirectory directory;
       ASSERT_TRUE(directory.Run({}));
       directory.files.FailAt(directory.files.operations() + step, fault);
-      static_cast<void>(directory.Run({.changed = {1, 2}, .replaces_meta = true, .keep = 1}));
+      static_cast<void>(
+          directory.Run({.changed = {1, 2}, .replaces_meta = true, .sets_aside = true, .keep = 1}));
       if (!directory.files.fault_happened()) break;
       directory.files.Reboot(step % 2 == 0 ? testing::Loss::kAll : testing::Loss::kTorn);
       ASSERT_THAT(directory.Faults(), ElementsAre());
       ASSERT_TRUE(directory.Run({.keep = 1}));
       ASSERT_THAT(directory.Faults(), ElementsAre());
-      ASSERT_THAT(directory.Names(), ::testing::SizeIs(4));
+      const auto manifest =
+          ReadManifest(directory.files, "/b", ListManifests(directory.files, "/b")->at(0));
+      ASSERT_THAT(directory.Names(), ::testing::SizeIs(4 + manifest->files.at(0).set_aside.size() +
+                                                       manifest->files.at(1).set_aside.size()));
     }
   }
 }

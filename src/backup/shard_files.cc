@@ -9,9 +9,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
-#include "datanode/point_encoder.h"
+#include "base/sha256.h"
+#include "base/text/lists.h"
 #include "tsm/file_writer.h"
 
 namespace almanac::backup {
@@ -20,19 +22,20 @@ namespace {
 /// A generous limit: a data node begins a new TSM file at 2 GB.
 constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 
-/// Writes what remains of `original` to `cut`, which stays empty if nothing does.
-Status Cut(const HeldFile& original, const tsm::Tombstones& deleted,
-           const ShardFileOptions& options, HeldFile* cut) {
+/// Visits the file that `rewrite` makes of `original` and finishes, unless that is empty.
+Status VisitRewritten(
+    const HeldFile& original, const ShardFileOptions& options,
+    const std::function<Result<std::uint64_t>(tsm::FileReader&, tsm::FileWriter&)>& rewrite,
+    const HeldVisitor& visit) {
   Result<std::unique_ptr<File>> index_spool = nullptr;
   if (original.is_on_disk()) index_spool = OpenScratch(options);
   if (!index_spool) return tl::unexpected(index_spool.error());
-  tsm::FileWriter writer(cut->sink(), index_spool->get());
-  return cut->Begin(original.size())
+  HeldFile cut(options);
+  tsm::FileWriter writer(cut.sink(), index_spool->get());
+  return cut.Begin(original.size())
       .and_then([&] { return original.OpenAsTsm(); })
-      .and_then([&](tsm::FileReader reader) {
-        return tsm::Rewrite(reader, deleted, options.keep, writer);
-      })
-      .map([](std::uint64_t) {});
+      .and_then([&](tsm::FileReader reader) { return rewrite(reader, writer); })
+      .and_then([&](std::uint64_t size) { return size == 0 ? Status() : visit(cut); });
 }
 
 /// The name of a TSM or tombstone file; nothing for an entry to skip.
@@ -65,17 +68,55 @@ Result<tsm::FileSummary> HoldChecked(const tsm::FileName& name, std::uint64_t si
 
 Status VisitRemainder(const tsm::FileName& name, const HeldFile& original,
                       const tsm::FileSummary& summary, const tsm::Tombstones& deleted,
-                      const ShardFileOptions& options, const FileVisitor& visit) {
+                      const ShardFileOptions& options, const HeldVisitor& visit) {
   if (summary.blocks == 0 || !options.keep.Overlaps(summary.times)) return {};
-  if (deleted.empty() && options.keep.Contains(summary.times)) {
-    return visit(name, original.size(), *original.ReadFrom(0));
-  }
-  HeldFile cut(options);
-  if (Status done = Cut(original, deleted, options, &cut); !done) {
-    return Annotate(done.error(), tsm::FormatFileName(name));
-  }
-  return cut.size() == 0 ? Status() : visit(name, cut.size(), *cut.ReadFrom(0));
+  if (deleted.empty() && options.keep.Contains(summary.times)) return visit(original);
+  const auto cut = [&](tsm::FileReader& reader, tsm::FileWriter& writer) -> Result<std::uint64_t> {
+    Result<std::uint64_t> size = tsm::Rewrite(reader, deleted, options.keep, writer);
+    if (!size) return Annotate(size.error(), tsm::FormatFileName(name));
+    return size;
+  };
+  return VisitRewritten(original, options, cut, visit);
 }
+
+/// Adds the file's keys to `*types`.
+Status CheckTypes(const HeldFile& file, FieldTypes* types) {
+  return types->Add(file).and_then([&](const std::set<tsm::ValueType>& foreign) -> Status {
+    if (foreign.empty()) return {};
+    const TypeConflict conflict = types->Conflicts().front();
+    return Fail(ErrorCode::kCorrupt, conflict.field + " has " + NameOfType(conflict.kept) +
+                                         " and " + FormatList(conflict.others, " and ") +
+                                         " values, so a data node would refuse the shard");
+  });
+}
+
+/// Cleans the TSM files of one archive, and checks their types.
+struct ArchiveCleaner {
+  const ShardFileOptions& options;
+  const FileVisitor& visit;
+  NewerArchives* newer;
+  FieldTypes types = newer != nullptr ? newer->types() : FieldTypes();
+
+  Status Clean(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
+               tsm::Tombstones deleted) {
+    const HeldVisitor check_and_visit = [&](const HeldFile& clean) {
+      return CheckTypes(clean, &types).and_then([&] {
+        return visit(name, clean.size(), *clean.ReadFrom(0));
+      });
+    };
+    if (newer == nullptr) return CleanFile(name, size, content, deleted, options, check_and_visit);
+    if (newer->Has(name)) return newer->AddFile(name, size, content);
+    HeldFile original(options);
+    const auto summary = HoldChecked(name, size, content, options, &original);
+    if (!summary) return tl::unexpected(summary.error());
+    newer->AddDeletes(name, &deleted);
+    return newer->AddFile(name, size, *original.ReadFrom(0))
+        .and_then([&] { return newer->AddRetypedKeys(original, &deleted); })
+        .and_then([&] {
+          return VisitRemainder(name, original, *summary, deleted, options, check_and_visit);
+        });
+  }
+};
 
 }  // namespace
 
@@ -86,30 +127,42 @@ std::string ShardPath(std::string_view database, std::string_view policy, ShardI
 
 Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
                  const tsm::Tombstones& deleted, const ShardFileOptions& options,
-                 const FileVisitor& visit) {
+                 const HeldVisitor& visit) {
   HeldFile original(options);
   return HoldChecked(name, size, content, options, &original).and_then([&](const auto& summary) {
     return VisitRemainder(name, original, summary, deleted, options, visit);
   });
 }
 
-Status NewerArchives::AddRetypedKeys(tsm::FileReader& file, tsm::Tombstones* deleted) {
-  for (bool is_key_known = false;;) {
-    const Result<const tsm::Block*> next = file.Next();
-    if (!next) return tl::unexpected(next.error());
-    if (*next == nullptr) return {};
-    const tsm::Block& block = **next;
-    is_key_known = is_key_known && !block.starts_key;
-    if (is_key_known || deleted->Covers(block.key, block.times)) continue;
-    is_key_known = true;
-    const auto parts = datanode::KeyParts::Of(block.key);
-    FieldTypes::key_type field(parts.Measurement(), parts.field);
-    if (const auto newer = types_.find(field); newer == types_.end()) {
-      current_types_[std::move(field)] = block.type;
-    } else if (newer->second != block.type) {
-      deleted->Add(block.key, {});
-    }
+Status SplitByType(const HeldFile& file, FieldTypes* types, const ShardFileOptions& options,
+                   const PartVisitor& visit) {
+  const Result<std::set<tsm::ValueType>> foreign = types->Add(file);
+  if (!foreign) return tl::unexpected(foreign.error());
+  if (foreign->empty()) return visit(std::nullopt, file);
+  const auto visit_part = [&](std::optional<tsm::ValueType> part) {
+    const auto copy = [&](tsm::FileReader& from, tsm::FileWriter& to) -> Result<std::uint64_t> {
+      while (true) {
+        const Result<const tsm::Block*> next = from.Next();
+        if (!next) return tl::unexpected(next.error());
+        if (*next == nullptr) return to.Finish();
+        const tsm::Block& block = **next;
+        if (types->IsForeign(block.key, block.type) ? part != block.type : part.has_value())
+          continue;
+        if (Status added = to.Add(block); !added) return tl::unexpected(added.error());
+      }
+    };
+    return VisitRewritten(file, options, copy, std::bind_front(visit, part));
+  };
+  for (const tsm::ValueType type : *foreign) {
+    if (Status visited = visit_part(type); !visited) return visited;
   }
+  return visit_part(std::nullopt);
+}
+
+Status NewerArchives::AddRetypedKeys(const HeldFile& file, tsm::Tombstones* deleted) const {
+  return ForEachKey(file, [&](std::string_view key, tsm::ValueType type) {
+    if (types_.IsForeign(key, type)) deleted->Add(key, {});
+  });
 }
 
 void NewerArchives::AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const {
@@ -125,10 +178,23 @@ std::optional<tsm::FileName> NewerArchives::FindMissing() const {
   return std::nullopt;
 }
 
-void NewerArchives::Add(std::set<tsm::FileName> files,
-                        std::map<tsm::FileName, tsm::Tombstones> tombstones) {
-  types_.merge(std::exchange(current_types_, {}));
-  files_.merge(files);
+Status NewerArchives::AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
+  Sha256 hash;
+  const auto add = [&hash](std::string_view bytes) {
+    hash.Add(bytes);
+    return Status();
+  };
+  return tsm::Copy(content, size, add).map([&] {
+    const std::string sha256 = hash.Finish();
+    SeenFile& seen = files_.try_emplace(name, SeenFile{sha256, {age_, age_}}).first->second;
+    if (seen.sha256 == sha256) seen.ages.greatest = age_;
+  });
+}
+
+void NewerArchives::EndArchive(std::map<tsm::FileName, tsm::Tombstones> tombstones,
+                               FieldTypes types) {
+  ++age_;
+  types_ = std::move(types);
   tombstones_.merge(tombstones);
   for (const auto& [file, deleted] : tombstones) tombstones_[file].Add(deleted);
 }
@@ -137,6 +203,7 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
                       const ShardFileOptions& options, const FileVisitor& visit,
                       NewerArchives* newer) {
   tsm::TarReader reader(tar);
+  ArchiveCleaner cleaner{options, visit, newer};
   tsm::FileName last;
   std::set<tsm::FileName> files;
   std::map<tsm::FileName, tsm::Tombstones> tombstones;  // Without `newer`, only the unused ones.
@@ -165,23 +232,13 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
       continue;
     }
     files.insert(file);
-    if (newer != nullptr && newer->Has(file)) continue;
     tsm::Tombstones deleted = follows_tombstone ? tombstones[file] : tsm::Tombstones();
     if (newer == nullptr) tombstones.clear();
-    HeldFile original(options);
-    const auto summary = HoldChecked(file, entry->size, reader, options, &original);
-    if (!summary) return tl::unexpected(summary.error());
-    Status cleaned;
-    if (newer != nullptr) {
-      newer->AddDeletes(file, &deleted);
-      cleaned = original.OpenAsTsm().and_then(
-          [&](tsm::FileReader blocks) { return newer->AddRetypedKeys(blocks, &deleted); });
-    }
-    if (cleaned) cleaned = VisitRemainder(file, original, *summary, deleted, options, visit);
+    Status cleaned = cleaner.Clean(file, entry->size, reader, std::move(deleted));
     if (!cleaned) return cleaned;
   }
   if (newer != nullptr) {
-    newer->Add(std::move(files), std::move(tombstones));
+    newer->EndArchive(std::move(tombstones), std::move(cleaner.types));
   } else if (!tombstones.empty()) {
     return Fail(ErrorCode::kCorrupt,
                 "it has a tombstone without its TSM file; if it was made with -since, restore it "

@@ -2,6 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "backup/survey.h"
 
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
 #include "base/os/waiting.h"
 #include "datanode/shard_stream.h"
 
@@ -12,6 +18,8 @@ namespace {
 constexpr std::chrono::milliseconds kFileTimeLag{20};
 /// For the first write of a shard to reach all of its owners.
 constexpr std::chrono::milliseconds kFirstWriteLag{500};
+/// A stream rounds the times of its files to the nearest second.
+constexpr std::int64_t kFileTimeRoundingNs = 500'000'000;
 
 /// Flushes the caches of changed copies, and returns whether there were any. A flush changes a
 /// copy's size and time, so it must precede the listing that this backup records. Otherwise the
@@ -23,9 +31,8 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
     for (const auto& copy : shard.copies) {
       lanes[copy.first].emplace_back([&nodes, node = copy.first, id = shard.path.id] {
         // The transfer proves its own flush, and reports a failure.
-        static_cast<void>(nodes.Call(node, [&](const std::string& address) {
-          return datanode::StreamsShard(nodes.client(), address, id).map([](bool) {});
-        }));
+        static_cast<void>(
+            nodes.Call(node, [&](const std::string& address) { return nodes.Flush(address, id); }));
       });
     }
   }
@@ -33,34 +40,103 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
   return !lanes.empty();
 }
 
-/// There is nothing to copy if no copy has a file that is newer than its stamp in the archive.
-void Recheck(Nodes& nodes, ShardWork& shard) {
-  shard.need = Need::kCopy;
-  for (const auto& [node, stamp] : shard.copies) {
-    datanode::StreamOptions options;
-    if (shard.archive) {
-      const CopyStamp before = shard.archive->copies.at(node);
-      if (before == stamp) continue;
-      options.since = before.modified.unix_nanos;
+/// A copy in which a stream found nothing that the shard's archive lacks.
+struct UnchangedCopy {
+  datanode::FileTally files;
+  datanode::Testimony testimony;
+};
+
+/// Whether the node sends a file or a tombstone that is newer than `time`. It may hide one.
+Result<bool> ShowsChange(Nodes& nodes, const std::string& address, const ShardWork& shard,
+                         WallTime time) {
+  const auto stream = nodes.Open(address, shard.path, {.since = time.unix_nanos});
+  if (!stream) return tl::unexpected(stream.error());
+  return (*stream)->Next().map([&](const std::optional<datanode::ShardFile>& file) {
+    return file || (*stream)->has_lone_tombstone();
+  });
+}
+
+/// Nothing if the copy has changed. Only a stream of all files can be confirmed, but it is enough
+/// to read up to the header of the last one, which a tombstone would precede.
+Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throttle& throttle,
+                                                   const ShardWork& shard, NodeId node) {
+  const std::string& address = nodes.AddressOf(node);
+  const CopyStamp now = shard.copies.at(node);
+  std::optional<WallTime> saved;  // The archive holds the files up to this time.
+  if (shard.archive && now.bytes > kEmptyCopyBytesMax) {
+    saved = shard.archive->copies.at(node).modified;
+    // An earlier release advanced a stamp on the word of one stream.
+    if (shard.archive->proof == Proof::kUnrecorded)
+      saved = std::min(*saved, shard.archive->copied_at);
+    const Result<bool> has_changed = ShowsChange(nodes, address, shard, *saved);
+    if (!has_changed) return tl::unexpected(has_changed.error());
+    if (*has_changed) return std::nullopt;
+  }
+  const auto stream = nodes.Open(address, shard.path, {.proves_flush = !saved});
+  if (!stream) return tl::unexpected(stream.error());
+  const auto discard = [&](std::string_view bytes) {
+    return throttle.Take(bytes.size(), nodes.client().stop());
+  };
+  while (true) {
+    const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
+    if (!next) return tl::unexpected(next.error());
+    const std::optional<datanode::ShardFile>& file = *next;
+    if (!file) break;
+    if (!saved || !file->tombstones.empty() ||
+        file->modified_ns - kFileTimeRoundingNs > saved->unix_nanos) {
+      return std::nullopt;
     }
-    bool is_same = false;
-    static_cast<void>(nodes.Call(node, [&](const std::string& address) -> Status {
-      const auto stream = datanode::ShardStream::Open(nodes.client(), address, shard.path, options);
-      if (!stream) return tl::unexpected(stream.error());
-      return (*stream)->Next().map([&](const std::optional<datanode::ShardFile>& file) {
-        is_same = !file && !(*stream)->has_lone_tombstone();
+    if (datanode::IsExactSize(now.bytes, (*stream)->tally().tsm_bytes)) break;
+    if (Status read = tsm::Copy(**stream, file->size, discard); !read)
+      return tl::unexpected(read.error());
+  }
+  const datanode::FileTally files = (*stream)->tally();
+  return nodes.Confirm(address, shard.path.id, files)
+      .map([&](const datanode::Testimony& testimony) {
+        return std::optional(UnchangedCopy{files, testimony});
+      });
+}
+
+/// After any failure the shard is copied, and the transfer reports what persists.
+void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
+  shard.need = Need::kCopy;
+  const bool is_unrecorded = shard.archive && shard.archive->proof == Proof::kUnrecorded;
+  bool has_archives_size = false;
+  std::set<NodeId> unconfirmed;
+  for (const auto& entry : shard.copies) {
+    const NodeId node = entry.first;
+    if (shard.archive && !is_unrecorded && entry.second.bytes > kEmptyCopyBytesMax &&
+        shard.archive->copies.at(node) == entry.second) {
+      continue;
+    }
+    std::optional<UnchangedCopy> copy;
+    static_cast<void>(nodes.Call(node, [&](const std::string&) {
+      return FindUnchanged(nodes, throttle, shard, node).map([&](const auto& found) {
+        copy = found;
       });
     }));
-    if (!is_same) return;
+    if (!copy || copy->testimony.is_contradicted()) return;
+    if (!copy->testimony.is_whole()) unconfirmed.insert(node);
+    if (is_unrecorded && copy->files.tsm_bytes == shard.archive->tsm_bytes)
+      has_archives_size = true;
   }
-  shard.need = Need::kNothing;
-  if (!shard.archive) return;
-  for (const auto& [node, stamp] : shard.copies) shard.archive->copies[node] = stamp;
+  if (!shard.archive) {
+    shard.need = Need::kNothing;
+    shard.unconfirmed = std::move(unconfirmed);
+    return;
+  }
+  if (!unconfirmed.empty() || (is_unrecorded && !has_archives_size)) return;
+  if (is_unrecorded && shard.copies.size() > 1) {
+    shard.need = Need::kComparison;
+  } else {
+    ReuseArchive(&shard);
+  }
 }
 
 }  // namespace
 
-Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards) {
+Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
+                datanode::Throttle& throttle) {
   const Clock& clock = nodes.client().clock();
   const auto assess = [&] {
     for (ShardWork& shard : shards) shard.doubts = Assess(listings, &shard);
@@ -87,7 +163,7 @@ Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards)
   for (ShardWork& shard : shards) {
     if (shard.need != Need::kRecheck) continue;
     lanes[shard.copies.begin()->first].emplace_back(
-        [&nodes, work = &shard] { Recheck(nodes, *work); });
+        [&nodes, &throttle, work = &shard] { Recheck(nodes, throttle, *work); });
   }
   RunLanes(lanes);
   return listings;

@@ -8,17 +8,27 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
+
+#include "base/os/waiting.h"
+#include "base/text/lists.h"
 
 namespace almanac::backup {
 namespace {
+
+/// From this size on, a copy that takes writes is likely to change during its stream.
+constexpr std::uint64_t kLongStreamBytes = 32 << 20;
+/// For a compaction to end, or for the node to close some files.
+constexpr std::chrono::milliseconds kContradictionPause{200};
 
 /// A stream that a compaction or the network has cut is retried. Damage and deletion are permanent,
 /// and the client has already retried a failed flush.
 int AttemptsFor(const Error& error) {
   const bool is_final = error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kNotFound ||
                         error.code == ErrorCode::kPrecondition;
-  return is_final ? 1 : 3;
+  return is_final ? 1 : 4;
 }
 
 /// The owners with a copy. Of equal copies, that of the least loaded node is last. Otherwise the
@@ -32,12 +42,34 @@ std::vector<NodeId> OrderCopies(const ShardWork& shard, std::map<NodeId, std::ui
   return copies;
 }
 
+std::string DoubtOf(const TypeConflict& conflict) {
+  return conflict.field + " has several types; the archive has its " + NameOfType(conflict.kept) +
+         " values, and restore -set-aside " + FormatList(conflict.others, " or ") +
+         " restores the others";
+}
+
 }  // namespace
 
+/// One try at writing a shard's archive.
+struct Transfers::Attempt {
+  std::vector<NodeId> sources;
+  bool is_repeated = false;
+  FieldTypes types{};
+  bool may_change_types = true;
+
+  ArchiveEntry entry{};
+  std::uint64_t generation = 0;  ///< Of the last file.
+  std::vector<std::string> doubts{};
+  std::set<NodeId> unconfirmed{};
+
+  // After a failure:
+  NodeId failed{};  ///< 0: the fault is on this machine.
+  bool is_contradicted = false;
+  bool has_changed_types = false;
+};
+
 Transfers::Transfers(const TransferEnvironment& environment)
-    : env_(environment),
-      clock_(env_.nodes.client().clock()),
-      throttle_(clock_, env_.bytes_per_second) {}
+    : env_(environment), clock_(env_.nodes.client().clock()) {}
 
 Status Transfers::Run(const std::vector<ShardWork*>& shards) {
   Lanes lanes;
@@ -62,27 +94,30 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
   std::map<NodeId, int> attempts;
   std::vector<std::string> failures;
   while (!copies.empty() && !env_.stop.stop_requested()) {
-    const std::vector<NodeId> sources =
-        shard.are_copies_equal ? std::vector{copies.back()} : copies;
-    std::vector<std::string> doubts;
-    tl::expected<ArchiveEntry, Fault> entry = WriteArchive(shard, sources, &doubts);
-    const std::lock_guard lock(mutex_);
-    if (entry) {
-      shard.doubts.insert(shard.doubts.end(), doubts.begin(), doubts.end());
-      shard.archive = std::move(*entry);
-      shard.was_copied = true;
-      std::vector<std::string> addresses;
-      addresses.reserve(sources.size());
-      for (const NodeId node : sources) addresses.push_back(env_.nodes.AddressOf(node));
-      env_.on_saved(shard, addresses, clock_.Now() - began);
+    Attempt attempt{shard.are_copies_equal ? std::vector{copies.back()} : copies,
+                    !attempts.empty()};
+    Status written = WriteArchive(shard, attempt);
+    if (attempt.has_changed_types) {
+      attempt = {attempt.sources, attempt.is_repeated, std::move(attempt.types), false};
+      written = WriteArchive(shard, attempt);
+    }
+    if (written) {
+      Accept(std::move(attempt), shard, clock_.Now() - began);
       break;
     }
-    const auto& [error, node] = entry.error();
-    if (node == NodeId() && env_.stop.request_stop()) failure_ = tl::unexpected(error);
-    if (node == NodeId() || ++attempts[node] < AttemptsFor(error)) continue;
-    failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
-                       error.message);
-    std::erase(copies, node);
+    const NodeId node = attempt.failed;
+    if (node == NodeId()) {
+      const std::lock_guard lock(mutex_);
+      if (env_.stop.request_stop()) failure_ = written;
+    } else if (++attempts[node] >= AttemptsFor(written.error())) {
+      failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
+                         written.error().message);
+      std::erase(copies, node);
+      // The comparison may have read a cut stream too.
+      if (attempt.is_contradicted) shard.are_copies_equal = false;
+    } else if (attempt.is_contradicted) {
+      SleepFor(clock_, (attempts[node] - 1) * kContradictionPause);
+    }
   }
   if (!shard.was_copied || !shard.are_copies_equal) {
     shard.doubts.insert(shard.doubts.end(), failures.begin(), failures.end());
@@ -91,10 +126,23 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
   ++progress_.shards_done;
 }
 
-tl::expected<ArchiveEntry, Transfers::Fault> Transfers::WriteArchive(
-    const ShardWork& shard, const std::vector<NodeId>& sources, std::vector<std::string>* doubts) {
-  ArchiveEntry entry{shard.path.database, shard.path.policy, shard.path.id, "", 0,
-                     clock_.WallNow()};
+void Transfers::Accept(Attempt attempt, ShardWork& shard, Duration elapsed) {
+  for (const TypeConflict& conflict : attempt.types.Conflicts())
+    shard.doubts.push_back(DoubtOf(conflict));
+  shard.doubts.insert(shard.doubts.end(), attempt.doubts.begin(), attempt.doubts.end());
+  shard.unconfirmed = std::move(attempt.unconfirmed);
+  shard.archive = std::move(attempt.entry);
+  shard.was_copied = true;
+  std::vector<std::string> addresses;
+  addresses.reserve(attempt.sources.size());
+  for (const NodeId node : attempt.sources) addresses.push_back(env_.nodes.AddressOf(node));
+  const std::lock_guard lock(mutex_);
+  env_.on_saved(shard, addresses, elapsed);
+}
+
+Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
+  ArchiveEntry& entry = attempt.entry;
+  entry = {shard.path.database, shard.path.policy, shard.path.id, "", 0, clock_.WallNow()};
   if (shard.archive) {
     entry.copied_at = std::max(entry.copied_at, {shard.archive->copied_at.unix_nanos + 1});
   }
@@ -103,39 +151,64 @@ tl::expected<ArchiveEntry, Transfers::Fault> Transfers::WriteArchive(
   entry.copies = shard.copies;
   std::erase_if(entry.copies, [&](const auto& copy) {
     return shard.has_conflicts ||
-           (!shard.are_copies_equal && std::ranges::find(sources, copy.first) == sources.end());
+           (!shard.are_copies_equal &&
+            std::ranges::find(attempt.sources, copy.first) == attempt.sources.end());
   });
-  NodeId failed;
-  const Status written = env_.repository.WriteArchive(&entry, [&](ArchiveWriter& writer) -> Status {
-    std::uint64_t generation = 0;
-    for (const NodeId node : sources) {
-      Status local;
-      Status read = env_.nodes.Call(node, [&](const std::string& address) -> Status {
-        const datanode::Client& client = env_.nodes.client();
-        auto stream = datanode::ShardStream::Open(client, address, shard.path);
-        if (!stream && stream.error().code == ErrorCode::kPrecondition) {
-          // Saves the copy's files without the cached points, and records a doubt.
-          doubts->push_back(address + " did not flush its cache: " + stream.error().message);
-          entry.copies.clear();
-          stream =
-              datanode::ShardStream::Open(client, address, shard.path, {.proves_flush = false});
-        }
-        if (!stream) return tl::unexpected(stream.error());
-        return AddFiles(**stream, &generation, writer, &local);
-      });
-      if (!read && local) failed = node;
-      if (!read) return read;
-    }
-    return {};
-  });
-  if (!written) return tl::unexpected(Fault{written.error(), failed});
-  return entry;
+  return env_.repository.WriteArchive(
+      &entry, [&](ShardWriter& writer) { return AddCopies(shard, attempt, writer); });
 }
 
-Status Transfers::AddFiles(datanode::ShardStream& stream, std::uint64_t* generation,
-                           ArchiveWriter& writer, Status* local) {
+Result<datanode::Testimony> Transfers::AddCopies(const ShardWork& shard, Attempt& attempt,
+                                                 ShardWriter& writer) {
+  datanode::Testimony weakest;
+  for (const NodeId node : attempt.sources) {
+    attempt.failed = node;
+    const Status read = env_.nodes.Call(node, [&](const std::string&) {
+      return AddCopy(shard, node, attempt, writer)
+          .and_then([&](const datanode::Testimony& testimony) -> Status {
+            attempt.is_contradicted = testimony.is_contradicted();
+            if (attempt.is_contradicted) return Fail(ErrorCode::kUnavailable, testimony.reason());
+            if (attempt.unconfirmed.empty()) weakest = testimony;
+            if (!testimony.is_whole()) attempt.unconfirmed.insert(node);
+            return {};
+          });
+    });
+    if (!read) return tl::unexpected(read.error());
+  }
+  attempt.failed = NodeId();
+  // The preferred copy comes last. If its types have lost, the archive is written once more.
+  attempt.has_changed_types = attempt.may_change_types && attempt.types.KeepLatest();
+  if (attempt.has_changed_types) return Fail(ErrorCode::kRejected, "the copies differ in a type");
+  return weakest;
+}
+
+Result<datanode::Testimony> Transfers::AddCopy(const ShardWork& shard, NodeId node,
+                                               Attempt& attempt, ShardWriter& writer) {
+  const std::string& address = env_.nodes.AddressOf(node);
+  auto stream = env_.nodes.Open(address, shard.path, {});
+  if (!stream && stream.error().code == ErrorCode::kPrecondition) {
+    // Saves the copy's files without the cached points, and records a doubt.
+    attempt.doubts.push_back(address + " did not flush its cache: " + stream.error().message);
+    attempt.entry.copies.clear();
+    stream = env_.nodes.Open(address, shard.path, {.proves_flush = false});
+  }
+  if (!stream) return tl::unexpected(stream.error());
+  const std::uint64_t listed_bytes = shard.copies.at(node).bytes;
+  std::optional<datanode::ShardCounters> counters;
+  if (attempt.is_repeated || listed_bytes >= kLongStreamBytes) {
+    counters = env_.nodes.ReadCounters(address, shard.path.id);
+  }
+  if (Status added = AddFiles(**stream, attempt, writer); !added)
+    return tl::unexpected(added.error());
+  // Such a stamp, of a copy that has been reopened since, would later pass for an emptied copy's.
+  if (listed_bytes <= kEmptyCopyBytesMax && (*stream)->tally().count > 0)
+    attempt.entry.copies.clear();
+  return env_.nodes.Confirm(address, shard.path.id, (*stream)->tally(), counters);
+}
+
+Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, ShardWriter& writer) {
   // The generations of a later copy follow those of the earlier ones.
-  const std::uint64_t base = *generation;
+  const std::uint64_t base = attempt.generation;
   bool has_stream_failed = false;
   tsm::FunctionSource content([&](std::span<char> out) {
     Result<std::size_t> size = stream.Read(out).and_then(
@@ -143,10 +216,6 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, std::uint64_t* generat
     has_stream_failed = !size;
     return size;
   });
-  const auto add = [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& clean) {
-    *generation = base + name.generation;
-    return writer.Add({*generation, name.sequence, false}, size, clean);
-  };
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = stream.Next();
     if (!next) return tl::unexpected(next.error());
@@ -154,9 +223,17 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, std::uint64_t* generat
     if (!file) return {};
     const Result<tsm::Tombstones> deleted = tsm::Tombstones::Parse(file->tombstones);
     if (!deleted) return tl::unexpected(deleted.error());
-    Status status = CleanFile(file->name, file->size, content, *deleted, env_.file_options, add);
+    attempt.generation = base + file->name.generation;
+    const tsm::FileName name{attempt.generation, file->name.sequence, false};
+    const auto add = [&](std::optional<tsm::ValueType> set_aside, const HeldFile& part) {
+      return writer.Add(set_aside, name, part.size(), *part.ReadFrom(0));
+    };
+    const auto split = [&](const HeldFile& clean) {
+      return SplitByType(clean, &attempt.types, env_.file_options, add);
+    };
+    Status status = CleanFile(file->name, file->size, content, *deleted, env_.file_options, split);
     if (status) continue;
-    if (!has_stream_failed && status.error().code != ErrorCode::kCorrupt) *local = status;
+    if (!has_stream_failed && status.error().code != ErrorCode::kCorrupt) attempt.failed = NodeId();
     return status;
   }
 }
@@ -168,7 +245,7 @@ Status Transfers::Count(std::uint64_t bytes) {
     progress_.elapsed = clock_.Now() - began_;
     env_.on_progress(progress_);
   }
-  return throttle_.Take(bytes, env_.stop.get_token());
+  return env_.throttle.Take(bytes, env_.stop.get_token());
 }
 
 }  // namespace almanac::backup

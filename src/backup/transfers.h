@@ -35,7 +35,7 @@ struct TransferEnvironment {
   Repository& repository;
   ShardFileOptions file_options;
   std::stop_source& stop;  ///< Of the nodes' client.
-  std::uint64_t bytes_per_second = 0;
+  datanode::Throttle& throttle;
   std::function<void(const ShardWork&, const std::vector<std::string>& sources, Duration)> on_saved;
   std::function<void(const TransferProgress&)> on_progress;
 };
@@ -50,25 +50,23 @@ class Transfers {
   [[nodiscard]] std::uint64_t bytes_read() const { return progress_.bytes_read; }
 
  private:
-  /// Why an archive could not be written.
-  struct Fault {
-    Error error;
-    NodeId node;  ///< 0: the fault is on this machine.
-  };
+  struct Attempt;
 
   /// `copies` ends with the preferred one.
   void Save(ShardWork& shard, std::vector<NodeId> copies);
-  [[nodiscard]] tl::expected<ArchiveEntry, Fault> WriteArchive(const ShardWork& shard,
-                                                               const std::vector<NodeId>& sources,
-                                                               std::vector<std::string>* doubts);
-  /// Sets `*local` if the error is not the node's.
-  [[nodiscard]] Status AddFiles(datanode::ShardStream& stream, std::uint64_t* generation,
-                                ArchiveWriter& writer, Status* local);
+  [[nodiscard]] Status WriteArchive(const ShardWork& shard, Attempt& attempt);
+  /// Returns the weakest testimony about the attempt's sources.
+  [[nodiscard]] Result<datanode::Testimony> AddCopies(const ShardWork& shard, Attempt& attempt,
+                                                      ShardWriter& writer);
+  [[nodiscard]] Result<datanode::Testimony> AddCopy(const ShardWork& shard, NodeId node,
+                                                    Attempt& attempt, ShardWriter& writer);
+  [[nodiscard]] Status AddFiles(datanode::ShardStream& stream, Attempt& attempt,
+                                ShardWriter& writer);
+  void Accept(Attempt attempt, ShardWork& shard, Duration elapsed);
   [[nodiscard]] Status Count(std::uint64_t bytes);
 
   const TransferEnvironment env_;
   const Clock& clock_;
-  datanode::Throttle throttle_;
   Instant began_;
   std::mutex mutex_;  ///< Guards the callbacks and the members below.
   Status failure_;

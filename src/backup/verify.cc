@@ -7,6 +7,7 @@
 #include "backup/verify.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 
 #include "backup/archive.h"
@@ -27,7 +28,12 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
                       std::vector<std::string>* faults) {
   const auto ignore = [](const tsm::FileName&, std::uint64_t, tsm::Source&) { return Status(); };
   std::uint64_t unnamed = 0;
+  std::vector<const ArchiveEntry*> parts;
   for (const ArchiveEntry& entry : manifest.files) {
+    std::ranges::copy(PartsOf(entry), std::back_inserter(parts));
+  }
+  for (const ArchiveEntry* part : parts) {
+    const ArchiveEntry& entry = *part;
     const std::string key = entry.file_name + "/" + entry.sha256 + "/" +
                             ShardPath(entry.database, entry.policy, entry.shard);
     const auto known = verdicts->find(key);

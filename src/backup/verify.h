@@ -24,10 +24,10 @@ struct VerifiedBackup {
   std::vector<std::string> faults;  ///< Each names a file; after 1,000, one counts the others.
 };
 
-/// Checks checksums, and decodes every block. An archive that several backups share is read once.
-/// `check_meta` receives the bytes and the path of each manifest's `.meta` file. A backup of only
-/// the metadata counts if it has a checksum. Fails only if the check cannot be made, as without a
-/// backup of a known format or without room for temporary files.
+/// Checks checksums and types, and decodes every block. An archive that several backups share is
+/// read once. `check_meta` receives the bytes and the path of each manifest's `.meta` file. A
+/// backup of only the metadata counts if it has a checksum. Fails only if the check cannot be made,
+/// as without a backup of a known format or without room for temporary files.
 [[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyDirectory(
     const std::string& directory, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta);

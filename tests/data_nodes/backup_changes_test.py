@@ -174,7 +174,7 @@ class Changes(unittest.TestCase):
 
         class Statistics(harness.Answering):
             def do_GET(self):
-                asked.append(self.path)
+                asked.append(time.monotonic())
                 entry = json.dumps({"name": "hh_processor", "tags": queue, "values": {}}, separators=(",", ":"))
                 body = sender.request("GET", self.path)[1].replace(b",\n", f',\n"queue": {entry},\n'.encode(), 1)
                 self.answer(200, body)
@@ -187,7 +187,8 @@ class Changes(unittest.TestCase):
             queue = {"node": str(cluster.node_id(receiver)), "shardID": str(shard)}
             cluster.write_command("UpdateDataNode", ID=cluster.node_id(sender), HTTPAddr=address, TCPAddr=sender.tcp)
             self.assertEqual(list(back_up(cluster, "-wait", "7s", status=WITH_DOUBTS).doubts), [shard])
-            self.assertIn(asked.count("/debug/vars"), range(2, 5))  # After 0, 1, 3 and 7 seconds.
+            # After 0, 1 and 3 seconds. The wait ends after 7, and the flushes then need the statistics too.
+            self.assertIn(sum(when < asked[0] + 6.9 for when in asked), (2, 3))
             with paused_backup(cluster, "Waiting up to", "-wait", "1h") as (_, ended):
                 restore_kit.drop(cluster, "db")
             self.assertEqual(ended[0], 0, ended[1])

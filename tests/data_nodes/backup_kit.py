@@ -3,9 +3,13 @@
 """Runs backups, and reads them with a reader that shares no code with the product."""
 import dataclasses
 import gzip
+import hashlib
+import io
 import json
 import os
+import pathlib
 import random
+import tarfile
 from typing import Any
 
 import scenario
@@ -24,16 +28,48 @@ class Backup:
     answer: dict[str, Any]
     manifest: dict[str, Any]
     directory: str
+    warnings: str
 
     @property
     def doubts(self) -> dict[int, list[str]]:
         return {doubt["shard"]: doubt["reasons"] for doubt in self.answer["doubts"]}
 
+    def files_of(self, entry: dict[str, Any]) -> dict[str, bytes]:
+        with gzip.open(os.path.join(self.directory, entry["fileName"])) as archive:
+            return tsm_files.files_in(archive.read())
+
+    def replace_archive(self, entry: dict[str, Any], files: dict[str, bytes]) -> None:
+        """Call as_earlier_release() afterwards, which writes the manifest."""
+        tar = io.BytesIO()
+        with tarfile.open(fileobj=tar, mode="w") as archive:
+            for path, content in sorted(files.items()):
+                member = tarfile.TarInfo(path)
+                member.size = len(content)
+                archive.addfile(member, io.BytesIO(content))
+        packed = gzip.compress(tar.getvalue())
+        pathlib.Path(self.directory, entry["fileName"]).write_bytes(packed)
+        entry.update(size=len(tar.getvalue()), fileBytes=len(packed), sha256=hashlib.sha256(packed).hexdigest(),
+                     tsmBytes=sum(map(len, files.values())))
+
+    def as_earlier_release(self, in_journal: bool = False) -> None:
+        """Leaves only the keys of 0.2.0 and 0.3.0. With `in_journal`, the run was interrupted before its commit."""
+        def encoded(**changes: object) -> str:
+            kept = {key: value for key, value in self.manifest.items() if key not in ("checksum", "unconfirmedNodes")}
+            rest = json.dumps(kept | changes, separators=(",", ":"))[1:] + "\n"
+            return f'{{"checksum":"{hashlib.sha256(rest.encode()).hexdigest()}",{rest}'
+        files = [{key: value for key, value in entry.items() if key not in ("proof", "setAside")}
+                 for entry in self.manifest["files"]]
+        manifest = pathlib.Path(self.answer["path"])
+        manifest.write_text(encoded(files=files, doubts=[]), encoding="utf-8")
+        if in_journal:
+            manifest.unlink()
+            lines = [encoded(files=[])] + [encoded(files=[entry]) for entry in files]
+            manifest.with_name("almanac.journal").write_text("".join(lines), encoding="utf-8")
+
     def values(self) -> Values:
         found: Values = {}
         for entry in self.manifest["files"]:
-            with gzip.open(os.path.join(self.directory, entry["fileName"])) as archive:
-                files = tsm_files.files_in(archive.read())
+            files = self.files_of(entry)
             assert all(path.endswith(".tsm") for path in files), "a restore would ignore tombstones"
             found |= tsm_files.values_in(files)
         return found
@@ -49,7 +85,7 @@ def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", statu
     assert bool(answer["doubts"]) == (done.returncode == WITH_DOUBTS), done.stdout
     assert "did not record" not in done.stderr and "not compared" not in done.stderr, done.stderr
     with open(answer["path"], encoding="utf-8") as file:
-        return Backup(answer, json.load(file), directory)
+        return Backup(answer, json.load(file), directory, done.stderr)
 
 
 def owned_values(cluster: scenario.Cluster, database: str) -> Values:

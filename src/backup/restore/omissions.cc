@@ -58,6 +58,7 @@ class OmissionSearch {
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
         for (const model::Shard& shard : group->shards) {
           if (LacksArchive(*group, shard.id)) found_.shards.push_back(shard.id);
+          AddSetAside(shard.id);
         }
       });
     });
@@ -107,6 +108,16 @@ class OmissionSearch {
     if (manifest.is_almanacs()) return manifest.doubts.contains(shard);
     const std::optional<WallTime> began = TimeOfName(manifest.meta.file_name);
     return !began || group.start_time <= began->unix_nanos;
+  }
+
+  void AddSetAside(ShardId shard) {
+    const auto archives = saved_.archives.find(shard);
+    if (archives == saved_.archives.end()) return;
+    for (const ArchiveEntry& part : archives->second.front().set_aside) {
+      const std::string type = NameOfType(part.type.value_or(tsm::ValueType()));
+      found_.others.push_back("the " + type + " values that the backup has set aside in " +
+                              NameShardIds({shard}) + "; restore them with -set-aside " + type);
+    }
   }
 
   void AddUnknownSettings(const std::string& object, std::string_view fields, bool is_policy) {

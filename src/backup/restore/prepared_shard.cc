@@ -12,11 +12,14 @@ Status PreparedShard::Read(const std::string& directory, const ShardArchives& ar
     if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "the restore was stopped");
     return bytes_.Append(bytes);
   };
-  return ReadArchives(directory, archives, options_,
-                      [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
-                        members_[name] = {bytes_.size(), size};
-                        return tsm::Copy(content, size, append);
-                      });
+  NewerArchives seen;
+  return ReadArchives(
+      directory, archives, options_,
+      [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
+        members_[name] = {bytes_.size(), size};
+        return tsm::Copy(content, size, append);
+      },
+      &seen);
 }
 
 Status PreparedShard::Send(datanode::UploadWriter& writer) const {

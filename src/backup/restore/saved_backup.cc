@@ -212,13 +212,31 @@ Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choi
   return saved;
 }
 
+Status SelectSetAside(tsm::ValueType type, SavedBackup* saved) {
+  std::map<ShardId, ShardArchives> selected;
+  for (const auto& [shard, archives] : saved->archives) {
+    for (const ArchiveEntry& part : archives.front().set_aside) {
+      if (part.type == type) selected[shard] = {part};
+    }
+  }
+  if (selected.empty()) {
+    return Fail(ErrorCode::kNotFound,
+                saved->manifest.name + " has set no " + NameOfType(type) + " values aside");
+  }
+  saved->archives = std::move(selected);
+  saved->manifest.doubts.clear();
+  return {};
+}
+
 Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
                           ShardFileOptions options) {
-  if (archives.size() == 1 && !archives.front().sha256.empty()) {
-    return CheckArchiveChecksum(options.files, directory, archives.front());
+  const ArchiveEntry& newest = archives.front();
+  if (newest.proof == Proof::kNone || newest.proof == Proof::kStream) {
+    return CheckArchiveChecksum(options.files, directory, newest);
   }
-  options.depth = tsm::CheckDepth::kValues;
-  return ReadArchives(directory, archives, options, [](auto&&...) { return Status(); });
+  if (newest.sha256.empty()) options.depth = tsm::CheckDepth::kValues;
+  NewerArchives seen;
+  return ReadArchives(directory, archives, options, [](auto&&...) { return Status(); }, &seen);
 }
 
 }  // namespace almanac::backup

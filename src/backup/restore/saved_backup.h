@@ -43,7 +43,12 @@ enum class Repetition : std::uint8_t { kNewest, kUnited };
 [[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
                                                   Repetition repetition);
 
-/// Checks the archives' SHA-256, or every block if they have none.
+/// Replaces each shard's archive with that of its set-aside values of one type, if it has one.
+/// kNotFound if no shard has.
+[[nodiscard]] Status SelectSetAside(tsm::ValueType type, SavedBackup* saved);
+
+/// Checks the archives' SHA-256, or every block if they have none. Also checks the types of their
+/// fields, unless the backup has done that.
 [[nodiscard]] Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
                                         ShardFileOptions options);
 

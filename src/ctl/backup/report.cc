@@ -88,6 +88,17 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       invocation.out() << "Doubt about shard " << shard << ": " << PrintableText(reason) << "\n";
     }
   }
+  std::string unconfirmed;
+  for (const auto& [node, shards] : summary.unconfirmed) {
+    AppendElement(
+        JsonObject().Text("node", node).Raw("shards", "[" + FormatList(shards, ",") + "]"),
+        &unconfirmed);
+    invocation.Warn(
+        "the backup may lack points of " + backup::NameShardIds(shards) +
+        ": only the statistics of data node " + node +
+        " can confirm that it sent all files; let this machine reach its HTTP port, and "
+        "if it sets pprof-auth-enabled, add -data-user and -data-pwd-file");
+  }
   if (!summary.deleted.empty()) {
     invocation.out() << "Left out " << backup::NameShardIds(summary.deleted)
                      << ", deleted during the backup\n";
@@ -106,7 +117,8 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Number("copied", summary.copied)
       .Raw("doubts", "[" + doubts + "]")
       .Raw("deleted", "[" + FormatList(summary.deleted, ",") + "]")
-      .Texts("unseen-queues", manifest.unseen_queues);
+      .Texts("unseen-queues", manifest.unseen_queues)
+      .Raw("unconfirmed", "[" + unconfirmed + "]");
   invocation.SetAnswer(answer.ToString());
   return answer;
 }

@@ -17,7 +17,7 @@
 
 namespace almanac::ctl {
 
-/// The exit status of a backup that was written, but may lack points.
+/// The exit status of a backup or restore that has finished, but may lack points.
 inline constexpr int kExitWithDoubts = 3;
 
 void ReportSavedShard(Invocation& invocation, const backup::ShardWork& shard,

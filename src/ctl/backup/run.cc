@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -17,11 +18,11 @@
 #include "backup/transfers.h"
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
-#include "credentials/saved_credential.h"
 #include "ctl/backup/comparison.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
+#include "ctl/backup/statistics_access.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::ctl {
@@ -60,13 +61,15 @@ CommandResult CheckAnyListed(Invocation& invocation, const backup::Listings& lis
 class PointBackup {
  public:
   PointBackup(Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
-              const CurrentMetadata& metadata)
+              const CurrentMetadata& metadata, StatisticsAccess access)
       : invocation_(invocation),
-        flags_(flags),
         options_(options),
         clock_(invocation.environment().clock),
         dialer_(clock_, DataStreamOptions(invocation, flags)),
-        nodes_(datanode::Client(clock_, dialer_, stop_.get_token()),
+        sender_(std::move(access.sender)),
+        probe_(clock_, *sender_, std::move(access.credentials)),
+        throttle_(clock_, options.bytes_per_second),
+        nodes_(datanode::Client(clock_, dialer_, stop_.get_token()), probe_,
                metadata.state.data_nodes->nodes),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
@@ -102,10 +105,8 @@ class PointBackup {
   tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository,
                                                 CurrentMetadata* saved) {
     BackupSummary summary;
-    if (CommandResult ready = AwaitHandoff(&summary.manifest).and_then([&] { return Survey(); });
-        !ready) {
-      return tl::unexpected(ready.error());
-    }
+    AwaitHandoff(&summary.manifest);
+    if (CommandResult ready = Survey(); !ready) return tl::unexpected(ready.error());
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
     DoubtLostShards(*saved);
@@ -118,7 +119,12 @@ class PointBackup {
       if (shard.archive) summary.manifest.files.push_back(*shard.archive);
       if (!shard.doubts.empty()) summary.manifest.doubts[shard.path.id] = shard.doubts;
       if (shard.was_copied) ++summary.copied;
+      for (const NodeId node : shard.unconfirmed) {
+        summary.unconfirmed[nodes_.AddressOf(node)].push_back(shard.path.id);
+      }
     }
+    for (const auto& node : summary.unconfirmed)
+      summary.manifest.unconfirmed_nodes.push_back(node.first);
     if (Status done = repository.Commit(&summary.manifest); !done) {
       return BackupError(done.error(), std::string(kHowToResume));
     }
@@ -136,19 +142,7 @@ class PointBackup {
     }
   }
 
-  CommandResult AwaitHandoff(backup::Manifest* manifest) {
-    const http::ByteStreamOptions stream = DataStreamOptions(invocation_, flags_);
-    datanode::HandoffAccess access{stream.use_tls, flags_.data_user, ""};
-    if (!flags_.data_password_file.empty()) {
-      const auto read =
-          credentials::ReadCredential(*invocation_.environment().files, flags_.data_password_file);
-      if (!read) return BackupError(Annotate(read.error(), "-data-pwd-file").value());
-      access.password = read->value;
-    }
-    http::ClientOptions client_options;
-    client_options.tls = stream.tls;
-    const auto client = http::Client::Create(clock_, client_options);
-    if (!client) return BackupError(client.error());
+  void AwaitHandoff(backup::Manifest* manifest) {
     bool is_first_wait = true;
     const auto on_wait = [&](std::set<ShardId>* ids) {
       if (std::exchange(is_first_wait, false)) {
@@ -159,19 +153,17 @@ class PointBackup {
         std::erase_if(*ids, [&live](ShardId id) { return !live.contains(id); });
       }
     };
-    queues_ =
-        nodes_.AwaitQueues({clock_, **client, access}, IdsOf(shards_), options_.patience, on_wait);
+    queues_ = nodes_.AwaitQueues(IdsOf(shards_), options_.patience, on_wait);
     for (const auto& [address, reason] : queues_.unseen) manifest->unseen_queues.push_back(address);
-    return {};
   }
 
   CommandResult Survey() {
     backup::Listings listings = nodes_.List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return any;
-    WarnOfSilentNodes(backup::Survey(nodes_, std::move(listings), shards_));
+    WarnOfSilentNodes(backup::Survey(nodes_, std::move(listings), shards_, throttle_));
     for (const auto& [address, reason] : queues_.unseen) {
       invocation_.Warn("the backup may lack writes that are queued on data node " + address + ": " +
-                       reason);
+                       WithToolsFlags(reason));
     }
     for (backup::ShardWork& shard : shards_) {
       const auto queued = queues_.doubts.find(shard.path.id);
@@ -183,17 +175,21 @@ class PointBackup {
 
   /// Returns the bytes that it read.
   Result<std::uint64_t> CopyChanged(backup::Repository& repository) {
-    std::vector<backup::ShardWork*> changed;
     std::vector<backup::ShardWork*> replicated;
     for (backup::ShardWork& shard : shards_) {
-      if (shard.need != backup::Need::kCopy) continue;
-      changed.push_back(&shard);
-      if (shard.copies.size() > 1) replicated.push_back(&shard);
+      if (shard.need != backup::Need::kNothing && shard.copies.size() > 1)
+        replicated.push_back(&shard);
     }
     if (!replicated.empty()) {
       invocation_.out() << "Comparing the replicas of " << FormatCount(replicated.size(), "shard")
                         << "..." << std::endl;
       CompareCopies(invocation_, replicated, options_.patience);
+    }
+    std::vector<backup::ShardWork*> changed;
+    for (backup::ShardWork& shard : shards_) {
+      if (shard.need == backup::Need::kComparison && shard.are_copies_equal)
+        backup::ReuseArchive(&shard);
+      if (shard.need != backup::Need::kNothing) changed.push_back(&shard);
     }
     ProgressReport progress(invocation_, {.uses_stderr = true});
     backup::Transfers transfers({nodes_,
@@ -201,7 +197,7 @@ class PointBackup {
                                  {*invocation_.environment().files, options_.directory,
                                   tsm::CheckDepth::kChecksums, options_.selection.times},
                                  stop_,
-                                 options_.bytes_per_second,
+                                 throttle_,
                                  std::bind_front(ReportSavedShard, std::ref(invocation_)),
                                  std::bind_front(ReportTransfers, std::ref(progress))});
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
@@ -239,11 +235,13 @@ class PointBackup {
   }
 
   Invocation& invocation_;
-  const CommandFlags& flags_;
   const BackupOptions& options_;
   const Clock& clock_;
   std::stop_source stop_;
   datanode::TcpDialer dialer_;
+  const std::unique_ptr<http::Sender> sender_;
+  const datanode::HandoffProbe probe_;
+  datanode::Throttle throttle_;
   backup::Nodes nodes_;
   std::vector<backup::ShardWork> shards_;
   backup::QueueDoubts queues_;
@@ -256,13 +254,15 @@ tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
                                                        const BackupOptions& options,
                                                        CurrentMetadata* metadata,
                                                        backup::Repository& repository) {
+  auto access = OpenStatisticsAccess(invocation, flags);
+  if (!access) return BackupError(access.error());
   const Status begun =
       repository.Begin(metadata->state.cluster_id, options.selection, PortableMetaOf(*metadata),
                        metadata->bytes.size(), invocation.environment().clock.WallNow());
   if (!begun) return BackupError(begun.error());
   invocation.out() << "Backing up meta data... Done. " << metadata->bytes.size()
                    << " bytes transferred" << std::endl;
-  PointBackup run(invocation, flags, options, *metadata);
+  PointBackup run(invocation, flags, options, *metadata, std::move(*access));
   run.Offer(repository.previous(), /*may_reuse=*/!options.is_full);
   run.Offer(repository.resumed(), /*may_reuse=*/true);
   return run.Run(repository, metadata);
@@ -280,7 +280,9 @@ tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
   for (const backup::ArchiveEntry& entry : previous->value_or(backup::Manifest()).files) {
     if (backup::IsPresent(files, options.directory, entry)) archives[entry.shard] = entry;
   }
-  PointBackup run(invocation, flags, options, metadata);
+  auto access = OpenStatisticsAccess(invocation, flags);
+  if (!access) return BackupError(access.error());
+  PointBackup run(invocation, flags, options, metadata, std::move(*access));
   run.Offer(archives, /*may_reuse=*/!options.is_full);
   return run.Estimate();
 }

@@ -4,10 +4,13 @@
 // A backup of points: waits for handoff, flushes, compares replicas, copies what changed, commits.
 //
 // Layer: ctl. The backup holds every point that was acknowledged before `metadata` was read, or
-// names the shard among its doubts. It leaves out the shards that are deleted before it ends.
+// names the shard as a doubt or as unconfirmed. It leaves out the shards that are deleted before it
+// ends.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "backup/repository.h"
@@ -22,6 +25,8 @@ struct BackupSummary {
   std::uint64_t copied = 0;  ///< Shards that were, or would be, transferred.
   std::uint64_t bytes = 0;
   std::vector<ShardId> deleted;  ///< During the run. The other numbers leave them out.
+  /// By data node: the shards of which it could not confirm that it had sent all files.
+  std::map<std::string, std::vector<ShardId>> unconfirmed;
 };
 
 /// If shards are deleted during the run, it saves newer metadata, and returns that in `*metadata`.
@@ -29,7 +34,8 @@ struct BackupSummary {
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     CurrentMetadata* metadata, backup::Repository& repository);
 
-/// Uses only the nodes' listings, so it counts a shard as changed if its node has only restarted.
+/// Uses only the nodes' listings, so it counts a shard as changed if its node has only restarted,
+/// or an earlier release wrote its archive.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     const CurrentMetadata& metadata);

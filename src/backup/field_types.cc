@@ -1,0 +1,112 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/field_types.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "datanode/point_encoder.h"
+#include "tsm/index_reader.h"
+
+namespace almanac::backup {
+namespace {
+
+constexpr std::size_t kConflictsNamedMax = 10;
+/// By the numbers of tsm::ValueType.
+constexpr std::array<std::string_view, 5> kValueTypeNames{"float", "integer", "boolean", "string",
+                                                          "unsigned"};
+
+std::string_view EscapedMeasurementOf(std::string_view series) {
+  std::size_t end = series.find(',', 1);
+  while (end != std::string_view::npos && series[end - 1] == '\\') end = series.find(',', end + 1);
+  return series.substr(0, end);
+}
+
+std::string QuotedName(std::string_view name) {
+  const std::string described = datanode::DescribeKey(name);
+  return described.substr(described.find('"'));
+}
+
+}  // namespace
+
+std::string NameOfType(tsm::ValueType type) {
+  return std::string(kValueTypeNames.at(static_cast<std::size_t>(type)));
+}
+
+std::optional<tsm::ValueType> TypeNamed(std::string_view name) {
+  const auto found = std::ranges::find(kValueTypeNames, name);
+  if (found == kValueTypeNames.end()) return std::nullopt;
+  return static_cast<tsm::ValueType>(found - kValueTypeNames.begin());
+}
+
+Status ForEachKey(const HeldFile& file,
+                  const std::function<void(std::string_view, tsm::ValueType)>& visit) {
+  const Result<std::uint64_t> offset = file.ReadIndexOffset(0, file.size());
+  if (!offset) return tl::unexpected(offset.error());
+  const std::unique_ptr<tsm::Source> bytes = file.ReadFrom(*offset);
+  tsm::IndexReader index(tsm::Stretch(*bytes, file.size() - *offset), *offset);
+  while (true) {
+    const Result<bool> has_key = index.Next();
+    if (!has_key) return tl::unexpected(has_key.error());
+    if (!*has_key) return {};
+    visit(index.key(), index.type());
+  }
+}
+
+Result<std::set<tsm::ValueType>> FieldTypes::Add(const HeldFile& file) {
+  std::set<tsm::ValueType> foreign;
+  auto measurement = measurements_.end();  // Of the previous key.
+  const auto add = [&](std::string_view key, tsm::ValueType type) {
+    const auto parts = datanode::KeyParts::Of(key);
+    const std::string_view name = EscapedMeasurementOf(parts.series);
+    if (measurement == measurements_.end() || measurement->first != name) {
+      measurement = measurements_.try_emplace(std::string(name)).first;
+    }
+    Fields& fields = measurement->second;
+    auto field = fields.find(parts.field);
+    if (field == fields.end()) field = fields.emplace(parts.field, Field{type, type}).first;
+    field->second.latest = type;
+    if (field->second.kept == type) return;
+    field->second.foreign.insert(type);
+    foreign.insert(type);
+  };
+  return ForEachKey(file, add).map([&] { return foreign; });
+}
+
+bool FieldTypes::IsForeign(std::string_view key, tsm::ValueType type) const {
+  const auto parts = datanode::KeyParts::Of(key);
+  const auto measurement = measurements_.find(EscapedMeasurementOf(parts.series));
+  if (measurement == measurements_.end()) return false;
+  const auto field = measurement->second.find(parts.field);
+  return field != measurement->second.end() && field->second.kept != type;
+}
+
+bool FieldTypes::KeepLatest() {
+  bool has_changed = false;
+  for (auto& [measurement, fields] : measurements_) {
+    for (auto& [name, field] : fields) {
+      if (field.kept == field.latest) continue;
+      field = {field.latest, field.latest};
+      has_changed = true;
+    }
+  }
+  return has_changed;
+}
+
+std::vector<TypeConflict> FieldTypes::Conflicts() const {
+  std::vector<TypeConflict> conflicts;
+  for (const auto& [measurement, fields] : measurements_) {
+    for (const auto& [name, field] : fields) {
+      if (field.foreign.empty() || conflicts.size() == kConflictsNamedMax) continue;
+      TypeConflict& conflict = conflicts.emplace_back();
+      conflict.field = "field " + QuotedName(name) + " of measurement " +
+                       QuotedName(datanode::KeyParts::Of(measurement).Measurement());
+      conflict.kept = field.kept;
+      for (const tsm::ValueType type : field.foreign) conflict.others.push_back(NameOfType(type));
+    }
+  }
+  return conflicts;
+}
+
+}  // namespace almanac::backup

@@ -1,0 +1,61 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The types of a shard's fields. A node refuses files that give a measurement's field two types,
+// even in different series.
+//
+// Layer: backup.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "backup/held_file.h"
+#include "base/error.h"
+#include "tsm/block.h"
+
+namespace almanac::backup {
+
+/// As InfluxQL spells it, such as "float".
+[[nodiscard]] std::string NameOfType(tsm::ValueType type);
+[[nodiscard]] std::optional<tsm::ValueType> TypeNamed(std::string_view name);
+
+/// Reads only the index of the TSM file.
+[[nodiscard]] Status ForEachKey(const HeldFile& file,
+                                const std::function<void(std::string_view, tsm::ValueType)>& visit);
+
+struct TypeConflict {
+  std::string field;  ///< For a message: `field "x" of measurement "t"`, in printable ASCII.
+  tsm::ValueType kept = tsm::ValueType::kFloat;
+  std::vector<std::string> others;  ///< Names of types.
+};
+
+/// A field keeps the first type that it is seen with. Thread-compatible.
+class FieldTypes {
+ public:
+  /// Returns the types of the file's keys that are foreign.
+  [[nodiscard]] Result<std::set<tsm::ValueType>> Add(const HeldFile& file);
+  /// Whether the key's field keeps another type.
+  [[nodiscard]] bool IsForeign(std::string_view key, tsm::ValueType type) const;
+  /// Makes each field keep the last type that it was seen with. Returns whether that changes any.
+  [[nodiscard]] bool KeepLatest();
+  /// The first ten.
+  [[nodiscard]] std::vector<TypeConflict> Conflicts() const;
+
+ private:
+  struct Field {
+    tsm::ValueType kept;
+    tsm::ValueType latest;
+    std::set<tsm::ValueType> foreign{};
+  };
+  using Fields = std::map<std::string, Field, std::less<>>;
+
+  std::map<std::string, Fields, std::less<>> measurements_;  ///< By escaped name.
+};
+
+}  // namespace almanac::backup

@@ -1,0 +1,55 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/backup/statistics_access.h"
+
+#include <string_view>
+#include <utility>
+
+#include "credentials/saved_credential.h"
+#include "ctl/backup/node_access.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// An idle connection could take a node's last file descriptor, and lock the backup out.
+class ClosingSender final : public http::Sender {
+ public:
+  explicit ClosingSender(std::unique_ptr<http::Sender> sender) : sender_(std::move(sender)) {}
+
+  void Send(http::ClientRequest request, Done done) override {
+    request.headers.Set("Connection", "close");
+    sender_->Send(std::move(request), std::move(done));
+  }
+  void Stop() override { sender_->Stop(); }
+
+ private:
+  const std::unique_ptr<http::Sender> sender_;
+};
+
+}  // namespace
+
+Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation, const CommandFlags& flags) {
+  const http::ByteStreamOptions stream = DataStreamOptions(invocation, flags);
+  datanode::HandoffAccess access{stream.use_tls, flags.data_user, ""};
+  if (!flags.data_password_file.empty()) {
+    const auto read =
+        credentials::ReadCredential(*invocation.environment().files, flags.data_password_file);
+    if (!read) return Annotate(read.error(), "-data-pwd-file");
+    access.password = read->value;
+  }
+  http::ClientOptions options;
+  options.tls = stream.tls;
+  auto client = http::Client::Create(invocation.environment().clock, options);
+  if (!client) return tl::unexpected(client.error());
+  return StatisticsAccess{std::make_unique<ClosingSender>(std::move(*client)), std::move(access)};
+}
+
+std::string WithToolsFlags(std::string reason) {
+  constexpr std::string_view kSettings = "set [shards] debug-user and debug-password";
+  const std::size_t at = reason.find(kSettings);
+  if (at != std::string::npos)
+    reason.replace(at, kSettings.size(), "add -data-user and -data-pwd-file");
+  return reason;
+}
+
+}  // namespace almanac::ctl

@@ -1,0 +1,29 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// How `backup` reaches /debug/vars on the HTTP port of data nodes.
+//
+// Layer: ctl.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "ctl/command_flags.h"
+#include "ctl/invocation.h"
+#include "datanode/handoff.h"
+
+namespace almanac::ctl {
+
+struct StatisticsAccess {
+  std::unique_ptr<http::Sender> sender;
+  datanode::HandoffAccess credentials;
+};
+
+[[nodiscard]] Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation,
+                                                            const CommandFlags& flags);
+
+/// The reasons of datanode::HandoffProbe name the settings of a server. This names the flags.
+[[nodiscard]] std::string WithToolsFlags(std::string reason);
+
+}  // namespace almanac::ctl
