@@ -3,11 +3,11 @@
 almanac_library(backup
   SOURCES archive.cc directory.cc field_types.cc held_file.cc manifest.cc manifest_parser.cc manifest_splitter.cc nodes.cc plan.cc
           repository.cc settlement.cc shard_files.cc shard_writer.cc survey.cc transfers.cc verify.cc
-          restore/loader.cc restore/omissions.cc restore/prepared_shard.cc restore/present_owners.cc
+          restore/loader.cc restore/omissions.cc restore/precedence.cc restore/prepared_shard.cc restore/present_owners.cc
           restore/restore_plan.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
   DEPS almanac_base almanac_datanode almanac_model almanac_sha256 almanac_tsm almanac_wire
   PRIVATE_DEPS Boost::json PkgConfig::deflate ZLIB::ZLIB)
 almanac_test(backup_test
-  SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc
+  SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc restore/precedence_test.cc
           restore/selection_test.cc
   DEPS almanac_backup almanac_testing PkgConfig::deflate)

@@ -139,6 +139,25 @@ class MoveFromSingleNode(unittest.TestCase):
             self.assertIn("a backup is missing",
                           cluster.ctl("restore", "-unite", "-db", "db", "-newdb", "gap", "-y", directory).stderr)
 
+    def test_a_corrected_import_into_an_emptied_shard_wins(self) -> None:
+        with scenario.Cluster(size=1) as cluster:
+            cluster.form().join_data(1)
+            directory, single = os.path.join(cluster.root, "backup"), single_node.SingleNode(f"{cluster.root}/one")
+            with single:
+                single.query("CREATE DATABASE db WITH SHARD DURATION 1d NAME rp")
+                for n in range(3):
+                    single.write("db", [f"m v=-1 {START + n}"])
+                    single.back_up(directory if n == 2 else f"{directory}-flush{n}")
+                since = one_at_a_time()
+                single.query("DROP MEASUREMENT m", "db")
+                scenario.pc.wait_for("no file is left", lambda: not any(pathlib.Path(single.data_dir).rglob("*.tsm")))
+            with single:
+                single.write("db", [f"m v={n} {START + n}" for n in range(3)])
+                one_at_a_time()
+                single.back_up(directory, "-since", since)
+            cluster.must("restore", "-unite", "-y", directory)
+            self.assertEqual(kit.values_of(cluster, "db"), {(b"m", b"v", START + n): n for n in range(3)})
+
     def test_what_a_backup_lacks_and_what_a_restore_leaves_out_is_named(self) -> None:
         with scenario.Cluster(size=1) as cluster, single_node.SingleNode(os.path.join(cluster.root, "one")) as single:
             cluster.form().join_data(1)

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "backup/restore/prepared_shard.h"
 
+#include <algorithm>
+
 #include "backup/archive.h"
 
 namespace almanac::backup {
@@ -12,20 +14,21 @@ Status PreparedShard::Read(const std::string& directory, const ShardArchives& ar
     if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "the restore was stopped");
     return bytes_.Append(bytes);
   };
+  const auto add = [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
+    members_.push_back({name, bytes_.size(), size});
+    return tsm::Copy(content, size, append);
+  };
   NewerArchives seen;
-  return ReadArchives(
-      directory, archives, options_,
-      [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
-        members_[name] = {bytes_.size(), size};
-        return tsm::Copy(content, size, append);
-      },
-      &seen);
+  Status read = ReadArchives(directory, archives, options_, add, &seen);
+  if (!read || archives.size() == 1) return read;
+  std::ranges::sort(members_, {}, &HeldMember::name);
+  return RenameByPrecedence(bytes_, seen, &members_);
 }
 
 Status PreparedShard::Send(datanode::UploadWriter& writer) const {
   const auto write = [&writer](std::string_view bytes) { return writer.Write(bytes); };
-  for (const auto& [name, member] : members_) {
-    if (Status added = writer.AddFile(name, member.size); !added) return added;
+  for (const HeldMember& member : members_) {
+    if (Status added = writer.AddFile(member.name, member.size); !added) return added;
     Status sent = tsm::Copy(*bytes_.ReadFrom(member.offset), member.size, write);
     if (!sent) return sent;
   }

@@ -7,12 +7,12 @@
 // Layer: backup.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "backup/manifest.h"
+#include "backup/restore/precedence.h"
 #include "backup/shard_files.h"
 #include "datanode/upload.h"
 
@@ -32,14 +32,9 @@ class PreparedShard {
   [[nodiscard]] Status Send(datanode::UploadWriter& writer) const;
 
  private:
-  struct Member {
-    std::uint64_t offset = 0;
-    std::uint64_t size = 0;
-  };
-
   const ShardFileOptions& options_;
   HeldFile bytes_;
-  std::map<tsm::FileName, Member> members_;
+  std::vector<HeldMember> members_;  ///< By name.
 };
 
 }  // namespace almanac::backup

@@ -1,0 +1,128 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/restore/precedence.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace almanac::backup {
+namespace {
+
+/// A time, and the bits of its value or the hash of its string.
+using TimedValue = std::pair<std::int64_t, std::uint64_t>;
+
+/// Reads a member key by key.
+class MemberCursor {
+ public:
+  Status Open(const HeldFile& bytes, const HeldMember& member) {
+    return bytes.ReadIndexOffset(member.offset, member.size)
+        .and_then([&](std::uint64_t index_offset) {
+          blocks_ = bytes.ReadFrom(member.offset);
+          index_ = bytes.ReadFrom(member.offset + index_offset);
+          return tsm::FileReader::Open(*blocks_, *index_, member.size, index_offset);
+        })
+        .and_then([&](tsm::FileReader reader) {
+          reader_ = std::make_unique<tsm::FileReader>(std::move(reader));
+          return Advance();
+        });
+  }
+
+  /// Empty at the end.
+  [[nodiscard]] std::string next_key() const { return std::string(block_ ? block_->key : ""); }
+
+  /// Moves past `key`, and appends its values.
+  Status Read(std::string_view key, std::vector<TimedValue>* values) {
+    while (block_ != nullptr && block_->key <= key) {
+      if (block_->key == key) {
+        if (Status decoded = tsm::Decode(*block_, &column_); !decoded) return decoded;
+        const bool is_text = column_.type == tsm::ValueType::kString;
+        for (std::size_t i = 0; i < column_.size(); ++i) {
+          values->emplace_back(column_.times[i],
+                               is_text ? kHash(column_.string_at(i)) : column_.values[i]);
+        }
+      }
+      if (Status advanced = Advance(); !advanced) return advanced;
+    }
+    return {};
+  }
+
+ private:
+  static constexpr std::hash<std::string_view> kHash{};
+
+  Status Advance() {
+    return reader_->Next().map([this](const tsm::Block* block) { block_ = block; });
+  }
+
+  std::unique_ptr<tsm::Source> blocks_;
+  std::unique_ptr<tsm::Source> index_;
+  std::unique_ptr<tsm::FileReader> reader_;
+  const tsm::Block* block_ = nullptr;
+  tsm::Column column_;
+};
+
+/// Whether `inputs` have every value of `file`, as they do if it is their compaction.
+Result<bool> IsRewriteOf(const HeldFile& bytes, const HeldMember& file,
+                         const std::vector<HeldMember>& inputs) {
+  MemberCursor cursor;
+  std::vector<MemberCursor> others(inputs.size());
+  Status status = cursor.Open(bytes, file);
+  for (std::size_t i = 0; status && i < inputs.size(); ++i)
+    status = others[i].Open(bytes, inputs[i]);
+  for (std::string key; status && !(key = cursor.next_key()).empty();) {
+    std::vector<TimedValue> values;
+    std::vector<TimedValue> known;
+    status = cursor.Read(key, &values);
+    for (MemberCursor& other : others) {
+      if (status) status = other.Read(key, &known);
+    }
+    std::ranges::sort(known);
+    const auto is_known = [&](const TimedValue& value) {
+      return std::ranges::binary_search(known, value);
+    };
+    if (status && !std::ranges::all_of(values, is_known)) return false;
+  }
+  return status.map([] { return true; });
+}
+
+}  // namespace
+
+Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
+                          std::vector<HeldMember>* members) {
+  const auto first_age = [&](const HeldMember& file) {
+    return archives.AgesOf(file.name).greatest;
+  };
+  std::vector<HeldMember> by_age = *members;
+  std::ranges::stable_sort(by_age, std::greater(), first_age);
+  // The files that the node had deleted, and the age of the archive that shows it.
+  std::map<tsm::FileName, std::size_t> deleted;
+  for (const HeldMember& file : by_age) {
+    std::vector<HeldMember> inputs;
+    std::vector<tsm::FileName> rivals;
+    for (const HeldMember& other : *members) {
+      if (first_age(other) <= first_age(file) || deleted.contains(other.name)) continue;
+      if (other.name < file.name) inputs.push_back(other);
+      if (other.name > file.name && archives.AgesOf(other.name).least > first_age(file)) {
+        rivals.push_back(other.name);
+      }
+    }
+    if (rivals.empty()) continue;
+    const Result<bool> is_rewrite = IsRewriteOf(bytes, file, inputs);
+    if (!is_rewrite) return tl::unexpected(is_rewrite.error());
+    if (*is_rewrite) continue;
+    for (const tsm::FileName& rival : rivals) deleted[rival] = first_age(file);
+  }
+  if (deleted.empty()) return {};
+  std::ranges::stable_sort(*members, std::greater(), [&](const HeldMember& file) {
+    return deleted.contains(file.name) ? deleted.at(file.name) + 1 : 0;
+  });
+  std::uint64_t generation = 0;
+  for (HeldMember& member : *members) member.name.generation = ++generation;
+  return {};
+}
+
+}  // namespace almanac::backup
