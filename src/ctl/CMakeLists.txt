@@ -10,7 +10,7 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
-          restore/omission_text.cc restore/review.cc
+          restore/abandon.cc restore/omission_text.cc restore/review.cc restore/skipped_copies.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc

@@ -56,6 +56,8 @@ struct CommandFlags {
   bool list = false;
   bool unite = false;
   bool grants = false;
+  bool skip_errors = false;
+  std::string set_aside;
   std::string output = "text";
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);

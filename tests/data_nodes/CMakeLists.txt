@@ -94,3 +94,4 @@ set_tests_properties(real_nodes_fault_sweep_test PROPERTIES TIMEOUT 1800 SKIP_RE
 add_test(NAME fault_injector_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/fault_injector_test.py)
 set_tests_properties(fault_injector_test PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77 LABELS unit)
 almanac_data_node_test(backup_witness_test 400)
+almanac_data_node_test(restore_partial_test 400)

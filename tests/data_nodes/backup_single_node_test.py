@@ -6,7 +6,8 @@ import random
 import unittest
 
 import scenario
-from backup_kit import back_up, metrics
+from backup_kit import WITH_DOUBTS, back_up, metrics
+from restore_partial_test import FLOATS, cluster_with_types
 from scenario import DAY, START, data_node, pc
 
 import single_node  # In scripts/lib, which `scenario` has put on the path.
@@ -46,6 +47,12 @@ class SingleNode(unittest.TestCase):
             self.assertIn("intact", cluster.must("backup", "-verify", theirs))
             for flags in ([], ["-only-prune", "-keep", "1"]):
                 self.assertIn("written by another program", cluster.ctl("backup", *flags, theirs).stderr)
+
+    def test_influxdb_restores_a_shard_whose_replicas_differ_in_a_type(self) -> None:
+        with cluster_with_types("t,host=b x=7i") as cluster, single_node.SingleNode(f"{cluster.root}/one") as single:
+            single.restore(back_up(cluster, status=WITH_DOUBTS).directory)
+            pc.wait_for("InfluxDB has the floats",
+                        lambda: [row["x"] for row in single.query("SELECT x FROM t", "db")] == list(FLOATS.values()))
 
 
 if __name__ == "__main__":

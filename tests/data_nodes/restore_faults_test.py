@@ -1,18 +1,87 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """An interrupted restore leaves no partial database, and can be repeated or abandoned."""
+import contextlib
 import json
+import select
+import socket
+import socketserver
 import subprocess
+import threading
 import time
 import unittest
+from collections.abc import Iterator
 
+import disk_kit
 import restore_kit as kit
 import scenario
 from scenario import data_node, pc, shard_load
 
+import shard_rpc  # In scripts/lib, which `scenario` has put on the path.
+
+#: The first two bytes of the requests that wait for a shard's lock.
+NEED_THE_SHARD = {shard_rpc.UPLOAD, *(bytes([2, kind]) for kind in (
+    shard_rpc.LIST_SHARDS, shard_rpc.BACKUP_SHARD, shard_rpc.REMOVE_SHARD))}
+
 
 def restore_as(name: str, directory: str) -> tuple[str, ...]:
     return "restore", "-y", "-o", "json", "-db", "db", "-newdb", name, directory
+
+
+@contextlib.contextmanager
+def hanging_after_an_upload(node: data_node.DataNode) -> Iterator[tuple[str, list[int]]]:
+    """A proxy for the node's TCP port. Yields its address, and the kinds of the requests that it leaves hanging."""
+    has_hung, hanging = threading.Event(), []
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            start = self.request.recv(2, socket.MSG_WAITALL)
+            if start == shard_rpc.UPLOAD:
+                has_hung.set()
+            if has_hung.is_set() and start in NEED_THE_SHARD:
+                hanging.append(start[1])
+                while self.request.recv(65536):
+                    pass
+                return
+            host, port = node.tcp.split(":")
+            with contextlib.suppress(ConnectionError), socket.create_connection((host, int(port))) as target:
+                target.sendall(start)
+                peers = {self.request: target, target: self.request}
+                while data := (ready := select.select(list(peers), [], [])[0][0]).recv(65536):
+                    peers[ready].sendall(data)
+
+    with socketserver.ThreadingTCPServer((pc.LOOPBACK, 0), Relay) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"{pc.LOOPBACK}:{server.server_address[1]}", hanging
+        server.shutdown()
+
+
+class HiddenErrors(unittest.TestCase):
+    def test_a_copy_that_opens_without_its_files_is_loaded_again(self) -> None:
+        if scenario.REAL:
+            self.skipTest("only the fault sweep can fail this call of a real node")
+        with scenario.Cluster(size=1).form() as cluster:
+            (node,) = cluster.join_data(1, kit.index_settings("inmem"))
+            kit.fill(cluster, "db", copies=1)
+            directory, expected = kit.back_up(cluster), kit.values_of(cluster, "db")
+            kit.kill_at(cluster, "finish", "before", *restore_as("resumed", directory))
+            for name in ("uploaded", "resumed"):
+                disk_kit.miss_files_once(node)
+                cluster.must(*restore_as(name, directory))
+                self.assertEqual(kit.values_of(cluster, name), expected, name)
+
+    def test_a_node_that_hangs_after_an_upload_is_named_within_two_minutes(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            (node,) = cluster.join_data(1, kit.index_settings("inmem"))
+            kit.fill(cluster, "db", copies=1)
+            directory = kit.back_up(cluster)
+            with hanging_after_an_upload(node) as (address, hanging):
+                cluster.write_command("UpdateDataNode", ID=cluster.node_id(node), HTTPAddr=node.http, TCPAddr=address)
+                done = cluster.ctl("restore", "-skip-errors", *restore_as("copy", directory)[1:], timeout=120)
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"{address}.*hung.*restore -abort 1")
+            self.assertNotIn(shard_rpc.REMOVE_SHARD, hanging)
 
 
 class Interrupted(unittest.TestCase):

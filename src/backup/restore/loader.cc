@@ -9,8 +9,10 @@
 #include <utility>
 
 #include "backup/restore/prepared_shard.h"
+#include "backup/restore/target_nodes.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
+#include "datanode/fixed_texts.h"
 
 namespace almanac::backup {
 namespace {
@@ -27,11 +29,13 @@ constexpr std::chrono::seconds kLoadHoldMargin{3};
 class ShardLoad {
  public:
   ShardLoad(const datanode::Client& client, const std::string& directory,
-            const ShardFileOptions& options, std::vector<ShardToLoad>& shards)
+            const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
+            std::vector<SkippedCopy>* skipped)
       : client_(client.With(stop_.get_token())),
         directory_(directory),
         options_(options),
-        shards_(shards) {
+        shards_(shards),
+        skipped_(skipped) {
     for (const ShardToLoad& shard : shards) {
       for (const std::string& owner : shard.owners) is_busy_[owner] = false;
     }
@@ -85,23 +89,38 @@ class ShardLoad {
 
   Status Load(ShardToLoad& shard) {
     PreparedShard prepared(options_);
-    if (Status read = prepared.Read(directory_, *shard.archives, stop_.get_token()); !read)
-      return read;
-    shard.is_empty = prepared.empty();
-    if (shard.is_empty) return {};
+    if (!shard.is_skipped) {
+      Status read = prepared.Read(directory_, *shard.archives, stop_.get_token());
+      shard.is_skipped = !read && IsArchiveFault(read.error()) && Skip(shard, "", read.error());
+      if (!read && !shard.is_skipped) return read;
+    }
+    shard.is_empty = shard.is_skipped || prepared.empty();
+    if (shard.is_empty && !shard.is_skipped) return {};
     for (std::vector<std::string> waiting = shard.owners; !waiting.empty();) {
       const Result<std::string> node = Claim(waiting);
       if (!node) return tl::unexpected(node.error());
-      const Status loaded = LoadCopy(*node, shard.path, prepared);
-      if (!loaded) {
-        return Fail(ErrorCode::kUnavailable, "could not load " + shard.archives->front().file_name +
-                                                 " on " + *node + ": " + loaded.error().message);
+      const Status loaded =
+          shard.is_skipped ? Remove(*node, shard.path.id) : LoadCopy(*node, shard.path, prepared);
+      const bool is_refused =
+          !loaded && !shard.is_skipped && loaded.error().code == ErrorCode::kPrecondition;
+      if (!loaded && !(is_refused && Skip(shard, *node, loaded.error()))) {
+        return Fail(is_refused ? ErrorCode::kPrecondition : ErrorCode::kUnavailable,
+                    "could not load " + shard.archives->front().file_name + " on " + *node + ": " +
+                        loaded.error().message);
       }
       const std::lock_guard lock(mutex_);
       is_busy_[*node] = false;
       changed_.NotifyAll();
     }
     return {};
+  }
+
+  /// Returns whether the load may continue without the copy.
+  bool Skip(const ShardToLoad& shard, const std::string& node, const Error& error) {
+    if (skipped_ == nullptr) return false;
+    const std::lock_guard lock(mutex_);
+    skipped_->push_back({&shard.archives->front(), node, error.message});
+    return true;
   }
 
   /// Takes the first of `nodes` that becomes idle out of the list.
@@ -128,27 +147,51 @@ class ShardLoad {
     return status_;
   }
 
+  Status Remove(const std::string& node, ShardId shard) {
+    return AwaitHold().and_then([&] { return client_.EnsureRemoved(node, shard); });
+  }
+
+  /// After a failure, before a removal.
+  Status CheckListing(const std::string& node) const {
+    const auto listing = client_.ListShards(node, datanode::kSilenceMax);
+    if (listing) return {};
+    const bool has_hung = listing.error().code == ErrorCode::kTimeout;
+    return tl::unexpected(has_hung ? HungNode(node, listing.error()) : listing.error());
+  }
+
+  /// kPrecondition only if the node has refused the files, and keeps no copy.
   Status LoadCopy(const std::string& node, const datanode::ShardPath& path, PreparedShard& files) {
     const auto send = [&files](datanode::UploadWriter& writer) { return files.Send(writer); };
-    const auto remove = [&] {
-      return AwaitHold().and_then([&] { return client_.EnsureRemoved(node, path.id); });
+    const auto has_hung = [](const Status& status) {
+      return !status && status.error().code == ErrorCode::kUnknownOutcome;
     };
+    Status listed;
     for (int attempt = 1;; ++attempt) {
-      Status uploaded =
-          remove().and_then([&] { return datanode::UploadShard(client_, node, path, send); });
-      if (uploaded || stop_.stop_requested()) return uploaded;
-      if (attempt == kLoadAttempts) {
-        if (uploaded.error().code == ErrorCode::kPrecondition && AwaitHold() &&
-            datanode::CannotStoreFiles(client_, node, path)) {
-          uploaded.error().message = "the node has no space for it; free space there";
-        }
-        static_cast<void>(remove());  // The disk may be full.
-        return uploaded;
+      Status uploaded = listed.and_then([&] { return Remove(node, path.id); }).and_then([&] {
+        return datanode::UploadShard(client_, node, path, send);
+      });
+      if (uploaded || stop_.stop_requested() || has_hung(uploaded)) return uploaded;
+      if (attempt < kLoadAttempts) {
+        std::unique_lock lock(mutex_);
+        static_cast<void>(changed_.WaitUntil(
+            lock, client_.clock().Now() + attempt * kLoadRetryPause, [this] { return !status_; }));
       }
-      std::unique_lock lock(mutex_);
-      static_cast<void>(changed_.WaitUntil(lock, client_.clock().Now() + attempt * kLoadRetryPause,
-                                           [this] { return !status_; }));
+      listed = CheckListing(node);
+      if (has_hung(listed)) return listed;
+      if (attempt == kLoadAttempts) {
+        return listed.and_then([&] { return GiveUp(node, path, uploaded.error()); });
+      }
     }
+  }
+
+  /// Removes what the last attempt has left, because the disk may be full. Always fails.
+  Status GiveUp(const std::string& node, const datanode::ShardPath& path, Error error) {
+    if (error.code == ErrorCode::kPrecondition && AwaitHold() &&
+        datanode::CannotStoreFiles(client_, node, path)) {
+      error.message = "the node cannot store it: " + std::string(datanode::kStorageFailureText);
+    }
+    if (!Remove(node, path.id)) error.code = ErrorCode::kUnavailable;
+    return tl::unexpected(std::move(error));
   }
 
   std::stop_source stop_;
@@ -158,6 +201,7 @@ class ShardLoad {
   std::vector<ShardToLoad>& shards_;
 
   std::mutex mutex_;  ///< Guards the rest.
+  std::vector<SkippedCopy>* const skipped_;
   Condition changed_;
   Status status_;
   std::map<std::string, bool> is_busy_;
@@ -171,8 +215,8 @@ class ShardLoad {
 
 Status LoadShards(const datanode::Client& client, const std::string& directory,
                   const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
-                  const LoadSupervisor& supervise) {
-  return ShardLoad(client, directory, options, shards).Run(supervise);
+                  const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped) {
+  return ShardLoad(client, directory, options, shards, skipped).Run(supervise);
 }
 
 }  // namespace almanac::backup

@@ -13,7 +13,8 @@ namespace almanac::backup {
 const datanode::HeldShard* TargetNode::Find(ShardId shard) const {
   if (!shards) return nullptr;
   const auto found = shards->find(shard);
-  return found == shards->end() || !found->second.error.empty() ? nullptr : &found->second;
+  if (found == shards->end() || !found->second.error.empty()) return nullptr;
+  return found->second.size_bytes > kEmptyCopyBytesMax ? &found->second : nullptr;
 }
 
 TargetNodes ListTargetNodes(const datanode::Client& client, const std::vector<model::Node>& asked) {
@@ -54,14 +55,18 @@ void CreateUpcomingShards(const datanode::Client& client, const model::PublicSta
   });
 }
 
-bool ReopenIfLoaded(const datanode::Client& client, const TargetNode& node, ShardId shard,
-                    std::uint64_t tsm_bytes) {
+Result<bool> ReopenIfLoaded(const datanode::Client& client, const TargetNode& node, ShardId shard,
+                            std::uint64_t tsm_bytes) {
   const datanode::HeldShard* held = node.Find(shard);
-  if (held == nullptr || tsm_bytes == 0 || held->size_bytes < tsm_bytes ||
-      held->size_bytes - tsm_bytes > kEmptyCopyBytesMax) {
-    return false;
-  }
-  return datanode::ReopenShard(client, node.address, shard).has_value();
+  if (held == nullptr || !datanode::IsExactSize(held->size_bytes, tsm_bytes)) return false;
+  const Status reopened = datanode::ReopenShard(client, node.address, shard);
+  if (reopened || reopened.error().code != ErrorCode::kTimeout) return reopened.has_value();
+  return tl::unexpected(HungNode(node.address, reopened.error()));
+}
+
+Error HungNode(const std::string& address, const Error& timeout) {
+  return {ErrorCode::kUnknownOutcome, "data node " + address + " has probably hung (" +
+                                          timeout.message + "); check its log, and restart it"};
 }
 
 }  // namespace almanac::backup

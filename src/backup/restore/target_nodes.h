@@ -20,7 +20,8 @@ struct TargetNode {
   std::string address;
   Result<std::map<ShardId, datanode::HeldShard>> shards;
 
-  /// Null unless the node listed the shard without an error.
+  /// Null unless the node listed the shard without an error, and with files. It lists none if it
+  /// has failed to read the shard's directory.
   [[nodiscard]] const datanode::HeldShard* Find(ShardId shard) const;
 };
 using TargetNodes = std::map<NodeId, TargetNode>;
@@ -35,8 +36,11 @@ void CreateUpcomingShards(const datanode::Client& client, const model::PublicSta
                           const TargetNodes& nodes);
 
 /// If an earlier run's copy has exactly the files' size, makes the node reopen it and returns true.
-/// The copy is complete if the node lists it afterwards.
-[[nodiscard]] bool ReopenIfLoaded(const datanode::Client& client, const TargetNode& node,
-                                  ShardId shard, std::uint64_t tsm_bytes);
+/// The copy is complete if Find() finds it in a later listing. Fails if the node hangs.
+[[nodiscard]] Result<bool> ReopenIfLoaded(const datanode::Client& client, const TargetNode& node,
+                                          ShardId shard, std::uint64_t tsm_bytes);
+
+/// kUnknownOutcome. Remove no copy from such a node: the request would wait for an hour.
+[[nodiscard]] Error HungNode(const std::string& address, const Error& timeout);
 
 }  // namespace almanac::backup

@@ -3,6 +3,7 @@
 #include "ctl/restore/command.h"
 
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "backup/directory.h"
@@ -11,6 +12,7 @@
 #include "base/text/quantities.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/output/table.h"
+#include "ctl/restore/abandon.h"
 #include "ctl/restore/points_restore.h"
 #include "model/directory_name.h"
 
@@ -20,9 +22,9 @@ namespace {
 constexpr std::uint64_t kRestoredReplicasMax = 1000;
 
 bool SelectsForRestore(const CommandFlags& flags) {
-  return flags.unite || flags.grants ||
+  return flags.unite || flags.grants || flags.skip_errors ||
          !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
-           flags.new_replicas + flags.new_duration)
+           flags.new_replicas + flags.new_duration + flags.set_aside)
               .empty();
 }
 
@@ -33,6 +35,12 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
     return UsageError("-rp and -newdb need -db");
   }
   if (options.policy.empty() && !options.new_policy.empty()) return UsageError("-newrp needs -rp");
+  if (!flags.set_aside.empty() && !backup::TypeNamed(flags.set_aside)) {
+    return UsageError("-set-aside must be float, integer, unsigned, boolean or string");
+  }
+  if (!flags.set_aside.empty() && options.new_database.empty()) {
+    return UsageError("-set-aside needs -db and -newdb");
+  }
   for (const std::string& name : {options.new_database, options.new_policy}) {
     if (name.empty() || model::IsDirectoryName(name)) continue;
     return UsageError("\"" + name + "\" cannot be the name of a database or retention policy");
@@ -116,12 +124,17 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   const auto choices = backup::FindBackups(files, path);
   if (!choices) return OperationError(choices.error().message);
   if (flags.list) return ListSavedBackups(invocation, *choices);
-  const auto saved = backup::ReadSavedBackup(
+  auto saved = backup::ReadSavedBackup(
       files, *choices, flags.unite ? backup::Repetition::kUnited : backup::Repetition::kNewest);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
+  const std::optional<tsm::ValueType> set_aside = backup::TypeNamed(flags.set_aside);
+  if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
+      !found) {
+    return OperationError(found.error().message + "; nothing was restored");
+  }
   const backup::Selection& limit = saved->manifest.selection;
   backup::BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
-                                                       limit.database.empty() &&
+                                                       !set_aside && limit.database.empty() &&
                                                        limit.shard == ShardId()};
   for (const auto& entry : saved->archives) coverage.archived.insert(entry.first);
   const auto selection = backup::SelectForRestore(saved->metadata, coverage, *options,
@@ -176,6 +189,12 @@ Command RestoreCommand() {
                  &CommandFlags::grants},
                 {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
                  &CommandFlags::unite},
+                {"skip-errors", "",
+                 "leave out the shards that cannot be loaded, and then exit with 3",
+                 &CommandFlags::skip_errors},
+                {"set-aside", "type",
+                 "restore only the values of this type that the backup set aside",
+                 &CommandFlags::set_aside},
                 {"list", "", "list the backups in the directory", &CommandFlags::list},
                 {"abort", "id", "abandon an interrupted restore; takes no directory",
                  &CommandFlags::abort_id},

@@ -8,16 +8,17 @@
 
 #include "backup/restore/loader.h"
 #include "base/os/await.h"
-#include "base/random.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/current_metadata.h"
 #include "ctl/output/table.h"
 #include "ctl/progress_report.h"
+#include "ctl/restore/abandon.h"
 #include "ctl/restore/omission_text.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
+#include "ctl/restore/skipped_copies.h"
 #include "model/restores.h"
 
 namespace almanac::ctl {
@@ -25,6 +26,8 @@ namespace {
 
 /// A copy that is missing after its load is loaded once more.
 constexpr int kLoadRounds = 2;
+/// A dry run checks no further archives after this many.
+constexpr std::size_t kArchiveProblemsMax = 100;
 /// For the data nodes to learn of the databases.
 constexpr std::chrono::seconds kRestoreBarrierPatience{30};
 constexpr std::chrono::milliseconds kRestoreBarrierInterval{20};
@@ -47,30 +50,6 @@ Progress ProgressOfLoad(const std::string& verb, const backup::LoadProgress& don
                                               FormatBytes(done.bytes) + ")"};
 }
 
-std::uint64_t NewRestoreRunner() { return SystemRandom().Next() | 1; }
-
-/// Removes the copies of the restore that `meta` holds, and ends it.
-CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
-                            RestoreClient& meta) {
-  const auto shown = meta.Show(meta.id());
-  if (!shown) return tl::unexpected(shown.error());
-  const auto live = meta.ReadMetadata();
-  if (!live) return tl::unexpected(live.error());
-  std::vector<NodeId> unreached;
-  for (const auto& [id, node] : backup::ListTargetNodes(client, live->data_nodes->nodes)) {
-    Status removed = node.shards.map([](const auto&) {});
-    for (const model::RestoredShard& shard : shown->shards) {
-      if (!removed || !node.shards->contains(shard.id)) continue;
-      if (CommandResult held = meta.Renew(); !held) return held;
-      removed = client.EnsureRemoved(node.address, shard.id);
-    }
-    if (removed) continue;
-    unreached.push_back(id);
-    invocation.Warn("copies may remain on " + node.address + ": " + removed.error().message);
-  }
-  return meta.Abort(std::move(unreached));
-}
-
 class PointsRestoreRun {
  public:
   PointsRestoreRun(Invocation& invocation, const datanode::Client& client,
@@ -84,6 +63,7 @@ class PointsRestoreRun {
         meta_(invocation, NewRestoreRunner()) {}
 
   CommandResult Run(const CommandFlags& flags) {
+    skips_errors_ = flags.skip_errors;
     if (CommandResult read = Review(flags); !read) return read;
     if (!review_.against.empty() && !flags.dry_run) return NothingRestored(review_.against.front());
     for (const std::string& warning : review_.warnings) invocation_.Warn(warning);
@@ -100,15 +80,21 @@ class PointsRestoreRun {
       return NothingRestored({false, "not confirmed", ""});
     }
     if (flags.dry_run) return EndDryRun();
-    if (CommandResult checked = CheckArchives(); !checked) return checked;
+    if (const auto problems = CheckArchives(/*problems_max=*/1); !problems.empty()) {
+      return NothingRestored(problems.front());
+    }
     if (CommandResult begun = Begin(); !begun) return begun;
     if (CommandResult loaded = Load(); !loaded) return Interrupted(loaded.error());
     if (CommandResult finished = Finish(); !finished) return finished;
     CommandResult granted = Grant();
     AwaitDataNodes();
+    const SkippedReport skipped = DescribeSkipped(saved_, skipped_);
+    for (const std::string& text : skipped.phrases) {
+      invocation_.out() << "Left out " << PrintableText(text) << "\n";
+    }
     if (!granted) return granted;
-    Report();
-    return {};
+    Report(skipped);
+    return skipped.verdict;
   }
 
  private:
@@ -140,21 +126,36 @@ class PointsRestoreRun {
     return {};
   }
 
-  CommandResult CheckArchives() {
+  std::vector<CommandError> CheckArchives(std::size_t problems_max) {
+    std::vector<CommandError> problems;
     ProgressReport report(invocation_, {});
     backup::LoadProgress progress;
     for (const backup::ShardArchives* archives : review_.archives) {
       report.Show(ProgressOfLoad("Checked", progress, review_.archives.size()));
       const Status checked = backup::CheckSavedArchives(saved_.directory, *archives, options_);
-      if (!checked) return NothingRestored({false, checked.error().message, ""});
       progress = {progress.shards + 1, progress.bytes + backup::TarBytesOf(*archives)};
+      if (checked) continue;
+      const bool can_skip = backup::IsArchiveFault(checked.error());
+      if (can_skip && skips_errors_) {
+        skipped_.push_back({&archives->front(), "", checked.error().message});
+        continue;
+      }
+      problems.push_back(
+          {false, checked.error().message, std::string(can_skip ? kSkipErrorsAdvice : "")});
+      if (!can_skip || problems.size() == problems_max) break;
     }
-    return {};
+    return problems;
   }
 
   CommandResult EndDryRun() {
-    if (CommandResult checked = CheckArchives(); !checked)
-      review_.against.push_back(checked.error());
+    for (CommandError& problem : CheckArchives(kArchiveProblemsMax)) {
+      review_.against.push_back(NothingRestored(std::move(problem)).value());
+    }
+    const SkippedReport skipped = DescribeSkipped(saved_, skipped_);
+    for (const std::string& text : skipped.phrases) {
+      review_.would.push_back("leave out " + text);
+      invocation_.out() << "Would " << PrintableText(review_.would.back()) << "\n";
+    }
     std::vector<std::string> against;
     against.reserve(review_.against.size());
     for (const CommandError& problem : review_.against) against.push_back(problem.message);
@@ -167,8 +168,9 @@ class PointsRestoreRun {
                               .Flag("dry_run", true)
                               .Texts("would", review_.would)
                               .Texts("against", against)
+                              .Raw("missing", skipped.json)
                               .ToString());
-    return against.empty() ? CommandResult() : tl::unexpected(review_.against.front());
+    return against.empty() ? skipped.verdict : tl::unexpected(review_.against.front());
   }
 
   CommandResult Begin() {
@@ -219,6 +221,12 @@ class PointsRestoreRun {
     return std::ranges::find_if(target_.nodes, has_address)->second;
   }
 
+  [[nodiscard]] bool IsSkipped(const backup::ShardToLoad& shard, const std::string& node) const {
+    return std::ranges::any_of(skipped_, [&](const backup::SkippedCopy& copy) {
+      return copy.archive == &shard.archives->front() && copy.node == node;
+    });
+  }
+
   CommandResult Load() {
     auto all = ReadPlan();
     if (!all) return tl::unexpected(all.error());
@@ -230,11 +238,8 @@ class PointsRestoreRun {
     backup::CreateUpcomingShards(client_, *live, target_.nodes);
     std::vector<backup::ShardToLoad> pending;
     for (backup::ShardToLoad shard : *all) {
-      if (CommandResult held = meta_.Renew(); !held) return held;
-      kept_copies_ += std::erase_if(shard.owners, [&](const std::string& owner) {
-        return backup::ReopenIfLoaded(client_, NodeAt(owner), shard.path.id,
-                                      shard.archives->front().tsm_bytes);
-      });
+      shard.is_skipped = IsSkipped(shard, "");
+      if (CommandResult kept = KeepLoadedCopies(&shard); !kept) return kept;
       if (!shard.owners.empty()) pending.push_back(std::move(shard));
     }
     for (int round = 0; round < kLoadRounds; ++round) {
@@ -248,24 +253,49 @@ class PointsRestoreRun {
       pending = MissingCopies(*all);
       if (pending.empty()) return {};
     }
-    return OperationError(pending.front().owners.front() + " does not list its copy of " +
+    return OperationError(pending.front().owners.front() + " does not list the files of " +
                           pending.front().archives->front().file_name + "; check that node's log");
   }
 
+  /// Takes the owners out of `*shard` that have a complete copy from an earlier run.
+  CommandResult KeepLoadedCopies(backup::ShardToLoad* shard) {
+    if (shard->is_skipped) return {};
+    for (const std::string& owner : std::exchange(shard->owners, {})) {
+      if (CommandResult held = meta_.Renew(); !held) return held;
+      const Result<bool> is_kept = backup::ReopenIfLoaded(client_, NodeAt(owner), shard->path.id,
+                                                          shard->archives->front().tsm_bytes);
+      if (!is_kept) return OperationError(is_kept.error().message);
+      if (*is_kept) {
+        ++kept_copies_;
+      } else {
+        shard->owners.push_back(owner);
+      }
+    }
+    return {};
+  }
+
   CommandResult Upload(std::vector<backup::ShardToLoad>& shards) {
+    for (const model::Node& owner : owners_) {
+      const auto& listing = target_.nodes.at(owner.id).shards;
+      if (listing || listing.error().code != ErrorCode::kTimeout) continue;
+      return OperationError(backup::HungNode(owner.tcp_address, listing.error()).message);
+    }
     CommandResult held;
     ProgressReport report(invocation_, {});
-    const Status loaded =
-        backup::LoadShards(client_, saved_.directory, options_, shards,
-                           [&](const backup::LoadProgress& progress) -> Result<Deadline> {
-                             report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
-                             held = meta_.Renew();
-                             if (!held) return Fail(ErrorCode::kClosed, "");
-                             return meta_.held_until();
-                           });
+    const Status loaded = backup::LoadShards(
+        client_, saved_.directory, options_, shards,
+        [&](const backup::LoadProgress& progress) -> Result<Deadline> {
+          report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
+          held = meta_.Renew();
+          if (!held) return Fail(ErrorCode::kClosed, "");
+          return meta_.held_until();
+        },
+        skips_errors_ ? &skipped_ : nullptr);
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
-    return OperationError(loaded.error().message);
+    is_refused_ = loaded.error().code == ErrorCode::kPrecondition;
+    return tl::unexpected(CommandError{false, loaded.error().message,
+                                       std::string(is_damaged_ ? kSkipErrorsAdvice : "")});
   }
 
   void ListAgain() {
@@ -278,7 +308,7 @@ class PointsRestoreRun {
     std::vector<backup::ShardToLoad> missing;
     for (backup::ShardToLoad shard : shards) {
       std::erase_if(shard.owners, [&](const std::string& owner) {
-        return NodeAt(owner).Find(shard.path.id) != nullptr;
+        return NodeAt(owner).Find(shard.path.id) != nullptr || IsSkipped(shard, owner);
       });
       if (!shard.owners.empty()) missing.push_back(std::move(shard));
     }
@@ -295,6 +325,7 @@ class PointsRestoreRun {
     meta_.Release();
     error.next = "repeat the command to continue, or abandon the restore: " +
                  invocation_.RunHere("restore -abort " + std::to_string(meta_.id()));
+    if (is_refused_) error.next.insert(0, std::string(kSkipErrorsAdvice) + "; otherwise ");
     return tl::unexpected(std::move(error));
   }
 
@@ -356,7 +387,7 @@ class PointsRestoreRun {
     }
   }
 
-  void Report() {
+  void Report(const SkippedReport& skipped) {
     std::vector<std::string> names;
     names.reserve(selection_.databases.size());
     for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
@@ -365,7 +396,8 @@ class PointsRestoreRun {
         "Restored " + FormatCount(names.size(), "database") + " with " +
             FormatCount(review_.archives.size(), "shard") + " (" + FormatBytes(review_.bytes) +
             ") from " + saved_.manifest.name +
-            (lacking.empty() ? "" : ", which has no archive of " + backup::NameShardIds(lacking)),
+            (lacking.empty() ? "" : ", which has no archive of " + backup::NameShardIds(lacking)) +
+            (skipped.phrases.empty() ? "" : "; the parts above are missing"),
         JsonObject()
             .Text("backup", saved_.manifest.name)
             .Texts("databases", names)
@@ -376,7 +408,8 @@ class PointsRestoreRun {
             .Texts("kept_roles", review_.kept_roles)
             .Number("grants", grants_.size())
             .Raw("shards_without_archive", "[" + FormatList(lacking, ",") + "]")
-            .Texts("left_out", left_out_));
+            .Texts("left_out", left_out_)
+            .Raw("missing", skipped.json));
   }
 
   using ExtraCommands = std::vector<model::Command>;
@@ -396,6 +429,9 @@ class PointsRestoreRun {
   ShardId reserved_shard_;  ///< Any one of them.
   std::size_t kept_copies_ = 0;
   bool is_damaged_ = false;
+  bool is_refused_ = false;  ///< By a data node.
+  bool skips_errors_ = false;
+  std::vector<backup::SkippedCopy> skipped_;
 };
 
 }  // namespace
@@ -404,24 +440,6 @@ CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
                               const datanode::Client& client, const backup::SavedBackup& saved,
                               const backup::RestoreSelection& selection) {
   return PointsRestoreRun(invocation, client, saved, selection).Run(flags);
-}
-
-CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
-                             const datanode::Client& client, std::uint64_t id) {
-  RestoreClient meta(invocation, NewRestoreRunner());
-  const auto shown = meta.Show(id);
-  if (!shown) return tl::unexpected(shown.error());
-  const auto live = meta.ReadMetadata();
-  if (!live) return tl::unexpected(live.error());
-  if (auto fits = CheckDataTls(invocation, flags, live->data_nodes->nodes); !fits) return fits;
-  const std::string name = "restore " + std::to_string(id) + " of " + shown->backup;
-  if (!flags.yes && !invocation.Confirm("Abandon " + name + ", and delete what it has loaded?")) {
-    return OperationError("not confirmed; nothing was changed");
-  }
-  if (CommandResult taken = meta.Take(id); !taken) return taken;
-  if (CommandResult removed = RemoveRestore(invocation, client, meta); !removed) return removed;
-  invocation.Report("Abandoned " + name, JsonObject().Texts("databases", shown->databases));
-  return {};
 }
 
 }  // namespace almanac::ctl

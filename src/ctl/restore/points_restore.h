@@ -1,12 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs a restore of points against a cluster, or abandons an open one.
+// Runs a restore of points against a cluster.
 //
 // Layer: ctl.
 #pragma once
-
-#include <cstdint>
 
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
@@ -22,9 +20,5 @@ namespace almanac::ctl {
                                             const datanode::Client& client,
                                             const backup::SavedBackup& saved,
                                             const backup::RestoreSelection& selection);
-
-/// Removes the copies of an open restore, and then its reservation.
-[[nodiscard]] CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
-                                           const datanode::Client& client, std::uint64_t id);
 
 }  // namespace almanac::ctl

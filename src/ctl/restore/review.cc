@@ -47,8 +47,15 @@ void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
     review.warnings.push_back("the backup holds only the points of " + limit);
   }
   std::set<ShardId> selected(review.omissions.shards.begin(), review.omissions.shards.end());
+  std::vector<ShardId> unconfirmed;
   for (const backup::ShardArchives* archives : review.archives) {
-    selected.insert(archives->front().shard);
+    const backup::ArchiveEntry& archive = archives->front();
+    selected.insert(archive.shard);
+    if (archive.proof == backup::Proof::kNone) unconfirmed.push_back(archive.shard);
+  }
+  if (!unconfirmed.empty()) {
+    review.warnings.push_back("the backup could not confirm that it read all files of " +
+                              backup::NameShardIds(unconfirmed));
   }
   std::size_t named = 0;
   for (const auto& [shard, reasons] : manifest.doubts) {

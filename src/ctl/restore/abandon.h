@@ -1,0 +1,29 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Ends an open restore without adding its databases.
+//
+// Layer: ctl.
+#pragma once
+
+#include <cstdint>
+
+#include "ctl/command_flags.h"
+#include "ctl/errors.h"
+#include "ctl/restore/restore_client.h"
+#include "datanode/client.h"
+
+namespace almanac::ctl {
+
+/// Tells this process from others that work on the same restore.
+[[nodiscard]] std::uint64_t NewRestoreRunner();
+
+/// Removes the copies of the restore that `meta` holds, and ends it.
+[[nodiscard]] CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
+                                          RestoreClient& meta);
+
+/// For -abort: asks for confirmation, takes the restore over, and removes it.
+[[nodiscard]] CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
+                                           const datanode::Client& client, std::uint64_t id);
+
+}  // namespace almanac::ctl

@@ -1,0 +1,32 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a restore with -skip-errors has left out, as text and as JSON.
+//
+// Layer: ctl.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "backup/restore/loader.h"
+#include "backup/restore/saved_backup.h"
+#include "ctl/errors.h"
+
+namespace almanac::ctl {
+
+inline constexpr std::string_view kSkipErrorsAdvice =
+    "to restore everything else, add -skip-errors";
+
+struct SkippedReport {
+  std::vector<std::string> phrases;  ///< Such as "shard 3 of db.rp (... to ...): <reason>".
+  std::string json;                  ///< A list.
+  CommandResult verdict;             ///< Fails with exit status 3 unless nothing was skipped.
+};
+
+/// Names the shards as the backup does.
+[[nodiscard]] SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
+                                            std::vector<backup::SkippedCopy> skipped);
+
+}  // namespace almanac::ctl
