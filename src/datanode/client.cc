@@ -255,8 +255,10 @@ Status Client::RemoveHintedHandoff(const std::string& address, NodeId node) {
 }
 
 Status Client::Write(const std::string& address, const dn::WriteShardRequest& request) const {
+  // A node that has failed to open a file hangs when it creates a shard, so that gets less time.
+  const Duration patience = request.database.empty() ? Duration(kSlowWorkMax) : kPauseMax;
   const auto message = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain,
-                           WhileAlive(address, kSlowWorkMax));
+                           WhileAlive(address, patience));
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodeWriteShardAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
