@@ -65,7 +65,7 @@ def check_archive(stage: Stage, subject: Subject, what: str) -> None:
     directory = operations.backups(stage, subject)
     try:
         with open(max(glob.glob(os.path.join(glob.escape(directory), "*.manifest"))), encoding="utf-8") as file:
-            values = backup_kit.Backup({}, json.load(file), directory).values()
+            values = backup_kit.Backup({}, json.load(file), directory, "").values()
     except (AssertionError, EOFError, OSError, ValueError) as error:
         subject.problems.append(Problem("incomplete", f"{what} cannot be read: {error}"))
         return

@@ -53,4 +53,6 @@ REQUIRED = (
     Required("restore", 1, "at-rest", "operation", SHARD_DIRECTORY, None, duration="once"),
     # The only copy fails to open, so its node does not list it.
     Required("drain", 1, "at-rest", "start", Site("openat", "data/SHARD"), 1, duration="once"),
+    # The node cannot list its write-ahead log at its start, and hides the points that it had not flushed.
+    Required("move-shard", 1, "backlogged", "start", Site("openat", "wal/SHARD"), None, duration="once"),
 )
