@@ -5,9 +5,10 @@ almanac_library(backup
           repository.cc settlement.cc shard_files.cc shard_writer.cc survey.cc transfers.cc verify.cc
           restore/loader.cc restore/omissions.cc restore/precedence.cc restore/prepared_shard.cc restore/present_owners.cc
           restore/restore_plan.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
+          usage/breakdown.cc usage/distinct_counter.cc usage/usage_reader.cc
   DEPS almanac_base almanac_datanode almanac_model almanac_sha256 almanac_tsm almanac_wire
   PRIVATE_DEPS Boost::json PkgConfig::deflate ZLIB::ZLIB)
 almanac_test(backup_test
   SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc restore/precedence_test.cc
-          restore/selection_test.cc
+          restore/selection_test.cc usage/usage_test.cc
   DEPS almanac_backup almanac_testing PkgConfig::deflate)

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "datanode/point_encoder.h"
-#include "tsm/index_reader.h"
 
 namespace almanac::backup {
 namespace {
@@ -40,8 +39,7 @@ std::optional<tsm::ValueType> TypeNamed(std::string_view name) {
   return static_cast<tsm::ValueType>(found - kValueTypeNames.begin());
 }
 
-Status ForEachKey(const HeldFile& file,
-                  const std::function<void(std::string_view, tsm::ValueType)>& visit) {
+Status ForEachKey(const HeldFile& file, const std::function<void(const tsm::IndexReader&)>& visit) {
   const Result<std::uint64_t> offset = file.ReadIndexOffset(0, file.size());
   if (!offset) return tl::unexpected(offset.error());
   const std::unique_ptr<tsm::Source> bytes = file.ReadFrom(*offset);
@@ -50,15 +48,16 @@ Status ForEachKey(const HeldFile& file,
     const Result<bool> has_key = index.Next();
     if (!has_key) return tl::unexpected(has_key.error());
     if (!*has_key) return {};
-    visit(index.key(), index.type());
+    visit(index);
   }
 }
 
 Result<std::set<tsm::ValueType>> FieldTypes::Add(const HeldFile& file) {
   std::set<tsm::ValueType> foreign;
   auto measurement = measurements_.end();  // Of the previous key.
-  const auto add = [&](std::string_view key, tsm::ValueType type) {
-    const auto parts = datanode::KeyParts::Of(key);
+  const auto add = [&](const tsm::IndexReader& index) {
+    const tsm::ValueType type = index.type();
+    const auto parts = datanode::KeyParts::Of(index.key());
     const std::string_view name = EscapedMeasurementOf(parts.series);
     if (measurement == measurements_.end() || measurement->first != name) {
       measurement = measurements_.try_emplace(std::string(name)).first;

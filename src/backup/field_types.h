@@ -18,6 +18,7 @@
 #include "backup/held_file.h"
 #include "base/error.h"
 #include "tsm/block.h"
+#include "tsm/index_reader.h"
 
 namespace almanac::backup {
 
@@ -25,9 +26,9 @@ namespace almanac::backup {
 [[nodiscard]] std::string NameOfType(tsm::ValueType type);
 [[nodiscard]] std::optional<tsm::ValueType> TypeNamed(std::string_view name);
 
-/// Reads only the index of the TSM file.
+/// Reads only the index of the TSM file, and calls `visit` at each key.
 [[nodiscard]] Status ForEachKey(const HeldFile& file,
-                                const std::function<void(std::string_view, tsm::ValueType)>& visit);
+                                const std::function<void(const tsm::IndexReader&)>& visit);
 
 struct TypeConflict {
   std::string field;  ///< For a message: `field "x" of measurement "t"`, in printable ASCII.

@@ -31,14 +31,14 @@ constexpr std::chrono::seconds kQueuePauseMax{15};
 constexpr int kDeletePausesMax = 300;
 constexpr std::chrono::milliseconds kDeletePause{100};
 
+}  // namespace
+
 std::vector<datanode::NodeAddresses> AddressesOf(const std::vector<model::Node>& nodes) {
   std::vector<datanode::NodeAddresses> addresses;
   addresses.reserve(nodes.size());
   for (const model::Node& node : nodes) addresses.push_back({node.tcp_address, node.http_address});
   return addresses;
 }
-
-}  // namespace
 
 void RunLanes(const Lanes& lanes) {
   std::vector<const Lanes::mapped_type*> list;

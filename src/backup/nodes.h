@@ -24,6 +24,10 @@
 
 namespace almanac::backup {
 
+/// For a datanode::Witness.
+[[nodiscard]] std::vector<datanode::NodeAddresses> AddressesOf(
+    const std::vector<model::Node>& nodes);
+
 /// Tasks, grouped by the data node that they send requests to. One node's tasks are a lane.
 using Lanes = std::map<NodeId, std::vector<std::function<void()>>>;
 /// Runs each lane's tasks in order, and up to eight lanes at once. Returns when all have run.

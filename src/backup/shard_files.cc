@@ -160,8 +160,8 @@ Status SplitByType(const HeldFile& file, FieldTypes* types, const ShardFileOptio
 }
 
 Status NewerArchives::AddRetypedKeys(const HeldFile& file, tsm::Tombstones* deleted) const {
-  return ForEachKey(file, [&](std::string_view key, tsm::ValueType type) {
-    if (types_.IsForeign(key, type)) deleted->Add(key, {});
+  return ForEachKey(file, [&](const tsm::IndexReader& index) {
+    if (types_.IsForeign(index.key(), index.type())) deleted->Add(index.key(), {});
   });
 }
 

@@ -31,8 +31,8 @@ std::vector<Command> MakeCommands() {
         ManualCommand,         RaftCommand,       RemoveDataCommand, RemoveMetaCommand,
         RemoveShardCommand,    RestoreCommand,    RoleCommand,       ShowCommand,
         ShowShardsCommand,     StatusCommand,     TokenCommand,      TransferLeaderCommand,
-        TruncateShardsCommand, UpdateDataCommand, UserCommand,       VersionCommand,
-        WatchCommand}) {
+        TruncateShardsCommand, UpdateDataCommand, UsageCommand,      UserCommand,
+        VersionCommand,        WatchCommand}) {
     commands.push_back(define());
   }
   for (Command& command : commands) {

@@ -22,7 +22,7 @@ constexpr std::string_view kRepairChoices =
 const std::vector<CommandGroup>& CommandGroups() {
   static const std::vector<CommandGroup> groups = {
       {"Check the cluster",
-       {"status", "show", "show-shards", "events", "watch", "health", "raft", "leases"}},
+       {"status", "show", "show-shards", "usage", "events", "watch", "health", "raft", "leases"}},
       {"Repair and balance shards",
        {"heal", "entropy", "rebalance", "strays", "jobs", "clear-full", "give-up-shards"}},
       {"Back up and restore", {"backup", "restore"}},

@@ -73,7 +73,23 @@ KeyParts KeyParts::Of(std::string_view key) {
 
 std::string KeyParts::Measurement() const {
   std::string_view rest = series;
-  const std::string_view escaped = TakeUntil(',', &rest);
+  return UnescapeName(TakeUntil(',', &rest));
+}
+
+std::vector<std::pair<std::string_view, std::string_view>> KeyParts::Tags() const {
+  std::vector<std::pair<std::string_view, std::string_view>> tags;
+  std::string_view rest = series;
+  TakeUntil(',', &rest);
+  while (!rest.empty()) {
+    rest.remove_prefix(1);
+    std::string_view tag = TakeUntil(',', &rest);
+    const std::string_view name = TakeUntil('=', &tag);
+    if (!tag.empty()) tags.emplace_back(name, tag.substr(1));
+  }
+  return tags;
+}
+
+std::string UnescapeName(std::string_view escaped) {
   std::string name;
   for (std::size_t i = 0; i < escaped.size(); ++i) {
     const bool is_escape = escaped[i] == '\\' && i + 1 < escaped.size() &&

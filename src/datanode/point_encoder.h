@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/error.h"
 #include "tsm/block.h"
@@ -25,7 +27,12 @@ struct KeyParts {
   [[nodiscard]] static KeyParts Of(std::string_view key);
   /// Without escapes.
   [[nodiscard]] std::string Measurement() const;
+  /// The keys and values, with their escapes.
+  [[nodiscard]] std::vector<std::pair<std::string_view, std::string_view>> Tags() const;
 };
+
+/// For the name of a measurement or a tag.
+[[nodiscard]] std::string UnescapeName(std::string_view escaped);
 
 /// Whether the separator occurs twice, so that the key may have been written with another split.
 [[nodiscard]] bool IsAmbiguousKey(std::string_view key);

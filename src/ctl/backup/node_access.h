@@ -23,6 +23,16 @@ namespace almanac::ctl {
           &CommandFlags::data_tls};
 }
 
+[[nodiscard]] inline FlagSpec<CommandFlags> DataUserFlag() {
+  return {"data-user", "name", "an admin, for data nodes with pprof-auth-enabled",
+          &CommandFlags::data_user};
+}
+
+[[nodiscard]] inline FlagSpec<CommandFlags> DataPasswordFlag() {
+  return {"data-pwd-file", "path", "a file with the password of -data-user",
+          &CommandFlags::data_password_file};
+}
+
 /// Certificates are verified as those of the meta servers are.
 [[nodiscard]] inline http::ByteStreamOptions DataStreamOptions(const Invocation& invocation,
                                                                const CommandFlags& flags) {

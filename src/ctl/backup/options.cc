@@ -120,10 +120,8 @@ FlagTable<CommandFlags> BackupFlags() {
       {"verify", "", "check the directory's backups instead; needs no cluster",
        &CommandFlags::verify},
       DataTlsFlag(),
-      {"data-user", "name", "an admin, for data nodes with pprof-auth-enabled",
-       &CommandFlags::data_user},
-      {"data-pwd-file", "path", "a file with the password of -data-user",
-       &CommandFlags::data_password_file},
+      DataUserFlag(),
+      DataPasswordFlag(),
   };
 }
 

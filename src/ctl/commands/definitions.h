@@ -34,6 +34,7 @@ namespace almanac::ctl {
 [[nodiscard]] Command TransferLeaderCommand();
 [[nodiscard]] Command TruncateShardsCommand();
 [[nodiscard]] Command UpdateDataCommand();
+[[nodiscard]] Command UsageCommand();
 [[nodiscard]] Command UserCommand();
 [[nodiscard]] Command VersionCommand();
 [[nodiscard]] Command WatchCommand();

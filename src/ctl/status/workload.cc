@@ -28,16 +28,6 @@ std::optional<double> FigureOf(const boost::json::object& node, std::string_view
   return value->to_number<double>();
 }
 
-/// A rate above zero never prints as 0.
-std::string RateText(std::optional<double> rate) {
-  if (!rate) return "-";
-  if (*rate <= 0) return "0";
-  if (*rate < 0.1) return "<0.1";
-  std::ostringstream text;
-  text << std::fixed << std::setprecision(*rate < 10 ? 1 : 0) << *rate;
-  return text.str();
-}
-
 std::string QueryTimeText(const boost::json::object& node) {
   const double seconds = FigureOf(node, "query_seconds").value_or(0);
   if (FigureOf(node, kQueriesKey).value_or(0) <= 0) return "-";
@@ -71,6 +61,15 @@ std::string WorkloadTotal(const std::vector<boost::json::object>& nodes) {
 }
 
 }  // namespace
+
+std::string RateText(std::optional<double> rate) {
+  if (!rate) return "-";
+  if (*rate <= 0) return "0";
+  if (*rate < 0.1) return "<0.1";
+  std::ostringstream text;
+  text << std::fixed << std::setprecision(*rate < 10 ? 1 : 0) << *rate;
+  return text.str();
+}
 
 WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes) {
   std::erase_if(nodes, [](const boost::json::object& node) {

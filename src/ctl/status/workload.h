@@ -6,6 +6,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,9 @@ struct WorkloadTable {
   /// handoff, then the busiest.
   std::vector<TableRow> rows;
 };
+
+/// A rate above zero never prints as 0, and an unknown one prints as "-".
+[[nodiscard]] std::string RateText(std::optional<double> rate);
 
 /// `nodes` are the "data_nodes" of GET /cluster-status.
 [[nodiscard]] WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes);

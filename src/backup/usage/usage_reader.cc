@@ -1,0 +1,132 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "backup/usage/usage_reader.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "backup/archive.h"
+#include "backup/field_types.h"
+#include "backup/shard_files.h"
+#include "datanode/fan_out.h"
+
+namespace almanac::backup {
+namespace {
+
+/// A node's copy of a shard, if it lists one with points.
+struct OfferedCopy {
+  std::optional<ChosenCopy> copy{};
+  bool is_busy = false;
+  std::string failure{};  ///< Why it is unknown whether the node has a copy.
+};
+
+OfferedCopy OfferOf(const datanode::Client& client, datanode::NodeFigures& figures, Instant since,
+                    const std::string& address, const datanode::NodeFigures::Listing& listing,
+                    const datanode::ShardPath& shard) {
+  const auto listed = listing.find(shard.id);
+  if (listed == listing.end()) return {};
+  const datanode::HeldShard& held = listed->second;
+  if (!held.error.empty()) return {.failure = address + ": " + held.error};
+  if (held.size_bytes <= datanode::kBytesWithoutAPointMax) return {};
+  const ChosenCopy copy{shard, address, held.size_bytes, held.state == "cold"};
+  if (copy.is_cold) return {copy};
+  // A copy also counts as hot until it is fully compacted. Only its statistics show its cache.
+  const auto statistics = figures.Read(client, address, since);
+  const bool is_flushed = statistics && (*statistics)->shards.contains(shard.id) &&
+                          (*statistics)->shards.at(shard.id).cache_bytes == 0;
+  return {copy, !is_flushed};
+}
+
+}  // namespace
+
+ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeFigures& figures,
+                          const std::vector<model::Node>& nodes,
+                          const std::vector<ShardWork>& shards, bool may_flush) {
+  const Instant since = client.clock().Now();
+  const auto listings = datanode::AskEach(nodes, [&](const model::Node& node) {
+    return figures.List(client, node.tcp_address, since);
+  });
+  std::map<NodeId, std::size_t> positions;
+  for (std::size_t i = 0; i < nodes.size(); ++i) positions[nodes[i].id] = i;
+
+  ChosenCopies chosen;
+  for (const ShardWork& shard : shards) {
+    OfferedCopy best;
+    std::string failure;
+    const auto rank = [may_flush](const OfferedCopy& offer) {
+      return offer.copy ? std::pair(may_flush || !offer.is_busy, offer.copy->bytes)
+                        : std::pair(false, std::uint64_t{0});
+    };
+    for (const NodeId owner : shard.owners) {
+      if (!positions.contains(owner)) continue;
+      const std::string& address = nodes[positions[owner]].tcp_address;
+      const auto& listing = listings[positions[owner]];
+      OfferedCopy offer = listing
+                              ? OfferOf(client, figures, since, address, **listing, shard.path)
+                              : OfferedCopy{.failure = address + ": " + listing.error().message};
+      if (!offer.failure.empty()) failure = offer.failure;
+      if (rank(offer) > rank(best)) best = std::move(offer);
+    }
+    if (best.copy) {
+      (best.is_busy && !may_flush ? chosen.busy : chosen.copies).push_back(*best.copy);
+    } else if (!failure.empty()) {
+      chosen.unread[shard.path.id] = failure;
+    }
+  }
+  return chosen;
+}
+
+Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& witness,
+                             const ChosenCopy& copy) {
+  const ShardId id = copy.shard.id;
+  const auto stream = witness.GuardFlush(client, copy.address, id).and_then([&] {
+    return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
+  });
+  if (!stream) return tl::unexpected(stream.error());
+  datanode::StreamClaim claim{.since = Instant::min()};
+  // A compaction can replace the files of a hot copy during a long stream.
+  if (!copy.is_cold && copy.bytes > options_.memory_bytes_max) {
+    claim.counters = witness.ReadCounters(client, copy.address, id);
+  }
+  while (true) {
+    const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
+    if (!next) return tl::unexpected(next.error());
+    const std::optional<datanode::ShardFile>& file = *next;
+    if (!file) break;
+    Status added =
+        tsm::Tombstones::Parse(file->tombstones).and_then([&](const tsm::Tombstones& deleted) {
+          return AddFile(file->name, file->size, **stream, deleted);
+        });
+    if (!added) return added;
+  }
+  claim.files = (*stream)->tally();
+  return witness.Confirm(client, copy.address, id, claim)
+      .and_then([](const datanode::Testimony& testimony) -> Status {
+        if (testimony.is_contradicted()) return Fail(ErrorCode::kUnavailable, testimony.reason());
+        return {};
+      });
+}
+
+Status UsageReader::ReadSaved(const std::string& directory, const ShardArchives& archives) {
+  const auto add = [this](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
+    return AddFile(name, size, content, {});
+  };
+  NewerArchives seen;
+  return ReadArchives(directory, archives, options_, add, &seen);
+}
+
+Status UsageReader::AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
+                            const tsm::Tombstones& deleted) {
+  tsm::FunctionSource counted([&](std::span<char> out) {
+    return content.Read(out).and_then(
+        [this](std::size_t read) { return on_read_(read).map([read] { return read; }); });
+  });
+  return CleanFile(name, size, counted, deleted, options_, [this](const HeldFile& file) {
+    return ForEachKey(file, [this](const tsm::IndexReader& index) {
+      breakdown_.Add(index.key(), index.entries());
+    });
+  });
+}
+
+}  // namespace almanac::backup

@@ -1,0 +1,67 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads shards into a Breakdown: one replica of each from the data nodes, or their archives.
+//
+// Layer: backup. Blocking.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "backup/held_file.h"
+#include "backup/manifest.h"
+#include "backup/plan.h"
+#include "backup/usage/breakdown.h"
+#include "datanode/witness.h"
+
+namespace almanac::backup {
+
+struct ChosenCopy {
+  datanode::ShardPath shard;
+  std::string address;
+  std::uint64_t bytes = 0;  ///< As listed.
+  bool is_cold = false;
+};
+
+struct ChosenCopies {
+  std::vector<ChosenCopy> copies;
+  /// Left out, because every replica may have cached points, which a stream would flush.
+  std::vector<ChosenCopy> busy;
+  /// Left out, because no owner lists them and one that may have them has failed. With the reason.
+  std::map<ShardId, std::string> unread;
+};
+
+/// Thread-compatible. It borrows all its arguments.
+class UsageReader {
+ public:
+  /// `on_read` gets the size of each piece that was read. Its error ends the reading.
+  UsageReader(const ShardFileOptions& options, const std::function<Status(std::uint64_t)>& on_read,
+              Breakdown* breakdown)
+      : options_(options), on_read_(on_read), breakdown_(*breakdown) {}
+
+  /// After an error, the breakdown may have a part of the shard.
+  [[nodiscard]] Status ReadCopy(const datanode::Client& client, datanode::Witness& witness,
+                                const ChosenCopy& copy);
+  [[nodiscard]] Status ReadSaved(const std::string& directory, const ShardArchives& archives);
+
+ private:
+  [[nodiscard]] Status AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
+                               const tsm::Tombstones& deleted);
+
+  const ShardFileOptions& options_;
+  const std::function<Status(std::uint64_t)>& on_read_;
+  Breakdown& breakdown_;
+};
+
+/// Chooses the largest replica of each shard, among those without cached points unless `may_flush`.
+/// It skips the shards that were never written.
+[[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client,
+                                        datanode::NodeFigures& figures,
+                                        const std::vector<model::Node>& nodes,
+                                        const std::vector<ShardWork>& shards, bool may_flush);
+
+}  // namespace almanac::backup

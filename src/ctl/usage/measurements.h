@@ -1,0 +1,23 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// `usage -db`: breaks one database down by measurement.
+//
+// Layer: ctl.
+#pragma once
+
+#include "backup/restore/saved_backup.h"
+#include "ctl/backup/options.h"
+#include "ctl/commands.h"
+
+namespace almanac::ctl {
+
+// Each prints its report even if a shard cannot be read, and then fails.
+
+[[nodiscard]] CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& flags,
+                                             const BackupOptions& options);
+[[nodiscard]] CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
+                                            const BackupOptions& options,
+                                            const backup::SavedBackup& saved);
+
+}  // namespace almanac::ctl
