@@ -3,24 +3,18 @@
 #include "server/metrics/metrics_text.h"
 
 #include <algorithm>
-#include <limits>
-#include <sstream>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
-
 #include "base/log_queue.h"
-#include "base/text/valid_utf8.h"
-#include "model/events/event.h"
 #include "model/restores.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
 #include "server/membership/cluster_members.h"
-#include "server/placement/capacity.h"
+#include "server/metrics/cluster_metrics.h"
+#include "server/metrics/families.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "server/watch/deltas.h"
@@ -28,77 +22,15 @@
 namespace almanac::server {
 namespace {
 
-using Labels = std::vector<prometheus::ClientMetric::Label>;
+using metrics::Families;
+using metrics::Labels;
+using metrics::Number;
+using metrics::Seconds;
 using prometheus::MetricType;
-
-double Seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
-
-double Number(std::uint64_t value) { return static_cast<double>(value); }
 
 std::uint64_t Lag(LogIndex ahead, LogIndex behind) {
   return ahead.value() - std::min(ahead.value(), behind.value());
 }
-
-/// Prometheus rejects a whole scrape for one invalid byte. Escapes keep different values apart.
-Labels WithValidText(Labels labels) {
-  for (auto& label : labels) {
-    if (ValidUtf8Bytes(label.value) < label.value.size())
-      label.value = model::EventText(label.value);
-  }
-  return labels;
-}
-
-/// Families in the order in which they are begun; a value belongs to the one begun last.
-class Families {
- public:
-  void Begin(std::string_view name, std::string_view help, MetricType type) {
-    prometheus::MetricFamily& family = families_.emplace_back();
-    family.name = "almanac_" + std::string(name);
-    family.help = help;
-    family.type = type;
-  }
-  void Value(double value, Labels labels = {}) {
-    prometheus::MetricFamily& family = families_.back();
-    prometheus::ClientMetric& metric = family.metric.emplace_back();
-    metric.label = WithValidText(std::move(labels));
-    (family.type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
-  }
-  void Values(const DurationHistogram& histogram, Labels labels = {}) {
-    prometheus::ClientMetric& metric = families_.back().metric.emplace_back();
-    metric.label = WithValidText(std::move(labels));
-    std::uint64_t seen = 0;
-    const auto counts = histogram.counts();
-    for (std::size_t i = 0; i < counts.size(); ++i) {
-      seen += counts[i];
-      const double bound = i < DurationHistogram::kBounds.size()
-                               ? Seconds(DurationHistogram::kBounds[i])
-                               : std::numeric_limits<double>::infinity();
-      metric.histogram.bucket.push_back({seen, bound});
-    }
-    metric.histogram.sample_count = seen;
-    metric.histogram.sample_sum = Seconds(histogram.sum());
-  }
-  void Counter(std::string_view name, std::string_view help, std::uint64_t value) {
-    Begin(name, help, MetricType::Counter);
-    Value(Number(value));
-  }
-  void Gauge(std::string_view name, std::string_view help, double value) {
-    Begin(name, help, MetricType::Gauge);
-    Value(value);
-  }
-  void Histogram(std::string_view name, std::string_view help, const DurationHistogram& values) {
-    Begin(name, help, MetricType::Histogram);
-    Values(values);
-  }
-  [[nodiscard]] std::string Text() const {
-    std::ostringstream out;
-    prometheus::TextSerializer().Serialize(out, families_);
-    return out.str();
-  }
-
- private:
-  std::vector<prometheus::MetricFamily> families_;
-};
 
 void AddProcess(const MetricsSources& from, Families& to) {
   to.Begin("build_info", "Always 1; the label holds the version.", MetricType::Gauge);
@@ -221,153 +153,6 @@ void AddState(const MetricsSources& from, const store::View& view, Families& to)
            Number(from.announcements.All().size()));
 }
 
-void AddCensus(const CensusReport& report, Families& to) {
-  const ShardTally& tally = *report.shards;
-  to.Begin("shards", "Shards by health, without _internal.", MetricType::Gauge);
-  to.Value(Number(tally.total - tally.under_replicated - tally.unavailable - tally.ownerless),
-           {{"health", "healthy"}});
-  to.Value(Number(tally.under_replicated), {{"health", "under-replicated"}});
-  to.Value(Number(tally.unavailable), {{"health", "unavailable"}});
-  to.Value(Number(tally.ownerless), {{"health", "ownerless"}});
-  to.Gauge("shards_replicated", "Shards with several owners.", Number(tally.replicated));
-  to.Begin("shards_compared", "Replicated shards by the result of verification.",
-           MetricType::Gauge);
-  to.Value(Number(tally.verified), {{"result", "verified"}});
-  to.Value(Number(tally.incomplete), {{"result", "incomplete"}});
-  to.Value(Number(tally.conflicting), {{"result", "conflict"}});
-  to.Value(Number(tally.incomparable), {{"result", "incomparable"}});
-}
-
-/// `value_of` gives nothing for a node whose value is unknown.
-template <typename ValueOf>
-void AddByNode(const CensusReport& report, std::string_view name, std::string_view help,
-               const ValueOf& value_of, Families& to) {
-  bool has_begun = false;
-  for (const DataNodeReport& node : report.nodes) {
-    const std::optional<double> value = value_of(node);
-    if (!value) continue;
-    if (!std::exchange(has_begun, true)) to.Begin(name, help, MetricType::Gauge);
-    to.Value(*value,
-             {{"id", std::to_string(node.node.id.value())}, {"address", node.node.tcp_address}});
-  }
-}
-
-void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
-  const auto by_node = [&](std::string_view name, std::string_view help, const auto& value_of) {
-    AddByNode(report, name, help, value_of, to);
-  };
-  by_node("data_node_up", "1 unless the data node is down.", [](const DataNodeReport& each) {
-    return each.state == DataNodeState::kDown ? 0.0 : 1.0;
-  });
-  by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
-          [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
-  by_node("data_node_shards", "Shards that the data node owns, without _internal.",
-          [](const DataNodeReport& each) { return Number(each.shard_count); });
-  by_node("data_node_bytes", "Size of the shards that the data node listed last.",
-          [](const DataNodeReport& each) { return Number(each.bytes()); });
-  by_node("data_node_capacity_bytes", "The data node's label `capacity`.",
-          [&](const DataNodeReport& each) {
-            const auto capacity = placement::CapacityOf(*report.cluster, each.node.id);
-            return capacity ? std::optional(Number(*capacity)) : std::nullopt;
-          });
-  by_node("data_node_listing_age_seconds", "Age of the data node's last listing of its shards.",
-          [&](const DataNodeReport& each) {
-            return each.listing ? std::optional(Seconds(now - each.listing->asked_at))
-                                : std::nullopt;
-          });
-  if (!report.is_current) return;
-  by_node("data_node_stray_copies", "Copies on the data node that only an operator can clear.",
-          [](const DataNodeReport& each) {
-            return static_cast<double>(std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
-          });
-}
-
-void AddWorkload(const CensusReport& report, Instant now, Families& to) {
-  const auto amount = [&](std::string_view name, std::string_view help, auto member) {
-    const auto value_of = [&](const DataNodeReport& each) {
-      return each.has_workload() ? std::optional(Number(each.activity->workload.*member))
-                                 : std::nullopt;
-    };
-    AddByNode(report, name, help, value_of, to);
-  };
-  const auto rate = [&](std::string_view name, std::string_view help, auto member) {
-    const auto value_of = [&](const DataNodeReport& each) -> std::optional<double> {
-      if (!each.has_workload()) return std::nullopt;
-      const std::optional<WorkloadRates>& rates = each.activity->workload.rates;
-      return rates ? std::optional((*rates).*member) : std::nullopt;
-    };
-    AddByNode(report, name, help, value_of, to);
-  };
-  rate("data_node_points_per_second", "Points that the data node stores, without _internal.",
-       &WorkloadRates::points);
-  rate("data_node_failed_writes_per_second", "Writes that fail by the data node's fault.",
-       &WorkloadRates::failed_writes);
-  rate("data_node_queries_per_second", "Queries that the data node finishes.",
-       &WorkloadRates::queries);
-  rate("data_node_query_seconds", "Mean duration of those queries.", &WorkloadRates::query_seconds);
-  amount("data_node_series", "Series on the data node, without _internal.", &Workload::series);
-  amount("data_node_handoff_bytes", "Size of the data node's handoff queues that hold points.",
-         &Workload::handoff_bytes);
-  amount("data_node_handoff_queues", "Number of those queues.", &Workload::handoff_queues);
-  const auto age = [&](const DataNodeReport& each) {
-    return each.activity ? std::optional(Seconds(now - each.activity->asked_at)) : std::nullopt;
-  };
-  AddByNode(report, "data_node_statistics_age_seconds", "Age of the data node's last statistics.",
-            age, to);
-}
-
-/// Bounds the series of each metric by database.
-constexpr std::size_t kDatabasesWithMetricsMax = 100;
-
-/// `values` are by database. Only the greatest are reported.
-void AddByDatabase(std::string_view name, std::string_view help,
-                   std::vector<std::pair<std::uint64_t, std::string_view>> values, Families& to) {
-  if (values.empty()) return;
-  const std::size_t count = std::min(values.size(), kDatabasesWithMetricsMax);
-  std::ranges::partial_sort(values, values.begin() + static_cast<std::ptrdiff_t>(count),
-                            std::greater());
-  values.resize(count);
-  to.Begin(name, help, MetricType::Gauge);
-  for (const auto& [value, database] : values)
-    to.Value(Number(value), {{"database", std::string(database)}});
-}
-
-void AddDatabases(const ClusterFacts& facts, Families& to) {
-  const CensusReport& report = *facts.health.census;
-  auto counted = facts.watches_activity ? SeriesOfDatabases(report) : std::nullopt;
-  std::vector<std::pair<std::uint64_t, std::string_view>> bytes;
-  std::vector<std::pair<std::uint64_t, std::string_view>> series;
-  for (const DatabaseSize& size : report.shards->databases) {
-    const std::string& name = size.total.name;
-    if (name == kMonitorDatabaseName) continue;
-    bytes.emplace_back(size.total.all_bytes, name);
-    if (counted) series.emplace_back((*counted)[name], name);
-  }
-  AddByDatabase("database_bytes", "Size of all replicas of the 100 largest databases.",
-                std::move(bytes), to);
-  AddByDatabase("database_series", "Series on the node with the most, for the top 100 databases.",
-                std::move(series), to);
-}
-
-/// A follower leaves the verdict to its leader.
-void AddVerdict(const ClusterFacts& facts, Families& to) {
-  const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
-  if (!raft || (raft->leadership.leader != RaftId() && raft->leadership.leader != raft->self))
-    return;
-  const ClusterStatus status = AssessCluster(facts);
-  to.Gauge("cluster_verdict", "The verdict of influxd-ctl status: 0 ok, 1 warning, 2 critical.",
-           static_cast<double>(status.verdict));
-  if (status.reasons.empty()) return;
-  std::map<std::string, Severity> by_code;
-  for (const HealthReason& reason : status.reasons)
-    by_code.emplace(reason.code, SeverityOf(reason));
-  to.Begin("cluster_reason", "The reasons for the verdict: 1 warning, 2 critical.",
-           MetricType::Gauge);
-  for (const auto& [code, severity] : by_code) {
-    to.Value(static_cast<double>(severity), {{"code", code}});
-  }
-}
-
 void AddDeltas(const DeltaCounters& deltas, Families& to) {
   to.Counter("deltas_total", "Deltas sent to clients.", deltas.sent.value());
   to.Counter("delta_bytes_total", "Bytes in the deltas sent to clients.", deltas.bytes.value());
@@ -472,12 +257,7 @@ std::string MetricsText(const MetricsSources& sources) {
   AddDisk(sources.consensus, families);
   AddProposals(sources.store.measurements(), families);
   AddState(sources, *view, families);
-  const ClusterFacts facts = GatherCluster(sources.health);
-  AddCensus(*facts.health.census, families);
-  AddDataNodes(*facts.health.census, facts.instant, families);
-  if (facts.watches_activity) AddWorkload(*facts.health.census, facts.instant, families);
-  AddDatabases(facts, families);
-  AddVerdict(facts, families);
+  metrics::AddClusterMetrics(GatherCluster(sources.health), families);
   AddVerification(sources.verifier, *view->cluster, families);
   AddJobs(model::JobsOf(*view->cluster), sources.now(), families);
   AddJobWork(sources.jobs.measurements(), families);
