@@ -111,7 +111,7 @@ TEST(LongTransfers, AFullDiskIsNamedOnlyOnEvidence) {
       world.Commit(model::NoteNode{kA, model::NodeCondition::kFull, is_marked});
       const JobId id = StartMove(world, shard);
       EXPECT_EQ(ResultOf(world, id), TaskResult::kRefused);
-      EXPECT_EQ(TaskOf(world, id).detail.find("space") != std::string::npos, is_marked);
+      EXPECT_EQ(TaskOf(world, id).detail.find("disk is full") != std::string::npos, is_marked);
     });
   }
 }

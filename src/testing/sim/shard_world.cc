@@ -48,10 +48,14 @@ server::ShardsConfig SimShardsConfig() {
   return config;
 }
 
+/// As on a real node, one point is larger than the log of a copy without points.
+constexpr std::uint64_t kSimPointBytes = 32;
+
 std::map<ShardId, datanode::HeldShard> HeldBy(NodeId id, const SimDataNode& data_node) {
   std::map<ShardId, datanode::HeldShard> listing;
   for (const auto& [shard, copy] : data_node.copies) {
-    listing[shard] = {id, "hot", std::to_string(copy.version), copy.points.size(), ""};
+    listing[shard] = {id, "hot", std::to_string(copy.version), copy.points.size() * kSimPointBytes,
+                      ""};
   }
   return listing;
 }
@@ -65,9 +69,9 @@ datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node) {
   for (const auto& [key, points] : data_node.queues) statistics.handoff.queues.try_emplace(key);
   for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
   for (const auto& [shard, copy] : data_node.copies) {
-    statistics.shards[shard].cache_bytes = copy.cached;
+    statistics.shards[shard].cache_bytes = copy.cached * kSimPointBytes;
     statistics.shards[shard].file_bytes =
-        copy.points.size() - std::min(copy.cached, copy.points.size());
+        (copy.points.size() - std::min(copy.cached, copy.points.size())) * kSimPointBytes;
   }
   return statistics;
 }
