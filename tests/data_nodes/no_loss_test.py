@@ -2,6 +2,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Without -force, copy-shard, remove-shard and remove-data delete no point that exists nowhere else."""
+import time
 import unittest
 import urllib.parse
 
@@ -104,20 +105,22 @@ class NoLoss(unittest.TestCase):
             self.assertEqual(post(cluster, "/copy-shard", src=source.tcp, dest=target.tcp, shard=shard), (204, ""))
             self.assertEqual(numbers_on(target, shard), list(range(300)))
 
-    def test_remove_data_leaves_the_files_of_a_shard_that_failed_to_open(self):
+    def test_remove_data_refuses_a_node_whose_shard_failed_to_open(self):
         with scenario.Cluster(size=1) as cluster:
             shard, damaged = with_shard(cluster, 1)
-            (other,) = cluster.join_data(1, QUICK)
+            cluster.join_data(1, QUICK)
+            cluster.ctl("status")
+            time.sleep(4)  # The leader has listed the shard, and now notes that it has points.
             damaged.stop()
             damaged.damage_shard("db", shard)
             damaged.start()
             files = damaged.shard_files("db", shard)
             self.assertEqual(post(cluster, "/remove-shard", src=damaged.tcp, shard=shard)[0], 409)
-            self.assertIn("Would leave the node's files in place", cluster.must("remove-data", "-dry-run", damaged.tcp))
-            done = cluster.ctl("remove-data", damaged.tcp)
-            self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn(f"the files of {damaged.tcp} were left in place: its copy of shard {shard} ", done.stderr)
-            self.assertEqual(cluster.shards("db"), {shard: [other]})
+            for words in (("-dry-run",), ()):
+                done = cluster.ctl("remove-data", *words, damaged.tcp)
+                self.assertEqual(done.returncode, 1, done)
+                self.assertIn(f"{damaged.tcp} owns but does not list shard {shard}", done.stdout + done.stderr)
+            self.assertEqual(cluster.shards("db"), {shard: [damaged]})
             self.assertTrue(damaged.meta_servers(), "it was not told to leave")
             self.assertEqual(damaged.shard_files("db", shard), files)
 

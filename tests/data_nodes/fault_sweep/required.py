@@ -51,8 +51,9 @@ REQUIRED = (
     Required("move-shard", 1, "at-rest", "start", SHARD_DIRECTORY, None, duration="once"),
     Required("move-shard", 1, "busy", "start", SHARD_DIRECTORY, None, duration="once"),
     Required("restore", 1, "at-rest", "operation", SHARD_DIRECTORY, None, duration="once"),
-    # The only copy fails to open, so its node does not list it.
+    # A copy fails to open, so its node does not list it.
     Required("drain", 1, "at-rest", "start", Site("openat", "data/SHARD"), 1, duration="once"),
+    Required("remove-data", 2, "busy", "start", Site("openat", "data/SHARD"), 1, duration="once"),
     # The node cannot list its write-ahead log at its start, and hides the points that it had not flushed.
     Required("move-shard", 1, "backlogged", "start", Site("openat", "wal/SHARD"), None, duration="once"),
 )

@@ -13,6 +13,7 @@
 #include "model/placement.h"
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
+#include "server/census/lost_shards.h"
 #include "server/shards/orders/holdings.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/shards/removal_window.h"
@@ -55,6 +56,21 @@ Status CheckNoJobUses(const model::Cluster& cluster, const model::Node& node,
     if (const auto job = busy.find(task.shard); job != busy.end()) return refuse(job->second);
   }
   return {};
+}
+
+/// A copy that has failed to open can hold points that the other owners lack.
+Status CheckListsItsPoints(const model::Cluster& cluster, const model::Node& node,
+                           const Holdings& holdings) {
+  std::vector<ShardId> unlisted = holdings.unknown;
+  std::erase_if(unlisted, [&](ShardId id) {
+    const auto shard = model::FindShard(cluster, id);
+    return !shard || !shard.owners->Contains(node.id) || !HasHadPoints(cluster, id);
+  });
+  if (unlisted.empty()) return {};
+  return Fail(ErrorCode::kPrecondition,
+              node.tcp_address + " owns but does not list " + NameShards(unlisted) +
+                  ", which had points; if its log shows that a copy failed to open, restart it; if "
+                  "its copies are gone, use -force");
 }
 
 /// Appends to `error` the shards that the failed evacuation has already disowned.
@@ -142,6 +158,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
   // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
   if (survey->unreachable) return {};
+  if (Status listed = CheckListsItsPoints(*report.cluster, node, holdings); !listed) return listed;
   if (!holdings.tasks.empty()) {
     if (Status can = CheckCanRetire(report); !can) return can;
   }
