@@ -40,7 +40,7 @@ class FlushProof {
         step = Fail(ErrorCode::kPrecondition,
                     "cannot flush " + ShardOn(shard_, address_) +
                         "; its disk may be full or failing, or it may be out of file descriptors, "
-                        "so check its log");
+                        "so check its log, remove the cause, and restart it");
       }
       if (step) step = PauseUnlessStopped(client_.clock(), kFlushRetryPause, client_.stop());
       if (!step) return tl::unexpected(step.error());

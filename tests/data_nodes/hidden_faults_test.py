@@ -116,12 +116,12 @@ class TwoTypes(job_kit.JobCase):
         for index in INDEXES:
             with self.subTest(index):
                 right, wrong = self.begin(2, {"verify-interval": "36s"}, index)
-                right.write_shard(DATABASE, 1, [f"t,host=a x=1i {START}"])
-                wrong.write_shard(DATABASE, 1, [f"t,host=b x=1.5 {START}", *lines(range(1000, 1010))])
+                right.write_shard(DATABASE, 1, [f"t,host=a x=1i,y=true {START}"])
+                wrong.write_shard(DATABASE, 1, [f"t,host=b x=1.5,y=2 {START}", *lines(range(1000, 1010))])
                 found = wait_status(self.cluster, "the finding", lambda found: "replicas-incomparable" in codes(found))
                 (advice,) = [reason["do"] for reason in found["reasons"] if "incomparable" in reason["code"]]
                 for words in ('field "x" of measurement "t"', f"integer on {right.tcp}", f"float on {wrong.tcp}",
-                              "run heal and backup, then remove-shard -force", "heal again"):
+                              "run heal and backup, then remove-shard -force", "heal again", "1 other field"):
                     self.assertIn(words, advice)
 
                 # The first heal saves the other points that only the wrong replica has.

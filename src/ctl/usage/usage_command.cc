@@ -83,7 +83,11 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
           .and_then([&](const backup::BackupChoices& choices) {
             return backup::ReadSavedBackup(files, choices, backup::Repetition::kNewest);
           });
-  if (!saved) return OperationError(saved.error().message);
+  if (!saved) {
+    return tl::unexpected(
+        CommandError{false, saved.error().message,
+                     "give a backup's directory or manifest; to name a database, use -db"});
+  }
   invocation.out() << "Backup " << saved->manifest.name << "\n";
   if (const std::string limit = backup::Describe(saved->manifest.selection); !limit.empty()) {
     invocation.Warn("the backup holds only " + limit);

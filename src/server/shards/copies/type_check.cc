@@ -2,17 +2,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/copies/type_check.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
 #include <string_view>
 
+#include "base/text/quantities.h"
 #include "datanode/point_encoder.h"
 
 namespace almanac::server::copies {
 namespace {
 
 /// A verdict keeps 300 bytes of its text, and the advice must fit too.
-constexpr std::size_t kShownNameBytesMax = 60;
+constexpr std::size_t kShownNameBytesMax = 50;
 
 std::string TypeName(tsm::ValueType type) {
   constexpr std::array<std::string_view, 5> kNames{"float", "integer", "boolean", "string",
@@ -43,13 +46,23 @@ bool TypeCheck::IsConflicting(const ColumnName& column, Side side) {
   const std::optional<tsm::ValueType> theirs = type_on(other);
   // Both nodes must say so, because a node gives a few reserved names a type of its own.
   if (!theirs || theirs == column.type || type_on(nodes_[side]) != column.type) return false;
-  if (finding_.empty()) {
-    finding_ = "field " + ShownName(field) + " of measurement " + ShownName(measurement) +
-               " has two types; run heal and backup, then remove-shard -force for the replica " +
-               "with the wrong type, and heal again (" + TypeName(column.type) + " on " +
-               nodes_[side] + ", " + TypeName(*theirs) + " on " + other + ")";
+  if (first_field_.empty()) {
+    first_field_ = "field " + ShownName(field) + " of measurement " + ShownName(measurement);
+    first_types_ =
+        TypeName(column.type) + " on " + nodes_[side] + ", " + TypeName(*theirs) + " on " + other;
   }
   return entry->second = true;
+}
+
+std::string TypeCheck::finding() const {
+  const auto count = std::ranges::count(std::views::values(is_conflicting_), true);
+  if (count == 0) return "";
+  return first_field_ + " has two types" +
+         (count > 1 ? ", like " + FormatCount(static_cast<std::uint64_t>(count - 1), "other field")
+                    : "") +
+         "; run heal and backup, then remove-shard -force for each replica with a wrong type, and "
+         "heal again (" +
+         first_types_ + ")";
 }
 
 }  // namespace almanac::server::copies

@@ -25,15 +25,17 @@ class TypeCheck {
   /// Whether the copy on the other side would reject this column of the copy on `side`. False if a
   /// node does not respond; a write of the column then shows the conflict.
   [[nodiscard]] bool IsConflicting(const ColumnName& column, Side side);
-  /// The first conflict, and the steps that end it. Empty if there is none.
-  [[nodiscard]] const std::string& finding() const { return finding_; }
+  /// The first conflict, the number of others, and the steps that end them. Empty without any.
+  [[nodiscard]] std::string finding() const;
 
  private:
   const Operation& operation_;
   const Both<std::string> nodes_;
   /// By measurement and field.
   std::map<std::pair<std::string, std::string>, bool> is_conflicting_;
-  std::string finding_;
+  // Of the first conflict, as the finding words them.
+  std::string first_field_;
+  std::string first_types_;
 };
 
 }  // namespace almanac::server::copies
