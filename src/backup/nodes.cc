@@ -227,12 +227,13 @@ std::optional<datanode::ShardCounters> Nodes::ReadCounters(const std::string& ad
   return witness_.ReadCounters(client_, address, shard);
 }
 
-Result<datanode::Testimony> Nodes::Confirm(const std::string& address, ShardId shard,
+Result<datanode::Testimony> Nodes::Confirm(const ShardWork& shard, NodeId node,
                                            const datanode::FileTally& files,
                                            const std::optional<datanode::ShardCounters>& counters) {
-  // Nothing tells a copy that never had points from one that has opened without its files.
-  const datanode::StreamClaim claim{files, listed_since_, /*expects_files=*/true, counters};
-  return Patiently(address, [&] { return witness_.Confirm(client_, address, shard, claim); });
+  const std::string& address = AddressOf(node);
+  const datanode::StreamClaim claim{files, listed_since_, MayHaveFiles(shard, node), counters};
+  return Patiently(address,
+                   [&] { return witness_.Confirm(client_, address, shard.path.id, claim); });
 }
 
 }  // namespace almanac::backup

@@ -75,7 +75,7 @@ class Nodes {
   /// Whether `files` are all that the copy had at the last List, or since. A copy that is still as
   /// it was listed costs no request.
   [[nodiscard]] Result<datanode::Testimony> Confirm(
-      const std::string& address, ShardId shard, const datanode::FileTally& files,
+      const ShardWork& shard, NodeId node, const datanode::FileTally& files,
       const std::optional<datanode::ShardCounters>& counters = std::nullopt);
 
  private:

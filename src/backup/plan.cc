@@ -134,6 +134,14 @@ void ReuseArchive(ShardWork* shard) {
   for (const auto& [node, stamp] : shard->copies) archive.copies[node] = stamp;
 }
 
+bool MayHaveFiles(const ShardWork& shard, NodeId owner) {
+  const bool may_have_had_points =
+      shard.archive && (shard.archive->tsm_bytes > 0 || shard.archive->proof == Proof::kNone ||
+                        shard.archive->proof == Proof::kUnrecorded);
+  return may_have_had_points || shard.copies.at(owner).bytes == 0 ||
+         LargestCopyBytes(shard) > kEmptyCopyBytesMax;
+}
+
 bool LacksCopy(const Listings& listings, const ShardWork& shard) {
   return std::ranges::any_of(shard.owners, [&](NodeId owner) {
     const auto found = listings.find(owner);

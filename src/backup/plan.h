@@ -79,6 +79,11 @@ struct ShardWork {
 /// Keeps the shard's archive, once confirmed streams have shown that it holds the present copies.
 void ReuseArchive(ShardWork* shard);
 
+/// Whether the owner's copy must be reopened before it counts as empty. That is too costly for each
+/// copy that was never written, which is known by the empty write in its log: a flush of points
+/// would have deleted that log.
+[[nodiscard]] bool MayHaveFiles(const ShardWork& shard, NodeId owner);
+
 /// Whether an owner that responded lacks the copy that it should have, or cannot open it.
 [[nodiscard]] bool LacksCopy(const Listings& listings, const ShardWork& shard);
 

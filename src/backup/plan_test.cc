@@ -58,6 +58,18 @@ TEST_F(BackupPlan, AnArchiveWithoutAProofIsNeverReusedUnchecked) {
   EXPECT_EQ(need_with(Proof::kSize, 100), Need::kNothing);
 }
 
+TEST_F(BackupPlan, OnlyACopyThatWasNeverWrittenIsEmptyWithoutAReopening) {
+  const auto may_have_files = [&](std::uint64_t own_bytes, std::uint64_t other_bytes) {
+    shard_.copies = {{NodeId(1), {own_bytes, {}}}, {NodeId(2), {other_bytes, {}}}};
+    return MayHaveFiles(shard_, NodeId(1));
+  };
+  EXPECT_TRUE(may_have_files(6, 6)) << "the archive has points";
+  shard_.archive.reset();
+  EXPECT_FALSE(may_have_files(6, 6));
+  EXPECT_TRUE(may_have_files(0, 6));
+  EXPECT_TRUE(may_have_files(6, 100));
+}
+
 TEST_F(BackupPlan, DoubtsEveryCopyThatItDoesNotRead) {
   at(3).copies[id_] = {1, {1}};
   EXPECT_EQ(NeedAndDoubts(), Is(Need::kNothing, 1));

@@ -91,10 +91,9 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
       return tl::unexpected(read.error());
   }
   const datanode::FileTally files = (*stream)->tally();
-  return nodes.Confirm(address, shard.path.id, files)
-      .map([&](const datanode::Testimony& testimony) {
-        return std::optional(UnchangedCopy{files, testimony});
-      });
+  return nodes.Confirm(shard, node, files).map([&](const datanode::Testimony& testimony) {
+    return std::optional(UnchangedCopy{files, testimony});
+  });
 }
 
 /// After any failure the shard is copied, and the transfer reports what persists.

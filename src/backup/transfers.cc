@@ -203,7 +203,7 @@ Result<datanode::Testimony> Transfers::AddCopy(const ShardWork& shard, NodeId no
   // Such a stamp, of a copy that has been reopened since, would later pass for an emptied copy's.
   if (listed_bytes <= kEmptyCopyBytesMax && (*stream)->tally().count > 0)
     attempt.entry.copies.clear();
-  return env_.nodes.Confirm(address, shard.path.id, (*stream)->tally(), counters);
+  return env_.nodes.Confirm(shard, node, (*stream)->tally(), counters);
 }
 
 Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, ShardWriter& writer) {
