@@ -3,6 +3,7 @@
 almanac_library(backup
   SOURCES archive.cc directory.cc field_types.cc held_file.cc manifest.cc manifest_parser.cc manifest_splitter.cc nodes.cc plan.cc
           repository.cc settlement.cc shard_files.cc shard_writer.cc survey.cc transfers.cc verify.cc
+          merge/merge_plan.cc merge/merge_reader.cc merge/merge_writer.cc merge/shard_values.cc
           restore/loader.cc restore/omissions.cc restore/precedence.cc restore/prepared_shard.cc restore/present_owners.cc
           restore/restore_plan.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
           usage/breakdown.cc usage/distinct_counter.cc usage/usage_reader.cc
@@ -10,5 +11,5 @@ almanac_library(backup
   PRIVATE_DEPS Boost::json PkgConfig::deflate ZLIB::ZLIB)
 almanac_test(backup_test
   SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc restore/precedence_test.cc
-          restore/selection_test.cc usage/usage_test.cc
+          restore/selection_test.cc merge/merge_test.cc usage/usage_test.cc
   DEPS almanac_backup almanac_testing PkgConfig::deflate)

@@ -3,6 +3,7 @@
 #include "backup/restore/prepared_shard.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "backup/archive.h"
 
@@ -33,6 +34,17 @@ Status PreparedShard::Send(datanode::UploadWriter& writer) const {
     if (!sent) return sent;
   }
   return {};
+}
+
+Result<PreparedShard::OpenFile> PreparedShard::Open(std::size_t position) const {
+  const HeldMember& member = members_.at(position);
+  const Result<std::uint64_t> index_offset = bytes_.ReadIndexOffset(member.offset, member.size);
+  if (!index_offset) return tl::unexpected(index_offset.error());
+  auto blocks = bytes_.ReadFrom(member.offset);
+  auto index = bytes_.ReadFrom(member.offset + *index_offset);
+  auto reader = tsm::FileReader::Open(*blocks, *index, member.size, *index_offset);
+  if (!reader) return tl::unexpected(reader.error());
+  return OpenFile{std::move(blocks), std::move(index), std::move(*reader)};
 }
 
 }  // namespace almanac::backup

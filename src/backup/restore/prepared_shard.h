@@ -7,6 +7,8 @@
 // Layer: backup.
 #pragma once
 
+#include <cstddef>
+#include <memory>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -30,6 +32,15 @@ class PreparedShard {
 
   [[nodiscard]] bool empty() const { return members_.empty(); }
   [[nodiscard]] Status Send(datanode::UploadWriter& writer) const;
+
+  struct OpenFile {
+    std::unique_ptr<tsm::Source> blocks;
+    std::unique_ptr<tsm::Source> index;
+    tsm::FileReader reader;  ///< Reads the two sources.
+  };
+  [[nodiscard]] std::size_t file_count() const { return members_.size(); }
+  /// The values of a file with a greater `position` win. The shard outlives the result.
+  [[nodiscard]] Result<OpenFile> Open(std::size_t position) const;
 
  private:
   const ShardFileOptions& options_;

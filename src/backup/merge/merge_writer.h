@@ -1,0 +1,104 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Routes the values of a merge as a data node would, and writes them to every owner of their shard.
+//
+// Layer: backup. Blocking. It writes to port 8088, which bypasses subscriptions and hinted handoff.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "backup/merge/merge_reader.h"
+#include "datanode/client.h"
+#include "datanode/throttle.h"
+
+namespace almanac::backup {
+
+/// Thread-compatible. It must not be used after an error.
+class MergeWriter {
+ public:
+  /// Creates the shard group for a time, and returns metadata that has it.
+  using GroupCreator =
+      std::function<Result<model::PublicState>(const std::string& policy, model::UnixNanos time)>;
+
+  /// `bytes_per_second` limits the points that one replica gets; 0 is unlimited.
+  MergeWriter(datanode::Client client, std::string database, model::PublicState live,
+              std::uint64_t bytes_per_second, GroupCreator create_group)
+      : client_(std::move(client)),
+        database_(std::move(database)),
+        live_(std::move(live)),
+        create_group_(std::move(create_group)),
+        throttle_(client_.clock(), bytes_per_second) {}
+
+  /// The values may wait for Flush(). Those of one shard are written in the order of the calls.
+  [[nodiscard]] Status Add(const std::string& policy, const SelectedValues& values);
+  /// Call it after each source, because a node refuses a request that gives a field two types.
+  [[nodiscard]] Status Flush();
+
+  /// Fails if a shard that got values is gone from `live`, or has other owners there. A node
+  /// reports success for a write to a copy that it has deleted.
+  [[nodiscard]] Status CheckOwners(const model::PublicState& live) const;
+  /// Fails unless the owners list each shard that got values.
+  [[nodiscard]] Status CheckCopies() const;
+
+  /// The values that every owner has stored.
+  [[nodiscard]] std::uint64_t written() const { return written_; }
+  [[nodiscard]] std::size_t shard_count() const { return targets_.size(); }
+  [[nodiscard]] Rejections& rejections() { return rejections_; }
+
+ private:
+  /// A measurement, a field and its type.
+  using Field = std::tuple<std::string, std::string, tsm::ValueType>;
+  struct FieldPoints {
+    std::vector<std::string> points;
+    std::vector<std::size_t> block_starts;  ///< In `points`. Each series has at least one.
+  };
+  struct Target {
+    datanode::ShardPath path;
+    ShardGroupId group;
+    model::ShardOwners owners;
+    std::vector<std::string> addresses{};
+    std::map<Field, FieldPoints> batch{};
+    std::size_t batch_points = 0;
+    std::size_t batch_bytes = 0;
+  };
+  /// What one owner did not store of one field's points.
+  struct Dropped {
+    std::uint64_t values = 0;
+    RejectionCause cause = RejectionCause::kNodeLimit;
+    std::string reason{};
+  };
+
+  [[nodiscard]] Result<const model::ShardGroup*> FindOrCreateGroup(const std::string& policy,
+                                                                   model::UnixNanos time);
+  /// Creates the copies of a shard at its first use.
+  [[nodiscard]] Result<Target*> Open(const std::string& policy, const model::ShardGroup& group,
+                                     std::string_view series);
+  [[nodiscard]] Status Send(Target& target);
+  /// Returns one entry for each field of the batch, or none if the owner has stored everything.
+  [[nodiscard]] Result<std::vector<Dropped>> SendTo(const std::string& owner,
+                                                    const Target& target) const;
+  [[nodiscard]] Result<Dropped> SendField(const std::string& owner, ShardId shard,
+                                          const Field& field, const FieldPoints& part) const;
+  [[nodiscard]] Status Write(const std::string& owner, ShardId shard,
+                             const std::vector<std::string>& points) const;
+
+  const datanode::Client client_;
+  const std::string database_;
+  model::PublicState live_;
+  const GroupCreator create_group_;
+  datanode::Throttle throttle_;
+  std::map<ShardId, Target> targets_;
+  std::size_t buffered_bytes_ = 0;  ///< In all batches.
+  std::uint64_t written_ = 0;
+  Rejections rejections_;
+};
+
+}  // namespace almanac::backup
