@@ -10,6 +10,7 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
+          restore/merge.cc restore/merge_client.cc restore/merge_review.cc
           restore/abandon.cc restore/omission_text.cc restore/review.cc restore/skipped_copies.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc

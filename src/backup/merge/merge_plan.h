@@ -26,10 +26,10 @@ struct PolicyMerge {
 struct MergePlan {
   std::vector<MergeSource> sources;  ///< Those with selected values.
   std::map<std::string, PolicyMerge> policies;
-  std::set<ShardId> shards;                       ///< The live ones that get values.
-  std::set<ShardGroupId> truncated_groups; ///< Live ones that span selected times.
-  Rejections rejections;                          ///< Those that are known without a write.
-  std::uint64_t values = 0;                       ///< Without the rejected ones.
+  std::set<ShardId> shards;                 ///< The live ones that get values.
+  std::set<ShardGroupId> truncated_groups;  ///< Live ones that span selected times.
+  Rejections rejections;                    ///< Those that are known without a write.
+  std::uint64_t values = 0;                 ///< Without the rejected ones.
 };
 
 /// Reads and checks the archives of `source`, and adds its values to `*plan`.

@@ -98,7 +98,8 @@ Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejecti
   for (const ArchiveEntry& part : source.archives->front().set_aside) {
     Status counted = ReadColumns({part}, [&](std::string_view key, const tsm::Column& column) {
       const std::string field(datanode::KeyParts::Of(key).field);
-      rejections->Add({RejectionCause::kSetAside, source.policy, measurement_, field}, column.size(),
+      rejections->Add({RejectionCause::kSetAside, source.policy, measurement_, field},
+                      column.size(),
                       "the field had two types; see restore -set-aside " + NameOfType(column.type));
       return Status();
     });

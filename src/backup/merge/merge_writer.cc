@@ -87,7 +87,9 @@ Status MergeWriter::Flush() {
 
 Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::string& policy,
                                                                 model::UnixNanos time) {
-  const auto find = [&] { return FindGroupToWrite(FindLivePolicy(live_, database_, policy), time); };
+  const auto find = [&] {
+    return FindGroupToWrite(FindLivePolicy(live_, database_, policy), time);
+  };
   if (const model::ShardGroup* group = find()) return group;
   Result<model::PublicState> live = create_group_(policy, time);
   if (!live) return tl::unexpected(live.error());

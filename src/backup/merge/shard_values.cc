@@ -99,7 +99,8 @@ Status JoinKey(std::string_view key, const std::vector<ValueCursor*>& holders,
     for (ValueCursor* cursor : holders) {
       if (cursor->has_value() && cursor->time() == time) cursor->SkipValue();
     }
-    if (joined.size() < tsm::kBlockValuesUsual && joined.text.size() < kJoinedTextBytesMax) continue;
+    if (joined.size() < tsm::kBlockValuesUsual && joined.text.size() < kJoinedTextBytesMax)
+      continue;
     if (Status visited = query.visit(key, joined); !visited) return visited;
     joined.Reset(joined.type);
   }

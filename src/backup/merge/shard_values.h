@@ -22,14 +22,14 @@ inline constexpr std::size_t kFilesJoinedMax = 128;
 struct ValueQuery {
   std::function<bool(std::string_view key)> wants_key;
   tsm::TimeRange times;
-  /// Gets values of the key that `wants_key` has just accepted: at least one, by rising time. It may
-  /// change the column.
+  /// Gets values of the key that `wants_key` has just accepted: at least one, by rising time. It
+  /// may change the column.
   std::function<Status(std::string_view key, tsm::Column& column)> visit;
 };
 
 /// Of several values with one key and time, it visits only that of the file with precedence. More
-/// than kFilesJoinedMax files are read in rounds; the value that counts then comes last. An error of
-/// `visit` is returned unchanged.
+/// than kFilesJoinedMax files are read in rounds; the value that counts then comes last. An error
+/// of `visit` is returned unchanged.
 [[nodiscard]] Status ReadShardValues(const PreparedShard& shard, const ValueQuery& query);
 
 }  // namespace almanac::backup

@@ -48,27 +48,6 @@ std::optional<std::uint64_t> ParseRate(std::string_view text) {
   return std::nullopt;
 }
 
-tl::expected<backup::Selection, CommandError> ParseSelection(const CommandFlags& flags) {
-  backup::Selection selection{flags.database, flags.shards_policy, ShardId(), {}};
-  if (!selection.policy.empty() && selection.database.empty()) return UsageError("-rp needs -db");
-  if (!flags.backup_shard.empty()) {
-    selection.shard = ShardId(ParseUnsigned(flags.backup_shard).value_or(0));
-    if (selection.shard == ShardId()) {
-      return InvalidFlag("shard", flags.backup_shard, "give an id that show-shards lists");
-    }
-  }
-  for (const auto& [flag, text, time] :
-       {std::tuple("start", &flags.backup_start, &selection.times.first),
-        std::tuple("end", &flags.backup_end, &selection.times.last)}) {
-    if (text->empty()) continue;
-    const std::optional<WallTime> parsed = ParseGoTime(*text).value_or(std::nullopt);
-    if (!parsed) return InvalidFlag(flag, *text, "write it in RFC 3339: 2026-12-24T08:00:00Z");
-    *time = parsed->unix_nanos;
-  }
-  if (selection.times.first > selection.times.last) return UsageError("-start is after -end");
-  return selection;
-}
-
 /// A flag that an action would ignore is refused, so that its effect is never assumed.
 tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
                                                      const BackupOptions& options) {
@@ -94,6 +73,33 @@ tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
 }
 
 }  // namespace
+
+tl::expected<backup::Selection, CommandError> ParsePointSelection(const CommandFlags& flags) {
+  backup::Selection selection{flags.database, flags.shards_policy, ShardId(), {}};
+  if (!selection.policy.empty() && selection.database.empty()) return UsageError("-rp needs -db");
+  if (!flags.backup_shard.empty()) {
+    selection.shard = ShardId(ParseUnsigned(flags.backup_shard).value_or(0));
+    if (selection.shard == ShardId()) {
+      return InvalidFlag("shard", flags.backup_shard, "give an id that show-shards lists");
+    }
+  }
+  for (const auto& [flag, text, time] :
+       {std::tuple("start", &flags.backup_start, &selection.times.first),
+        std::tuple("end", &flags.backup_end, &selection.times.last)}) {
+    if (text->empty()) continue;
+    const std::optional<WallTime> parsed = ParseGoTime(*text).value_or(std::nullopt);
+    if (!parsed) return InvalidFlag(flag, *text, "write it in RFC 3339: 2026-12-24T08:00:00Z");
+    *time = parsed->unix_nanos;
+  }
+  if (selection.times.first > selection.times.last) return UsageError("-start is after -end");
+  return selection;
+}
+
+tl::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags) {
+  const std::uint64_t rate = ParseRate(flags.backup_rate).value_or(0);
+  if (flags.backup_rate.empty() || rate != 0) return rate;
+  return InvalidFlag("rate", flags.backup_rate, "give at least 1KB, for example 50MiB");
+}
 
 FlagTable<CommandFlags> BackupFlags() {
   return {
@@ -142,7 +148,7 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
     return UsageError("give both -data-user and -data-pwd-file, or neither");
   }
   if (flags.wait < Duration::zero()) return UsageError("invalid -wait: must not be negative");
-  const auto selection = ParseSelection(flags);
+  const auto selection = ParsePointSelection(flags);
   if (!selection) return tl::unexpected(selection.error());
   BackupOptions options;
   options.directory = arguments[0];
@@ -155,10 +161,9 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
   if (!flags.keep.empty() && options.keep == 0) {
     return InvalidFlag("keep", flags.keep, "give a number of backups, at least 1");
   }
-  options.bytes_per_second = ParseRate(flags.backup_rate).value_or(0);
-  if (!flags.backup_rate.empty() && options.bytes_per_second == 0) {
-    return InvalidFlag("rate", flags.backup_rate, "give at least 1KB, for example 50MiB");
-  }
+  const auto rate = ParseRateFlag(flags);
+  if (!rate) return tl::unexpected(rate.error());
+  options.bytes_per_second = *rate;
   return ParseAction(flags, options).map([&options](BackupAction action) {
     options.action = action;
     return options;

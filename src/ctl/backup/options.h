@@ -27,6 +27,12 @@ struct BackupOptions {
   Duration patience{};                 ///< For handoff queues, and for a comparison to advance.
 };
 
+/// -db, -rp, -shard, -start and -end.
+[[nodiscard]] tl::expected<backup::Selection, CommandError> ParsePointSelection(
+    const CommandFlags& flags);
+/// In bytes a second; 0 without -rate.
+[[nodiscard]] tl::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags);
+
 [[nodiscard]] FlagTable<CommandFlags> BackupFlags();
 [[nodiscard]] tl::expected<BackupOptions, CommandError> ParseBackupOptions(
     const CommandFlags& flags, const Arguments& arguments);

@@ -11,8 +11,10 @@
 #include "base/numbers.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/node_access.h"
+#include "ctl/backup/options.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/abandon.h"
+#include "ctl/restore/merge.h"
 #include "ctl/restore/points_restore.h"
 #include "model/directory_name.h"
 
@@ -21,8 +23,12 @@ namespace {
 
 constexpr std::uint64_t kRestoredReplicasMax = 1000;
 
+bool HasMergeFlags(const CommandFlags& flags) {
+  return !(flags.measurement + flags.backup_start + flags.backup_end + flags.backup_rate).empty();
+}
+
 bool SelectsForRestore(const CommandFlags& flags) {
-  return flags.unite || flags.grants || flags.skip_errors ||
+  return flags.unite || flags.grants || flags.skip_errors || flags.merge || HasMergeFlags(flags) ||
          !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
            flags.new_replicas + flags.new_duration + flags.set_aside)
               .empty();
@@ -59,6 +65,25 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
     options.duration = *duration;
   }
   return options;
+}
+
+tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flags) {
+  if (!flags.merge && HasMergeFlags(flags)) {
+    return UsageError("-measurement, -start, -end and -rate need -merge");
+  }
+  if (flags.merge && flags.database.empty()) return UsageError("-merge needs -db");
+  if (flags.merge && (flags.grants || flags.skip_errors || flags.list ||
+                      !(flags.new_replicas + flags.new_duration).empty())) {
+    return UsageError("-merge takes none of -newrf, -newduration, -grants, -skip-errors and -list");
+  }
+  const auto saved = ParsePointSelection(flags);
+  if (!saved) return tl::unexpected(saved.error());
+  return ParseRateFlag(flags).map([&](std::uint64_t rate) {
+    return MergeOptions{
+        {*saved, flags.measurement,
+         flags.new_database.empty() ? flags.database : flags.new_database, flags.new_policy},
+        rate};
+  });
 }
 
 /// One row for each database of each manifest.
@@ -114,6 +139,8 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
                           const datanode::Client& client, const std::string& path) {
   const auto options = RestoreOptionsOf(flags);
   if (!options) return tl::unexpected(options.error());
+  const auto merge = MergeOptionsOf(flags);
+  if (!merge) return tl::unexpected(merge.error());
   FileSystem& files = *invocation.environment().files;
   const auto status = files.Stat(path);
   if (status && status->kind == FileKind::kFile && !path.ends_with(backup::kManifestEnding)) {
@@ -143,6 +170,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
     return tl::unexpected(CommandError{false, selection.error().message,
                                        "restore -list shows the databases of each backup"});
   }
+  if (flags.merge) return MergeSelected(invocation, flags, client, *saved, *selection, *merge);
   return RestoreSelected(invocation, flags, client, *saved, *selection);
 }
 
@@ -176,9 +204,19 @@ Command RestoreCommand() {
   return {
       .name = "restore",
       .arguments = "<directory>|<manifest>",
-      .summary = "restore databases and their points from the newest backup, or from the named one",
+      .summary = "restore databases from a backup, or -merge its points into a live database",
       .flags = {{"db", "name", "only this database, and no users", &CommandFlags::database},
                 {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
+                {"merge", "", "write the points into the existing -db; exit 3 if some are rejected",
+                 &CommandFlags::merge},
+                {"measurement", "name", "with -merge: only this measurement",
+                 &CommandFlags::measurement},
+                {"start", "time", "with -merge: only points from this RFC 3339 time on",
+                 &CommandFlags::backup_start},
+                {"end", "time", "with -merge: only points up to and including this time",
+                 &CommandFlags::backup_end},
+                {"rate", "bytes", "with -merge: write at most this much a second, such as 5MiB",
+                 &CommandFlags::backup_rate},
                 {"newdb", "name", "give -db this name", &CommandFlags::new_database},
                 {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
                 {"newrf", "number", "replication factor of the restored policies",

@@ -15,6 +15,7 @@
 #include "ctl/output/table.h"
 #include "ctl/progress_report.h"
 #include "ctl/restore/abandon.h"
+#include "ctl/restore/merge.h"
 #include "ctl/restore/omission_text.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
@@ -35,12 +36,6 @@ constexpr std::chrono::milliseconds kRestoreBarrierInterval{20};
 tl::unexpected<CommandError> NothingRestored(CommandError error) {
   error.message += "; nothing was restored";
   return tl::unexpected(std::move(error));
-}
-
-/// /tmp is often in memory, and a shard can be large.
-std::string ScratchDirectory(const Environment& environment) {
-  const auto named = environment.Variable("TMPDIR");
-  return named && !named->empty() ? *named : "/var/tmp";
 }
 
 Progress ProgressOfLoad(const std::string& verb, const backup::LoadProgress& done,
@@ -116,6 +111,9 @@ class PointsRestoreRun {
       if (auto* access = std::get_if<model::RestoreAccess>(&extra)) target_.roles = access->roles;
     }
     target_.state = std::move(live->state);
+    target_.merge_command = [this, &flags](const std::string& database) {
+      return SuggestMerge(invocation_, flags, saved_, database);
+    };
     review_ = ReviewRestore(saved_, selection_, target_);
     if (flags.grants) grants_ = std::exchange(review_.omissions.grants, {});
     for (const backup::SavedGrant& grant : grants_) {
@@ -435,6 +433,11 @@ class PointsRestoreRun {
 };
 
 }  // namespace
+
+std::string ScratchDirectory(const Environment& environment) {
+  const auto named = environment.Variable("TMPDIR");
+  return named && !named->empty() ? *named : "/var/tmp";
+}
 
 CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
                               const datanode::Client& client, const backup::SavedBackup& saved,

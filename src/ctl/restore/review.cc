@@ -42,31 +42,12 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
 
 /// Needs the review's archives and omissions.
 void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
-  const backup::Manifest& manifest = saved.manifest;
-  if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
-    review.warnings.push_back("the backup holds only the points of " + limit);
-  }
   std::set<ShardId> selected(review.omissions.shards.begin(), review.omissions.shards.end());
-  std::vector<ShardId> unconfirmed;
   for (const backup::ShardArchives* archives : review.archives) {
-    const backup::ArchiveEntry& archive = archives->front();
-    selected.insert(archive.shard);
-    if (archive.proof == backup::Proof::kNone) unconfirmed.push_back(archive.shard);
+    selected.insert(archives->front().shard);
   }
-  if (!unconfirmed.empty()) {
-    review.warnings.push_back("the backup could not confirm that it read all files of " +
-                              backup::NameShardIds(unconfirmed));
-  }
-  std::size_t named = 0;
-  for (const auto& [shard, reasons] : manifest.doubts) {
-    if (!selected.contains(shard)) continue;
-    if (named++ == kDoubtsNamedMax) {
-      review.warnings.push_back(manifest.name + " lists further shards that may lack points");
-      break;
-    }
-    review.warnings.push_back("shard " + std::to_string(shard.value()) +
-                              " of the backup may lack points" +
-                              (reasons.empty() ? "" : ": " + reasons.front()));
+  for (std::string& doubt : DescribeDoubts(saved, selected)) {
+    review.warnings.push_back(std::move(doubt));
   }
 }
 
@@ -108,9 +89,10 @@ void ReviewNames(const backup::RestoreSelection& selection, const RestoreTarget&
   }
   for (const model::RestoredDatabase& database : selection.databases) {
     if (target.state.databases.Find(database.name) == nullptr) continue;
-    review.against.push_back(
-        {false, "database " + database.name + " already exists",
-         "drop it, or restore one database with -db, and rename it with -newdb"});
+    review.against.push_back({false, "database " + database.name + " already exists",
+                              "restore it under another name with -db and -newdb, or write its "
+                              "points into the live database: " +
+                                  target.merge_command(database.name)});
   }
 }
 
@@ -149,6 +131,36 @@ void ReviewNodes(const backup::RestoreSelection& selection, const RestoreTarget&
 }
 
 }  // namespace
+
+std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
+                                        const std::set<ShardId>& selected) {
+  const backup::Manifest& manifest = saved.manifest;
+  std::vector<std::string> warnings;
+  if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
+    warnings.push_back("the backup holds only the points of " + limit);
+  }
+  std::vector<ShardId> unconfirmed;
+  for (const auto& [shard, archives] : saved.archives) {
+    if (selected.contains(shard) && archives.front().proof == backup::Proof::kNone) {
+      unconfirmed.push_back(shard);
+    }
+  }
+  if (!unconfirmed.empty()) {
+    warnings.push_back("the backup could not confirm that it read all files of " +
+                       backup::NameShardIds(unconfirmed));
+  }
+  std::size_t named = 0;
+  for (const auto& [shard, reasons] : manifest.doubts) {
+    if (!selected.contains(shard)) continue;
+    if (named++ == kDoubtsNamedMax) {
+      warnings.push_back(manifest.name + " lists further shards that may lack points");
+      break;
+    }
+    warnings.push_back("shard " + std::to_string(shard.value()) + " of the backup may lack points" +
+                       (reasons.empty() ? "" : ": " + reasons.front()));
+  }
+  return warnings;
+}
 
 RestoreReview ReviewRestore(const backup::SavedBackup& saved,
                             const backup::RestoreSelection& selection,

@@ -6,6 +6,8 @@
 // Layer: ctl. Pure.
 #pragma once
 
+#include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +21,8 @@
 namespace almanac::ctl {
 
 struct RestoreTarget {
+  /// The command that merges the selection into this database instead.
+  std::function<std::string(const std::string& database)> merge_command;
   model::PublicState state;  ///< Read after `nodes`, so it has assigned every id that they list.
   std::vector<model::Grantee> roles;
   backup::TargetNodes nodes;
@@ -40,5 +44,9 @@ struct RestoreReview {
 [[nodiscard]] RestoreReview ReviewRestore(const backup::SavedBackup& saved,
                                           const backup::RestoreSelection& selection,
                                           const RestoreTarget& target);
+
+/// Warnings of the points that the backup may lack in the `selected` shards.
+[[nodiscard]] std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
+                                                      const std::set<ShardId>& selected);
 
 }  // namespace almanac::ctl
