@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/os/waiting.h"
@@ -31,13 +32,15 @@ int AttemptsFor(const Error& error) {
   return is_final ? 1 : 4;
 }
 
-/// The owners with a copy. Of equal copies, that of the least loaded node is last. Otherwise the
-/// largest is last, so that its values win in a restore.
-std::vector<NodeId> OrderCopies(const ShardWork& shard, std::map<NodeId, std::uint64_t>& load) {
+/// The owners with a copy. Of equal copies, that of `preferred` is last, or else that of the least
+/// loaded node. Otherwise the largest is last, so that its values win in a restore.
+std::vector<NodeId> OrderCopies(const ShardWork& shard, NodeId preferred,
+                                std::map<NodeId, std::uint64_t>& load) {
   std::vector<NodeId> copies;
   for (const auto& [node, stamp] : shard.copies) copies.push_back(node);
   std::ranges::sort(copies, {}, [&](NodeId node) {
-    return std::pair(shard.are_copies_equal ? ~load[node] : shard.copies.at(node).bytes, node);
+    return shard.are_copies_equal ? std::tuple(node == preferred, ~load[node], node)
+                                  : std::tuple(false, shard.copies.at(node).bytes, node);
   });
   return copies;
 }
@@ -75,7 +78,7 @@ Status Transfers::Run(const std::vector<ShardWork*>& shards) {
   Lanes lanes;
   std::map<NodeId, std::uint64_t> load;
   for (ShardWork* shard : shards) {
-    const std::vector<NodeId> copies = OrderCopies(*shard, load);
+    const std::vector<NodeId> copies = OrderCopies(*shard, env_.preferred_node, load);
     for (const auto& [node, stamp] : shard->copies) {
       if (shard->are_copies_equal && node != copies.back()) continue;
       load[node] += stamp.bytes + 1;

@@ -38,6 +38,7 @@ struct TransferEnvironment {
   datanode::Throttle& throttle;
   std::function<void(const ShardWork&, const std::vector<std::string>& sources, Duration)> on_saved;
   std::function<void(const TransferProgress&)> on_progress;
+  NodeId preferred_node{};  ///< Among equal copies; 0: none.
 };
 
 /// Thread-compatible.

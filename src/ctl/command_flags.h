@@ -34,6 +34,7 @@ struct CommandFlags {
   std::string backup_start;
   std::string backup_end;
   std::string backup_rate;
+  std::string backup_from;
   bool data_tls = false;
   std::string data_user;
   std::string data_password_file;

@@ -105,6 +105,7 @@ class OmissionSearch {
   [[nodiscard]] bool LacksArchive(const model::ShardGroup& group, ShardId shard) const {
     const Manifest& manifest = saved_.manifest;
     if (!group.is_live() || saved_.archives.contains(shard)) return false;
+    if (saved_.only_shard != ShardId()) return false;
     if (manifest.is_almanacs()) return manifest.doubts.contains(shard);
     const std::optional<WallTime> began = TimeOfName(manifest.meta.file_name);
     return !began || group.start_time <= began->unix_nanos;

@@ -228,6 +228,28 @@ Status SelectSetAside(tsm::ValueType type, SavedBackup* saved) {
   return {};
 }
 
+Status SelectShard(ShardId shard, SavedBackup* saved, RestoreOptions* options) {
+  const auto found = saved->archives.find(shard);
+  if (found == saved->archives.end()) {
+    std::vector<ShardId> others;
+    others.reserve(saved->archives.size());
+    for (const auto& entry : saved->archives) others.push_back(entry.first);
+    return Fail(ErrorCode::kNotFound,
+                saved->manifest.name + " has no archive of " + NameShardIds({shard}) +
+                    (others.empty() ? "" : ", only of " + NameShardIds(others)));
+  }
+  const ArchiveEntry& entry = found->second.front();
+  if ((!options->database.empty() && options->database != entry.database) ||
+      (!options->policy.empty() && options->policy != entry.policy)) {
+    return Fail(ErrorCode::kNotFound,
+                NameShardIds({shard}) + " belongs to " + entry.database + "." + entry.policy);
+  }
+  options->database = entry.database;
+  std::erase_if(saved->archives, [shard](const auto& each) { return each.first != shard; });
+  saved->only_shard = shard;
+  return {};
+}
+
 Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
                           ShardFileOptions options) {
   const ArchiveEntry& newest = archives.front();

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "backup/manifest.h"
+#include "backup/restore/selection.h"
 #include "backup/shard_files.h"
 #include "wire/portable_backup.h"
 
@@ -24,6 +25,7 @@ struct SavedBackup {
   /// By the shard's id in the backup. Only shards that the metadata lists.
   std::map<ShardId, ShardArchives> archives;
   std::vector<std::string> warnings;
+  ShardId only_shard{};  ///< Set by SelectShard().
 };
 
 /// The manifests that `path` stands for, oldest first: all of a directory, or those up to the
@@ -46,6 +48,10 @@ enum class Repetition : std::uint8_t { kNewest, kUnited };
 /// Replaces each shard's archive with that of its set-aside values of one type, if it has one.
 /// kNotFound if no shard has.
 [[nodiscard]] Status SelectSetAside(tsm::ValueType type, SavedBackup* saved);
+
+/// Keeps only the archives of `shard`, and names its database in `*options`. kNotFound if it has
+/// none, or if `*options` name another database or policy.
+[[nodiscard]] Status SelectShard(ShardId shard, SavedBackup* saved, RestoreOptions* options);
 
 /// Checks the archives' SHA-256, or every block if they have none. Also checks the types of their
 /// fields, unless the backup has done that.

@@ -65,6 +65,11 @@ tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
   if (action != BackupAction::kOnlyPrune && options.keep != 0) {
     return UsageError(name + " cannot be combined with -keep");
   }
+  const bool reads_directory =
+      action == BackupAction::kVerify || action == BackupAction::kOnlyPrune;
+  if (reads_directory && !flags.backup_from.empty()) {
+    return UsageError(name + " cannot be combined with -from");
+  }
   if (action != BackupAction::kEstimate &&
       (options.is_full || options.selection != backup::Selection())) {
     return UsageError(name + " takes none of -full, -db, -rp, -shard, -start and -end");
@@ -113,6 +118,8 @@ FlagTable<CommandFlags> BackupFlags() {
       {"shard", "id", "only the points of this shard", &CommandFlags::backup_shard},
       {"start", "time", "only points from this RFC 3339 time on", &CommandFlags::backup_start},
       {"end", "time", "only points up to and including this time", &CommandFlags::backup_end},
+      {"from", "address", "of equal replicas, read the one on this data node",
+       &CommandFlags::backup_from},
       {"estimate", "", "print how much would be transferred, and change nothing",
        &CommandFlags::estimate},
       {"rate", "bytes", "read at most this much a second from all nodes together, such as 50MiB",

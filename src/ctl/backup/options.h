@@ -22,6 +22,7 @@ struct BackupOptions {
   std::string directory;
   bool is_full = false;
   backup::Selection selection;
+  NodeId preferred_node;               ///< Of -from, once the metadata is known; 0: none.
   std::size_t keep = 0;                ///< 0: do not prune.
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
   Duration patience{};                 ///< For handoff queues, and for a comparison to advance.

@@ -199,7 +199,8 @@ class PointBackup {
                                  stop_,
                                  throttle_,
                                  std::bind_front(ReportSavedShard, std::ref(invocation_)),
-                                 std::bind_front(ReportTransfers, std::ref(progress))});
+                                 std::bind_front(ReportTransfers, std::ref(progress)),
+                                 options_.preferred_node});
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
   }
 

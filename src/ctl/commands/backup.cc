@@ -3,12 +3,16 @@
 // influxd-ctl backup: chooses the action, and reports its result. src/backup/ does the work.
 // BackupFlags, texts and file names follow InfluxDB Enterprise; the reference has no backup.
 #include <ostream>
+#include <utility>
+#include <vector>
 
 #include "backup/directory.h"
 #include "backup/repository.h"
 #include "base/check.h"
 #include "base/go/go_duration.h"
 #include "base/os/checksum_file.h"
+#include "base/text/lists.h"
+#include "base/text/shell_word.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
@@ -49,14 +53,69 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
   return {};
 }
 
-CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags,
-                         const BackupOptions& options) {
+/// The data node of -from; 0 without that flag.
+tl::expected<NodeId, CommandError> FindPreferredNode(const std::string& address,
+                                                     const std::vector<model::Node>& nodes) {
+  constexpr std::size_t kNodesNamedMax = 10;
+  if (address.empty()) return NodeId();
+  std::vector<std::string> known;
+  for (const model::Node& node : nodes) {
+    if (node.tcp_address == address) return node.id;
+    known.push_back(node.tcp_address);
+  }
+  return tl::unexpected(CommandError{false,
+                                     "-from " + address + " is not a data node of this cluster",
+                                     "leave out -from, or give one of these TCP addresses: " +
+                                         AbridgeList(known, kNodesNamedMax)});
+}
+
+/// Scripts for InfluxDB Enterprise save one shard after another into one directory. Here a restore
+/// reads one manifest, so it would find only the last of those shards.
+CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandFlags& flags,
+                                    const BackupOptions& options) {
+  if (options.selection.shard == ShardId()) return {};
+  FileSystem& files = *invocation.environment().files;
+  const auto names = backup::ListManifests(files, options.directory);
+  if (!names || names->empty()) return {};
+  const auto newest = backup::ReadManifest(files, options.directory, names->back());
+  if (!newest || !newest->is_almanacs() || newest->selection == options.selection) return {};
+  std::string words = "backup";
+  for (const auto& [flag, value] : {std::pair("db", flags.database),
+                                    {"rp", flags.shards_policy},
+                                    {"shard", flags.backup_shard},
+                                    {"start", flags.backup_start},
+                                    {"end", flags.backup_end},
+                                    {"from", flags.backup_from},
+                                    {"rate", flags.backup_rate},
+                                    {"keep", flags.keep},
+                                    {"data-user", flags.data_user},
+                                    {"data-pwd-file", flags.data_password_file}}) {
+    if (!value.empty()) words += std::string(" -") + flag + " " + ShellWord(value);
+  }
+  if (options.is_full) words += " -full";
+  if (flags.estimate) words += " -estimate";
+  if (flags.data_tls) words += " -data-tls";
+  const std::string own = JoinPath(options.directory, "shard-" + flags.backup_shard);
+  const std::string held = backup::Describe(newest->selection);
+  return tl::unexpected(CommandError{
+      false,
+      JoinPath(options.directory, newest->name) + " is a backup of " +
+          (held.empty() ? "all databases" : held) + ", and a directory holds only one selection",
+      "one run without -shard saves all shards; to save this one by itself, run: " +
+          invocation.RunHere(words + " " + ShellWord(own))});
+}
+
+CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags, BackupOptions options) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   auto metadata = FetchForPoints(invocation, options.selection);
   if (!metadata) return tl::unexpected(metadata.error());
   if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
     return fits;
+  const auto preferred = FindPreferredNode(flags.backup_from, metadata->state.data_nodes->nodes);
+  if (!preferred) return tl::unexpected(preferred.error());
+  options.preferred_node = *preferred;
+  if (CommandResult fits = CheckDirectoryOfShard(invocation, flags, options); !fits) return fits;
   if (options.action == BackupAction::kEstimate) {
     return EstimateBackup(invocation, flags, options, *metadata)
         .map([&](const BackupSummary& summary) { ReportEstimate(invocation, summary); });

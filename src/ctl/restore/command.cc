@@ -30,7 +30,7 @@ bool HasMergeFlags(const CommandFlags& flags) {
 bool SelectsForRestore(const CommandFlags& flags) {
   return flags.unite || flags.grants || flags.skip_errors || flags.merge || HasMergeFlags(flags) ||
          !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
-           flags.new_replicas + flags.new_duration + flags.set_aside)
+           flags.new_replicas + flags.new_duration + flags.set_aside + flags.backup_shard)
               .empty();
 }
 
@@ -137,7 +137,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
 
 CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
                           const datanode::Client& client, const std::string& path) {
-  const auto options = RestoreOptionsOf(flags);
+  auto options = RestoreOptionsOf(flags);
   if (!options) return tl::unexpected(options.error());
   const auto merge = MergeOptionsOf(flags);
   if (!merge) return tl::unexpected(merge.error());
@@ -158,6 +158,10 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
       !found) {
     return OperationError(found.error().message + "; nothing was restored");
+  }
+  if (const ShardId shard = merge->selection.saved.shard; shard != ShardId()) {
+    const Status found = backup::SelectShard(shard, &*saved, &*options);
+    if (!found) return OperationError(found.error().message + "; nothing was restored");
   }
   const backup::Selection& limit = saved->manifest.selection;
   backup::BackupCoverage coverage{.has_all_databases = saved->manifest.is_almanacs() &&
@@ -207,6 +211,8 @@ Command RestoreCommand() {
       .summary = "restore databases from a backup, or -merge its points into a live database",
       .flags = {{"db", "name", "only this database, and no users", &CommandFlags::database},
                 {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
+                {"shard", "id", "only the shard that has this id in the backup",
+                 &CommandFlags::backup_shard},
                 {"merge", "", "write the points into the existing -db; exit 3 if some are rejected",
                  &CommandFlags::merge},
                 {"measurement", "name", "with -merge: only this measurement",

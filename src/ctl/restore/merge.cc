@@ -175,8 +175,9 @@ class MergeRun {
   }
 
   CommandResult Merge(backup::MergeReader& reader) {
-    MergeRecord record{selection_.database, saved_.manifest.name, DescribeMergeSelection(selection_),
-                       false,               plan_.values,         plan_.rejections.total()};
+    MergeRecord record{
+        selection_.database, saved_.manifest.name,    DescribeMergeSelection(selection_), false,
+        plan_.values,        plan_.rejections.total()};
     if (CommandResult begun = meta_.Record(record); !begun) return NothingMerged(begun.error());
     backup::MergeWriter writer(client_, selection_.database, target_.state, bytes_per_second_,
                                std::bind_front(&MergeRun::CreateGroup, this));

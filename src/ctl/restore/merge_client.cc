@@ -24,16 +24,16 @@ constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
 
 MergeClient::MergeClient(Invocation& invocation)
     : invocation_(invocation),
-      leader_(
-          invocation,
-          {.patience = kMergeLeaderPatience,
-           .may_pass =
-               [](const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; },
-           .may_pass_alone =
-               [this](const Refusal& refusal) {
-                 return refusal.status != 0 || has_reached_server_;
-               },
-           .reports_last_failure = true}) {}
+      leader_(invocation, {.patience = kMergeLeaderPatience,
+                           .may_pass =
+                               [](const Refusal& refusal) {
+                                 return refusal.status == 0 || refusal.status >= 500;
+                               },
+                           .may_pass_alone =
+                               [this](const Refusal& refusal) {
+                                 return refusal.status != 0 || has_reached_server_;
+                               },
+                           .reports_last_failure = true}) {}
 
 MergeClient::Reply<std::string> MergeClient::Ask(const Question& question) {
   Answer answer = leader_.Ask(question);
@@ -67,7 +67,8 @@ MergeClient::Reply<std::map<ShardId, std::uint64_t>> MergeClient::FindJobs(
   std::map<ShardId, std::uint64_t> holders;
   for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
     // A comparison changes no copy, and the leader starts one by itself at any time.
-    if (!http::JsonText(listed, "finished").empty() || http::JsonText(listed, "kind") == "compare") {
+    if (!http::JsonText(listed, "finished").empty() ||
+        http::JsonText(listed, "kind") == "compare") {
       continue;
     }
     const std::uint64_t id = http::JsonNumber(listed, "id");

@@ -79,13 +79,13 @@ void FindOwnerObstacles(const Invocation& invocation, const backup::MergePlan& p
   for (const auto& [id, shards] : owners.silent) {
     const auto node = target.nodes.find(id);
     const bool is_known = node != target.nodes.end();
-    obstacles->push_back(
-        {false,
-         "data node " + (is_known ? node->second.address : std::to_string(id.value())) +
-             " owns " + NameList("shard", shards, kMergeNamesShownMax) + ", and " +
-             (is_known ? "does not respond: " + node->second.shards.error().message
-                       : "was not asked for its shards"),
-         "start the node, and repeat the command"});
+    obstacles->push_back({false,
+                          "data node " +
+                              (is_known ? node->second.address : std::to_string(id.value())) +
+                              " owns " + NameList("shard", shards, kMergeNamesShownMax) + ", and " +
+                              (is_known ? "does not respond: " + node->second.shards.error().message
+                                        : "was not asked for its shards"),
+                          "start the node, and repeat the command"});
   }
   for (const auto& [id, shards] : owners.without_copy) {
     obstacles->push_back({false,
