@@ -101,6 +101,11 @@ class MoveFromSingleNode(unittest.TestCase):
             if scenario.REAL:
                 self.assertEqual(kit.query_results(node, "db"), kit.query_results(single, "db"))
 
+            restored = kit.values_of(cluster, "db")
+            node.query("DROP MEASUREMENT system", "db")
+            cluster.must("restore", "-merge", "-y", "-db", "db", "-measurement", "system", os.fspath(directory))
+            self.assertEqual(kit.values_of(cluster, "db"), restored)
+
     def test_a_full_backup_and_its_increments_move_every_point_under_writes(self) -> None:
         with scenario.Cluster(size=1) as cluster, single_node.SingleNode(os.path.join(cluster.root, "one")) as single:
             node, _ = cluster.form().join_data(2, kit.index_settings("inmem"))
@@ -133,6 +138,11 @@ class MoveFromSingleNode(unittest.TestCase):
                 self.assertEqual(kit.query_results(node, "db"), kit.query_results(single, "db"))
                 self.assertCountEqual(*(map(str, each.query("SELECT * FROM load", "db")) for each in (node, single)))
             print(f"{len(load.acknowledged)} points written under 5 backups; {len(values)} values restored")
+            kit.drop(cluster, "db")
+            cluster.create_database("db")
+            self.assertIn(f"Merged {len(values)} values",
+                          cluster.must("restore", "-merge", "-unite", "-y", "-db", "db", directory))
+            self.assertEqual(kit.values_of(cluster, "db"), values)
 
             for manifest in sorted(pathlib.Path(directory).glob("*.manifest"))[:-2]:
                 manifest.unlink()
@@ -156,6 +166,9 @@ class MoveFromSingleNode(unittest.TestCase):
                 one_at_a_time()
                 single.back_up(directory, "-since", since)
             cluster.must("restore", "-unite", "-y", directory)
+            self.assertEqual(kit.values_of(cluster, "db"), {(b"m", b"v", START + n): n for n in range(3)})
+            cluster.data[0].query("DROP MEASUREMENT m", "db")
+            cluster.must("restore", "-merge", "-unite", "-y", "-db", "db", directory)
             self.assertEqual(kit.values_of(cluster, "db"), {(b"m", b"v", START + n): n for n in range(3)})
 
     def test_what_a_backup_lacks_and_what_a_restore_leaves_out_is_named(self) -> None:
