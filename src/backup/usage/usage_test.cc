@@ -26,7 +26,7 @@ TEST(DistinctCounter, IsExactForFewTextsAndWithinTwoPercentForMany) {
 }
 
 TEST(Breakdown, CountsASeriesOnceOverFieldsAndFilesAndUnescapesNames) {
-  const std::vector<tsm::IndexEntry> blocks{{.size = 100}, {.size = 20}};
+  const std::vector<tsm::IndexEntry> blocks{{{}, 0, 100}, {{}, 0, 20}};
   Breakdown breakdown;
   for (int file = 0; file < 2; ++file) {
     for (const char* key : {R"(a\ b,dc=x,i\,d=1#!~#f)", R"(a\ b,dc=x,i\,d=1#!~#g)",
@@ -47,7 +47,7 @@ TEST(Breakdown, CountsASeriesOnceOverFieldsAndFilesAndUnescapesNames) {
 }
 
 TEST(Breakdown, KeepsEveryByteButNoMoreNamesWhenItsMemoryIsUsedUp) {
-  const std::vector<tsm::IndexEntry> blocks{{.size = 100}};
+  const std::vector<tsm::IndexEntry> blocks{{{}, 0, 100}};
   std::vector<std::size_t> named;
   for (const std::uint64_t count : {1000U, 10'000U}) {
     Breakdown breakdown(10'000);
