@@ -25,9 +25,18 @@ def _file_set_aside(subject: Subject, problem: Problem) -> bool:
     return _follows_from(subject, problem, subject.set_aside)
 
 
+def _is_lost_everywhere(subject: Subject) -> bool:
+    return any((other.kind, other.role) == ("lost", "") for other in subject.problems)
+
+
 def _shard_not_opened(subject: Subject, problem: Problem) -> bool:
-    """A copy that fails to open at the node's start refuses writes until the next start."""
-    return problem.kind == "unwritable" and subject.failed_to_open
+    """A copy that fails to open at the node's start refuses writes and hides its points until the next start.
+
+    The other replica cannot get the points that only this copy has until then. Their loss is not excused.
+    """
+    is_hidden = (subject.case.plan.replicas > 1 and problem.kind == "incomplete" and bool(problem.points)
+                 and problem.points <= ONLY_ON_SOURCE and not _is_lost_everywhere(subject))
+    return subject.failed_to_open and (problem.kind == "unwritable" or is_hidden)
 
 
 def _log_truncated(subject: Subject, problem: Problem) -> bool:
@@ -40,8 +49,7 @@ def _log_not_replayed(subject: Subject, problem: Problem) -> bool:
 
     A copy or an archive then lacks them. Their loss from the whole cluster is not excused.
     """
-    is_lost = any((other.kind, other.role) == ("lost", "") for other in subject.problems)
-    return (_is_at(subject, r"(newfstatat|openat|getdents64) wal/SHARD") and not is_lost
+    return (_is_at(subject, r"(newfstatat|openat|getdents64) wal/SHARD") and not _is_lost_everywhere(subject)
             and _follows_from(subject, problem, UNFLUSHED))
 
 
