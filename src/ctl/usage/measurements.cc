@@ -18,6 +18,7 @@
 #include "ctl/backup/statistics_access.h"
 #include "ctl/current_metadata.h"
 #include "ctl/progress_report.h"
+#include "ctl/restore/points_restore.h"
 #include "ctl/usage/usage_text.h"
 #include "datanode/throttle.h"
 
@@ -57,8 +58,7 @@ std::uint64_t ReadSteps(Invocation& invocation, const BackupOptions& options, Us
     ReportTransfers(report, progress);
     return throttle.Take(bytes, {});
   };
-  const backup::ShardFileOptions files{*environment.files,
-                                       environment.Variable("TMPDIR").value_or("/var/tmp"),
+  const backup::ShardFileOptions files{*environment.files, ScratchDirectory(environment),
                                        tsm::CheckDepth::kChecksums, options.selection.times};
   backup::UsageReader reader(files, on_read, breakdown);
   for (const UsageStep& step : plan->steps) {
