@@ -91,8 +91,9 @@ void StepReplay::UploadFromBestDonor() {
     if (upload->code != Code::kUnlisted) unread = upload;
   }
   if (unread != nullptr && !IsExpendable()) return OnFailure(*unread);
-  if (task_.kind == TaskKind::kMove && !IsExpendable() && HasHadPoints(cluster_, task_.shard)) {
-    // The copy may only have failed to open. An empty owner in its place would hide its points.
+  if (task_.replaced == NodeId() && Owns(task_.source) && !IsExpendable() &&
+      HasHadPoints(cluster_, task_.shard)) {
+    // The copy may only have failed to open. An empty owner would then hide its points.
     return RefuseUnlessDropped(
         "the shard has had points, but no owner lists it; check the log of " +
         Address(task_.source) + " and restart it, or accept the loss with give-up-shards " +
