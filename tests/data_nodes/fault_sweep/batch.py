@@ -23,6 +23,8 @@ HUNG_SECONDS = 130
 FINISH_SECONDS = 150
 #: For the leader to merge and delete the copies that jobs have left. It may also keep them.
 LEFTOVER_SECONDS = 10
+#: For the leader to notice that a shard is back. It looks every 10 seconds.
+FOUND_SECONDS = 40
 
 
 @dataclasses.dataclass
@@ -144,6 +146,10 @@ def _judge_after_restart(stage: Stage) -> None:
     with contextlib.suppress(pc.ClusterError):
         pc.wait_for("the leader clears the copies that jobs have left",
                     lambda: not restore_kit.unowned_copies(stage.cluster), LEFTOVER_SECONDS, 1)
+    # A copy that failed to open counts as lost until the leader has seen it again, and a backup doubts it meanwhile.
+    with contextlib.suppress(pc.ClusterError):
+        pc.wait_for("the leader finds the shards again",
+                    lambda: not stage.cluster.leader().get_json("/shard-health?refresh=true")["lost"], FOUND_SECONDS, 1)
     for subject in stage.subjects:
         if subject.tool.poll() is None or subject.shard in active:
             text = f"no end within {FINISH_SECONDS} s of the restart: {active.get(subject.shard, 'the tool runs')}"

@@ -65,6 +65,15 @@ def _tombstone_without_header(subject: Subject, problem: Problem) -> bool:
     return is_symptom and subject.case.plan.begins == "delete" and _is_at(subject, r"openat data/SHARD/N-N\.tombstone")
 
 
+def _tombstone_misread(subject: Subject, problem: Problem) -> bool:
+    """If it cannot read a tombstone's header, the node assumes the oldest format, and deletes nothing.
+
+    Its next compaction keeps the points for good, and a merge then takes them for points that the others lack.
+    """
+    return (problem.kind == "undeleted" and subject.case.plan.begins != "operation"
+            and _is_at(subject, r"read data/SHARD/N-N\.tombstone"))
+
+
 def _log_segment_not_created(subject: Subject, problem: Problem) -> bool:
     """A flush closes the log's segment. If it cannot create the next, the shard refuses writes until a restart."""
     return problem.kind == "unwritable" and _is_at(subject, r"openat wal/SHARD/_N\.wal")
@@ -82,6 +91,7 @@ KNOWN_FAULTS: dict[str, Callable[[Subject, Problem], bool]] = {
     "log-not-replayed": _log_not_replayed,
     "tombstone-omitted": _tombstone_omitted,
     "tombstone-without-header": _tombstone_without_header,
+    "tombstone-misread": _tombstone_misread,
     "log-segment-not-created": _log_segment_not_created,
     "hang-in-reopen": _hang_in_reopen,
 }

@@ -53,6 +53,7 @@ REQUIRED = (
     Required("restore", 1, "at-rest", "operation", SHARD_DIRECTORY, None, duration="once"),
     # A copy fails to open, so its node does not list it.
     Required("drain", 1, "at-rest", "start", Site("openat", "data/SHARD"), 1, duration="once"),
+    Required("heal", 1, "at-rest", "start", Site("openat", "data/SHARD"), 1, duration="once"),
     Required("remove-data", 2, "busy", "start", Site("openat", "data/SHARD"), 1, duration="once"),
     # The node cannot list its write-ahead log at its start, and hides the points that it had not flushed.
     Required("move-shard", 1, "backlogged", "start", Site("openat", "wal/SHARD"), None, duration="once"),
