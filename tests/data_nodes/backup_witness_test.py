@@ -59,7 +59,9 @@ class CutStreams(unittest.TestCase):
             time.sleep(1)  # The node closes the test's connections, and shows no sign of that.
             with disk_kit.one_free_descriptor(node):
                 doubted = back_up(cluster, status=WITH_DOUBTS)
-            self.assertRegex(doubted.doubts[shard][0], f"{node.tcp}.*file descriptors")
+            # A connection of the leader can take a real node's last descriptor, which then accepts no other.
+            cause = "(file descriptors|timed out)" if scenario.REAL else "file descriptors"
+            self.assertRegex(doubted.doubts[shard][0], f"{node.tcp}.*{cause}")
             self.assertEqual(doubted.values(), earlier)
             self.assertEqual(back_up(cluster).values(), owned_values(cluster, "db"))
 
