@@ -112,7 +112,7 @@ TEST(VerificationSchedule, TheBacklogShrinksAsItPredicts) {
     EXPECT_EQ(half.at_rest, 20U);
     EXPECT_EQ(half.busy, 1U);
     EXPECT_EQ(half.shards + half.verified_at_rest, 20U);
-    EXPECT_EQ(half.bytes, half.shards * 20);
+    EXPECT_EQ(half.bytes, half.shards * 2 * 10 * 32) << "two copies of 10 points of 32 bytes";
     EXPECT_GT(half.longest_wait, minutes(4));
     EXPECT_GT(half.time_left, minutes(4));
     EXPECT_LT(half.time_left, minutes(7));
