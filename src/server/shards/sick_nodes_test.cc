@@ -173,13 +173,14 @@ TEST(SickNodes, ARepairReadsAFullNodeButDoesNotWriteToIt) {
   });
 }
 
+// A simulated point takes 32 bytes.
 TEST(SickNodes, ACopyStopsAtTheConfiguredPartOfTheCapacity) {
   for (const auto& [held, result] :
        {std::pair(84U, TaskResult::kDone), std::pair(85U, TaskResult::kRefused)}) {
     InWorld([held = held, result = result](World& world) {
       world.AddShard({kB}, held);
-      world.Commit(model::SetNodeLabels{kB, {{"capacity", "100"}}, {}});
-      const model::ShardTask task{world.AddShard({kA}, 1), TaskKind::kMove, kA, kB, NodeId(), 1};
+      world.Commit(model::SetNodeLabels{kB, {{"capacity", "3200"}}, {}});
+      const model::ShardTask task{world.AddShard({kA}, 1), TaskKind::kMove, kA, kB, NodeId(), 32};
       EXPECT_EQ(ResultOf(world, StartTask(world, task)), result) << held;
     });
   }
@@ -187,12 +188,12 @@ TEST(SickNodes, ACopyStopsAtTheConfiguredPartOfTheCapacity) {
 
 TEST(SickNodes, ADeclaredCapacityMustHoldTheShardTwice) {
   for (const auto& [capacity, result] :
-       {std::pair("29B", TaskResult::kRefused), std::pair("30", TaskResult::kDone),
+       {std::pair("959B", TaskResult::kRefused), std::pair("960", TaskResult::kDone),
         std::pair("tiny", TaskResult::kDone)}) {
     InWorld([capacity = capacity, result = result](World& world) {
       world.AddShard({kB}, 10);
       world.Commit(model::SetNodeLabels{kB, {{"capacity", capacity}}, {}});
-      const model::ShardTask task{world.AddShard({kA}, 10), TaskKind::kMove, kA, kB, NodeId(), 10};
+      const model::ShardTask task{world.AddShard({kA}, 10), TaskKind::kMove, kA, kB, NodeId(), 320};
       EXPECT_EQ(ResultOf(world, StartTask(world, task)), result) << capacity;
     });
   }
