@@ -68,19 +68,26 @@ class MergeBench(Bench):
             seconds, tool, node = map(statistics.median, zip(*column, strict=True))
             print(f"  {name}: {seconds:.2f} s; CPU: tool {tool:.2f} s, data node {node:.2f} s", flush=True)
 
-    def merge_memory(self, series: int) -> None:
+    def usage_memory(self, series: int) -> None:
+        """Fills the database, which merge_memory() then uses."""
         self.begin("1d")
         for at in range(0, series, BATCH):
             self.node.write("db", [f"m7,a={n // 1000},b={n % 1000} f0=1 {START}"
                                    for n in range(at, min(at + BATCH, series))], timeout=120)
+        self.report_memory("usage -db", series, *self.tool("usage", "-flush", "-db", "db")[1:])
+
+    def report_memory(self, command: str, series: int, seconds: float, peak: float) -> None:
+        print(f"{command}, {series:,} series: {seconds:.1f} s, {peak:.0f} MB; "
+              f"goal {MEMORY_GOAL_MB}: {verdict(peak < MEMORY_GOAL_MB)}", flush=True)
+
+    def merge_memory(self, series: int) -> None:
         self.tool("backup", self.directory)
         self.node.query("DROP DATABASE db", timeout=600)
         self.node.query("CREATE DATABASE db WITH REPLICATION 1 SHARD DURATION 1d NAME rp")
         _, seconds, peak = self.tool("restore", "-merge", "-y", "-db", "db", self.directory)
         if self.count("m7") != series:
             raise pc.ClusterError(f"the merge brought back {self.count('m7')} of {series} series")
-        print(f"{series:,} series: {seconds:.1f} s, {peak:.0f} MB; "
-              f"goal {MEMORY_GOAL_MB}: {verdict(peak < MEMORY_GOAL_MB)}", flush=True)
+        self.report_memory("restore -merge", series, seconds, peak)
         shutil.rmtree(self.directory)
 
 
@@ -105,6 +112,7 @@ def main() -> None:
             if options.values:
                 bench.one_measurement(max(1, options.values // (MEASUREMENTS * FIELDS * 2000)), 2000, options.runs)
             for series in options.series:
+                bench.usage_memory(series)
                 bench.merge_memory(series)
         finally:
             bench.node.kill()
