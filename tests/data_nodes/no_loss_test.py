@@ -2,7 +2,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Without -force, copy-shard, remove-shard and remove-data delete no point that exists nowhere else."""
-import time
 import unittest
 import urllib.parse
 
@@ -109,8 +108,7 @@ class NoLoss(unittest.TestCase):
         with scenario.Cluster(size=1) as cluster:
             shard, damaged = with_shard(cluster, 1)
             cluster.join_data(1, QUICK)
-            cluster.ctl("status")
-            time.sleep(4)  # The leader has listed the shard, and now notes that it has points.
+            cluster.ctl("status")  # The leader lists the shard.
             damaged.stop()
             damaged.damage_shard("db", shard)
             damaged.start()

@@ -58,13 +58,15 @@ Status CheckNoJobUses(const model::Cluster& cluster, const model::Node& node,
   return {};
 }
 
-/// A copy that has failed to open can hold points that the other owners lack.
-Status CheckListsItsPoints(const model::Cluster& cluster, const model::Node& node,
+/// A copy that the node has stopped listing may have failed to open, and may hold points that the
+/// other owners lack.
+Status CheckListsItsPoints(const CensusReport& report, const model::Node& node,
                            const Holdings& holdings) {
+  const DataNodeReport* seen = report.Find(node.id);
+  if (seen == nullptr || !seen->listing) return {};
   std::vector<ShardId> unlisted = holdings.unknown;
   std::erase_if(unlisted, [&](ShardId id) {
-    const auto shard = model::FindShard(cluster, id);
-    return !shard || !shard.owners->Contains(node.id) || !HasHadPoints(cluster, id);
+    return !std::ranges::binary_search(seen->listing->lost, id) || IsGivenUp(*report.cluster, id);
   });
   if (unlisted.empty()) return {};
   return Fail(ErrorCode::kPrecondition,
@@ -158,7 +160,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
   // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
   if (survey->unreachable) return {};
-  if (Status listed = CheckListsItsPoints(*report.cluster, node, holdings); !listed) return listed;
+  if (Status listed = CheckListsItsPoints(report, node, holdings); !listed) return listed;
   if (!holdings.tasks.empty()) {
     if (Status can = CheckCanRetire(report); !can) return can;
   }
