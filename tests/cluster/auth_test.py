@@ -187,7 +187,8 @@ class Auth(unittest.TestCase):
                 self.assertEqual(status, 200)
                 if answered.get("Content-Encoding") == "gzip":
                     body = gzip.decompress(body)
-                    self.assertNotIn(b"$2", body)
+                    # "$2" alone can be the last byte of the random cluster id, followed by the tag of the users.
+                    self.assertNotRegex(body, rb"\$2[a-z]?\$")
                 self.assertEqual([(u["Name"], u["Hash"]) for u in wire.decode_state(body)["Users"]],
                                  [("ann", ""), ("joe", "")])
         _, _, body = ask(node, "GET", "/?index=0", self.internal)
