@@ -6,6 +6,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <any>
 #include <chrono>
 #include <string>
 
@@ -13,7 +14,8 @@
 
 namespace almanac::ctl {
 
-/// A command can set only the fields that its `Command::flags` name.
+/// A command can set only the fields that its `Command::flags` name. A new command adds no
+/// field here: it keeps its flags in `own`.
 struct CommandFlags {
   bool as_admin = false;
   bool cluster_wide = false;
@@ -65,6 +67,7 @@ struct CommandFlags {
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);
   Duration wait{};
+  std::any own;  ///< The command's own struct of flags; see ctl/own_flags.h.
 };
 
 }  // namespace almanac::ctl

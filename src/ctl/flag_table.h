@@ -10,6 +10,7 @@
 #include <ostream>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <variant>
 #include <vector>
 
@@ -17,13 +18,30 @@
 
 namespace almanac::ctl {
 
+/// Where the value of a flag is stored.
+using FlagAddress = std::variant<bool*, std::string*, Duration*>;
+
 /// One flag of `Values`, a struct of plain values that hold the defaults.
 template <typename Values>
 struct FlagSpec {
   std::string_view name;
   std::string_view value;  ///< What it takes, as the help shows it; empty for a switch.
   std::string_view help;
-  std::variant<bool Values::*, std::string Values::*, Duration Values::*> target;
+  /// A field of `Values`, or a function that finds the value elsewhere (see ctl/own_flags.h).
+  std::variant<bool Values::*, std::string Values::*, Duration Values::*, FlagAddress (*)(Values*)>
+      target;
+
+  [[nodiscard]] FlagAddress AddressIn(Values* values) const {
+    return std::visit(
+        [values](auto place) -> FlagAddress {
+          if constexpr (std::is_member_object_pointer_v<decltype(place)>) {
+            return &(values->*place);
+          } else {
+            return place(values);
+          }
+        },
+        target);
+  }
 };
 
 template <typename Values>
@@ -34,12 +52,13 @@ template <typename Values>
   GoFlags parser;
   for (const FlagSpec<Values>& flag : table) {
     const std::string name(flag.name);
-    if (const auto* boolean = std::get_if<bool Values::*>(&flag.target)) {
-      parser.Bool(name, &(values->**boolean));
-    } else if (const auto* text = std::get_if<std::string Values::*>(&flag.target)) {
-      parser.String(name, &(values->**text));
+    const FlagAddress address = flag.AddressIn(values);
+    if (const auto* boolean = std::get_if<bool*>(&address)) {
+      parser.Bool(name, *boolean);
+    } else if (const auto* text = std::get_if<std::string*>(&address)) {
+      parser.String(name, *text);
     } else {
-      parser.DurationValue(name, &(values->*std::get<Duration Values::*>(flag.target)));
+      parser.DurationValue(name, std::get<Duration*>(address));
     }
   }
   return parser;

@@ -182,12 +182,13 @@ std::string WithFlagsFirst(const Command& command, const Arguments& rest,
   return "flags go before arguments; run: " + invocation.Repeat(CommandLine(command, ordered));
 }
 
-CommandResult CheckFilters(const Command& command, const CommandFlags& flags,
+CommandResult CheckFilters(const Command& command, CommandFlags* flags,
                            const std::vector<std::string>& named) {
   if (!command.refuses_empty_values) return {};
   for (const FlagSpec<CommandFlags>& flag : command.flags) {
-    const auto* text = std::get_if<std::string CommandFlags::*>(&flag.target);
-    if (text == nullptr || flag.name == "o" || !(flags.**text).empty()) continue;
+    const FlagAddress address = flag.AddressIn(flags);
+    const auto* text = std::get_if<std::string*>(&address);
+    if (text == nullptr || flag.name == "o" || !(*text)->empty()) continue;
     if (std::ranges::find(named, flag.name) == named.end()) continue;
     return NewError(CommandError{true, "-" + std::string(flag.name) + " must not be empty",
                                  "give it a value, or leave it out"});
@@ -221,7 +222,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   }
   invocation.Begin(flags.output == "json" ? Output::kJson : Output::kText,
                    CommandLine(command, rest));
-  CommandResult result = CheckFilters(command, flags, named);
+  CommandResult result = CheckFilters(command, &flags, named);
   if (result) result = RunChecked(command, flags, arguments, invocation);
   if (!result && result.error().is_usage && is_new) result.error().is_recorded = false;
   if (!result && result.error().is_usage && result.error().next.empty()) {

@@ -22,7 +22,9 @@ namespace almanac::ctl {
 [[nodiscard]] Command JoinCommand();
 [[nodiscard]] Command LeasesCommand();
 [[nodiscard]] Command LeaveCommand();
+[[nodiscard]] Command MaintenanceCommand();
 [[nodiscard]] Command ManualCommand();
+[[nodiscard]] Command PlacementCommand();
 [[nodiscard]] Command RaftCommand();
 [[nodiscard]] Command RemoveDataCommand();
 [[nodiscard]] Command RemoveMetaCommand();
