@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "model/access.h"
+#include "model/homes.h"
 #include "model/placement.h"
 
 namespace almanac::model {
@@ -28,6 +29,7 @@ std::vector<Command> BackupExtras(const PrivateState& state) {
   std::vector<Command> commands;
   commands.emplace_back(LabelsForBackup(PlacementOf(state)));
   commands.emplace_back(RestoreAccessOf(state.access));
+  commands.emplace_back(RestorePlacement{RulesOf(state)});
   return commands;
 }
 

@@ -250,6 +250,9 @@ Outcome ApplyTo(Draft& draft, const AbortRestore& command, const EntryContext& e
       RecordCopy(draft, shard.id, owner, CopyOrigin::kUnfinished, entry);
     }
   });
+  for (const RestoredDatabase& database : restore->plan->databases) {
+    ForgetHomesOf(draft, database.name);
+  }
   EraseRestore(draft, command.id);
   return {};
 }

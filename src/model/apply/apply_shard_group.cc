@@ -6,11 +6,13 @@
 // Layer: model.
 #include <algorithm>
 #include <limits>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
+#include "model/apply/home_rules.h"
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
@@ -44,22 +46,37 @@ void InsertGroup(ShardGroups& groups, Ref<ShardGroup> group) {
   groups = ShardGroups::FromVector(std::move(all));
 }
 
+/// The owners of each shard of a new group.
+std::vector<ShardOwners> OwnersOfNewGroup(Draft& draft, const std::string& database,
+                                          const std::vector<Node>& nodes, std::size_t replicas) {
+  if (!RulesOf(draft.internal).IsTogether(database)) {
+    // The Index before this command turns the owners round, so that load spreads and replicas
+    // agree.
+    const std::size_t cursor = draft.state.index.value() % nodes.size();
+    return SpreadOverZones(nodes, ShardCount(replicas, nodes.size()), replicas, cursor,
+                           PlacementOf(draft.internal));
+  }
+  HomeChooser chooser(draft);
+  std::vector<ShardOwner> owners;
+  owners.reserve(replicas);
+  for (const NodeId node : chooser.OwnersOf(database, replicas, nodes))
+    owners.push_back({node, {}});
+  std::move(chooser).Commit();
+  return {ShardOwners::Of(owners)};
+}
+
 /// Cuts the group for `time` and takes ids for it and its shards from the counters.
 ShardGroup NewGroup(Draft& draft, const RetentionPolicy& policy, UnixNanos time,
-                    const std::vector<Node>& nodes, std::size_t replicas) {
+                    std::vector<ShardOwners> shards) {
   PublicState& state = draft.state;
-  const Placement& placement = PlacementOf(draft.internal);
-  const std::size_t shards = ShardCount(replicas, nodes.size());
   const TimeRange range =
       FreeRangeAround(policy.shard_groups, time, AlignedRange(time, policy.shard_group_duration));
   ShardGroup group;
   group.id = state.max_shard_group_id = state.max_shard_group_id.Next();
   group.start_time = range.start;
   group.end_time = range.end;
-  // The Index before this command turns the owners round, so that load spreads and replicas agree.
-  const std::size_t cursor = state.index.value() % nodes.size();
-  group.shards.reserve(shards);
-  for (ShardOwners& owners : SpreadOverZones(nodes, shards, replicas, cursor, placement)) {
+  group.shards.reserve(shards.size());
+  for (ShardOwners& owners : shards) {
     state.max_shard_id = state.max_shard_id.Next();
     group.shards.push_back(Shard{state.max_shard_id, std::move(owners), {}});
   }
@@ -103,10 +120,12 @@ Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContex
     heard = NodesForNewShards(heard.empty() ? data_nodes : heard, replicas, full);
   }
   const std::vector<Node>& nodes = heard.empty() ? data_nodes : heard;
-  if (replicas * ShardCount(replicas, nodes.size()) > limits::kGroupOwnersMax) {
+  const bool is_together = RulesOf(draft.internal).IsTogether(command.database);
+  if (replicas * (is_together ? 1 : ShardCount(replicas, nodes.size())) > limits::kGroupOwnersMax) {
     return TooManyOwners(replicas, nodes.size());
   }
-  Ref<ShardGroup> group(NewGroup(draft, policy, command.timestamp, nodes, replicas));
+  Ref<ShardGroup> group(NewGroup(draft, policy, command.timestamp,
+                                 OwnersOfNewGroup(draft, command.database, nodes, replicas)));
   draft.shard_index.AddGroup(place->database, place->policy, *group);
   InsertGroup(policy.shard_groups, std::move(group));
   draft.ReplacePolicy(*place, std::move(policy));

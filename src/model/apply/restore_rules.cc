@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "model/apply/apply_to.h"
+#include "model/apply/home_rules.h"
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
@@ -109,12 +110,17 @@ Outcome PlaceRestoredShards(Draft& draft, const std::vector<NodeId>& absent, Res
   PublicState& state = draft.state;
   std::map<NodeId, std::size_t> load;
   std::size_t copies = 0;
+  HomeChooser chooser(draft);
   for (RestoredDatabase& database : plan.databases) {
     for (RestoredPolicy& policy : database.policies) {
       if (policy.groups.empty()) continue;
       if (state.data_nodes->nodes.empty()) return NoDataNodeToRestoreTo();
       const std::vector<Node> nodes = RestoreCandidates(draft, policy, absent);
       const std::size_t replicas = ReplicaCount(policy.replica_n, nodes.size());
+      std::vector<NodeId> homes;
+      if (RulesOf(draft.internal).IsTogether(database.name)) {
+        homes = chooser.OwnersOf(database.name, replicas, nodes);
+      }
       for (RestoredGroup& group : policy.groups) {
         copies += replicas * group.shards.size();
         if (copies > kRestoredCopiesMax) {
@@ -124,12 +130,14 @@ Outcome PlaceRestoredShards(Draft& draft, const std::vector<NodeId>& absent, Res
         group.id = state.max_shard_group_id = state.max_shard_group_id.Next();
         for (RestoredShard& shard : group.shards) {
           shard.id = state.max_shard_id = state.max_shard_id.Next();
-          shard.owners.clear();
+          shard.owners = homes;
+          for (const NodeId home : homes) ++load[home];
           FillRestoredOwners(shard, replicas, nodes, PlacementOf(draft.internal), load);
         }
       }
     }
   }
+  std::move(chooser).Commit();
   return {};
 }
 
@@ -143,22 +151,30 @@ Outcome ReplaceRestoredOwners(Draft& draft, const std::vector<NodeId>& absent,
   if (draft.state.data_nodes->nodes.empty()) return NoDataNodeToRestoreTo();
   const RestoredPolicy* current = nullptr;
   std::vector<Node> nodes;
-  ForEachRestoredShard(plan.databases,
-                       [&](auto&, const RestoredPolicy& policy, RestoredShard& shard) {
-                         if (std::exchange(current, &policy) != &policy) {
-                           nodes = RestoreCandidates(draft, policy, absent);
-                         }
-                         std::erase_if(shard.owners, [&](NodeId owner) {
-                           if (std::ranges::find(nodes, owner, &Node::id) != nodes.end())
-                             return false;
-                           RecordCopy(draft, shard.id, owner, CopyOrigin::kUnfinished, entry);
-                           return true;
-                         });
-                         FillRestoredOwners(shard, ReplicaCount(policy.replica_n, nodes.size()),
-                                            nodes, PlacementOf(draft.internal), load);
-                         for (const NodeId owner : shard.owners)
-                           DropCopyRecord(draft, shard.id, owner);
-                       });
+  HomeChooser chooser(draft);
+  std::map<std::vector<NodeId>, std::vector<NodeId>> completed;  // Of `current`, by kept owners.
+  const auto replace = [&](const RestoredDatabase& database, const RestoredPolicy& policy,
+                           RestoredShard& shard) {
+    if (std::exchange(current, &policy) != &policy) {
+      nodes = RestoreCandidates(draft, policy, absent);
+      completed.clear();
+    }
+    std::erase_if(shard.owners, [&](NodeId owner) {
+      if (std::ranges::find(nodes, owner, &Node::id) != nodes.end()) return false;
+      RecordCopy(draft, shard.id, owner, CopyOrigin::kUnfinished, entry);
+      return true;
+    });
+    const std::size_t replicas = ReplicaCount(policy.replica_n, nodes.size());
+    if (shard.owners.size() < replicas && RulesOf(draft.internal).IsTogether(database.name)) {
+      const auto [owners, is_new] = completed.try_emplace(shard.owners);
+      if (is_new) owners->second = chooser.OwnersOf(database.name, replicas, nodes, shard.owners);
+      shard.owners = owners->second;
+    }
+    FillRestoredOwners(shard, replicas, nodes, PlacementOf(draft.internal), load);
+    for (const NodeId owner : shard.owners) DropCopyRecord(draft, shard.id, owner);
+  };
+  ForEachRestoredShard(plan.databases, replace);
+  std::move(chooser).Commit();
   return {};
 }
 

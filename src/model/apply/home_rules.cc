@@ -1,0 +1,119 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "model/apply/home_rules.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "model/capacity.h"
+#include "model/placement.h"
+
+namespace almanac::model {
+namespace {
+
+/// The live shards of the database, by owner.
+std::map<NodeId, std::int64_t> CountOwnedShards(const Database* database) {
+  std::map<NodeId, std::int64_t> owned;
+  if (database == nullptr) return owned;
+  database->retention_policies.ForEach([&](const RetentionPolicy& policy) {
+    policy.shard_groups.ForEach([&](const Ref<ShardGroup>& group) {
+      if (!group->is_live()) return;
+      for (const Shard& shard : group->shards) {
+        for (const ShardOwner& owner : shard.owners) ++owned[owner.node_id];
+      }
+    });
+  });
+  return owned;
+}
+
+/// A node without a declared capacity counts as having the mean of the others.
+std::map<NodeId, double> CapacitiesOf(const std::vector<Node>& nodes, const Placement& placement) {
+  std::map<NodeId, double> capacities;
+  double sum = 0;
+  for (const Node& node : nodes) {
+    if (const auto declared = DeclaredCapacity(placement, node.id)) {
+      sum += capacities[node.id] = static_cast<double>(*declared);
+    }
+  }
+  const double mean = capacities.empty() ? 1 : sum / static_cast<double>(capacities.size());
+  for (const Node& node : nodes) capacities.try_emplace(node.id, mean);
+  return capacities;
+}
+
+}  // namespace
+
+DatabaseHomes& EditableHomes(PlacementRules& rules, const std::string& database) {
+  const auto place =
+      std::ranges::lower_bound(rules.databases, database, {}, &DatabaseHomes::database);
+  if (place != rules.databases.end() && place->database == database) return *place;
+  return *rules.databases.insert(place, DatabaseHomes{.database = database});
+}
+
+void StoreRules(Draft& draft, PlacementRules rules) {
+  for (DatabaseHomes& each : rules.databases) {
+    const PlacementRule rule = each.rule == PlacementRule::kUnset ? rules.fallback : each.rule;
+    if (rule != PlacementRule::kTogether) each.homes.clear();
+    each.is_chosen = each.is_chosen && !each.homes.empty();
+  }
+  std::erase_if(rules.databases, [](const DatabaseHomes& each) {
+    return each.rule == PlacementRule::kUnset && each.homes.empty();
+  });
+  const bool is_empty = rules == PlacementRules();
+  draft.internal.rules =
+      is_empty ? nullptr : std::make_shared<const PlacementRules>(std::move(rules));
+}
+
+std::vector<NodeId> HomeChooser::OwnersOf(const std::string& database, std::size_t replicas,
+                                          const std::vector<Node>& nodes,
+                                          std::vector<NodeId> kept) {
+  const DatabaseHomes* stored = (edited_ ? *edited_ : RulesOf(draft_.internal)).Find(database);
+  std::vector<NodeId> homes = stored == nullptr ? std::vector<NodeId>() : stored->homes;
+  if (const std::size_t before = homes.size(); before < replicas) {
+    Extend(database, replicas, nodes, homes);
+    for (std::size_t i = before; i < homes.size(); ++i) ++home_counts_[homes[i]];
+    if (!edited_) edited_ = RulesOf(draft_.internal);
+    EditableHomes(*edited_, database).homes = homes;
+  }
+  for (const NodeId home : homes) {
+    if (kept.size() < replicas && std::ranges::count(kept, home) == 0 &&
+        std::ranges::find(nodes, home, &Node::id) != nodes.end()) {
+      kept.push_back(home);
+    }
+  }
+  if (kept.size() < replicas) Extend(database, replicas, nodes, kept);
+  return kept;
+}
+
+void HomeChooser::Commit() && {
+  if (edited_) StoreRules(draft_, std::move(*edited_));
+}
+
+void HomeChooser::Extend(const std::string& database, std::size_t count,
+                         const std::vector<Node>& nodes, std::vector<NodeId>& chosen) {
+  if (home_counts_.empty()) {
+    for (const DatabaseHomes& each : RulesOf(draft_.internal).databases) {
+      for (const NodeId home : each.homes) ++home_counts_[home];
+    }
+  }
+  const Placement& placement = PlacementOf(draft_.internal);
+  std::map<NodeId, std::int64_t> owned = CountOwnedShards(draft_.state.databases.Find(database));
+  std::map<NodeId, double> capacities = CapacitiesOf(nodes, placement);
+  const auto cost = [&](const Node& node) {
+    const std::string_view zone = placement.ZoneOf(node.id);
+    const auto in_zone = std::ranges::count_if(
+        chosen, [&](NodeId other) { return !zone.empty() && placement.ZoneOf(other) == zone; });
+    return std::tuple(std::ranges::count(chosen, node.id), in_zone, -owned[node.id],
+                      static_cast<double>(home_counts_[node.id] + 1) / capacities[node.id]);
+  };
+  while (chosen.size() < count) {
+    const NodeId best = std::ranges::min_element(nodes, {}, cost)->id;
+    if (std::ranges::count(chosen, best) > 0) return;  // SetData can list a node twice.
+    chosen.push_back(best);
+  }
+}
+
+}  // namespace almanac::model
