@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "model/copy_records.h"
+#include "model/disks.h"
 #include "model/events/event_history.h"
+#include "model/homes.h"
+#include "model/maintenance.h"
 #include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
@@ -60,6 +63,9 @@ Digest Cluster::full_digest() const {
   if (state.copy_records) builder.Add("copies").Add(state.copy_records->by_copy.summary().Finish());
   if (state.restores) builder.Add("restores").Add(StateDigest(*state.restores));
   if (state.observations) builder.Add("observations").Add(StateDigest(*state.observations));
+  if (state.disks) builder.Add("disks").Add(StateDigest(*state.disks));
+  if (state.rules) builder.Add("rules").Add(StateDigest(*state.rules));
+  if (state.maintenance) builder.Add("maintenance").Add(StateDigest(*state.maintenance));
   if (!state.access.empty()) {
     builder.Add("access").Add(state.access.accounts.digest()).Add(state.access.roles.digest());
   }

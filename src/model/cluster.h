@@ -29,8 +29,11 @@ namespace almanac::model {
 
 class EventHistory;
 struct CopyRecords;
+struct Disks;
+struct Maintenance;
 struct Observations;
 struct Placement;
+struct PlacementRules;
 struct Restores;
 struct ShardJobs;
 
@@ -74,6 +77,10 @@ struct PrivateState {
   std::shared_ptr<const Restores> restores = nullptr;
   /// Null before the first one; see ObservationsOf().
   std::shared_ptr<const Observations> observations = nullptr;
+  /// These are null while empty; see DisksOf(), RulesOf() and MaintenanceOf().
+  std::shared_ptr<const Disks> disks = nullptr;
+  std::shared_ptr<const PlacementRules> rules = nullptr;
+  std::shared_ptr<const Maintenance> maintenance = nullptr;
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.

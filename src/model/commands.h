@@ -17,7 +17,10 @@
 
 #include "base/strong_id.h"
 #include "model/access_commands.h"
+#include "model/disks.h"
 #include "model/feature_level.h"
+#include "model/homes.h"
+#include "model/maintenance.h"
 #include "model/observation_commands.h"
 #include "model/restore_commands.h"
 #include "model/shard_commands.h"
@@ -402,7 +405,8 @@ using CommandVariant = std::variant<
     ChangeShardOwners, AdvanceTask, CancelTask, SetNodeLabels, RestoreNodeLabels, SetNodeDraining,
     SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
-    NoteLeader, NoteShards, GiveUpShards, RecordMerge>;
+    NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
+    SetMaintenance, RecordDisk, SettleCopies>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

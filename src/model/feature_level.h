@@ -21,7 +21,7 @@ enum class FeatureLevel : std::uint32_t {
   kAccess,         ///< Roles and permissions: ChangeAccess, RestoreAccess.
   kShardFiles,     ///< Records of copies, refills, deletions by a job, restores, observations.
   kShardNotes,     ///< Notes on written and lost shards; new groups avoid full nodes.
-  kMerges,         ///< RecordMerge.
+  kDiskEpochs,     ///< Epochs of disks, placement rules, maintenance, index findings, RecordMerge.
   kEnd,
 };
 

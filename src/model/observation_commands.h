@@ -38,9 +38,11 @@ struct ShardVerdict {
   std::vector<IncompleteCopy> incomplete{};
   std::uint64_t conflicts = 0;  ///< Points with different values.
   std::string problem{};        ///< Why the replicas could not be compared; empty if they could.
+  /// Owners whose index lacks series that their files have. From level kDiskEpochs on.
+  std::vector<IncompleteCopy> unindexed{};
 
   [[nodiscard]] bool is_clean() const {
-    return incomplete.empty() && conflicts == 0 && problem.empty();
+    return incomplete.empty() && conflicts == 0 && problem.empty() && unindexed.empty();
   }
   friend bool operator==(const ShardVerdict&, const ShardVerdict&) = default;
 };

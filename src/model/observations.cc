@@ -18,6 +18,9 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
   for (const IncompleteCopy& copy : verdict.incomplete) {
     builder.Add(copy.node.value()).Add(copy.missing);
   }
+  for (const IncompleteCopy& copy : verdict.unindexed) {
+    builder.Add("unindexed").Add(copy.node.value()).Add(copy.missing);
+  }
   return SequenceDigest(builder.Finish());
 }
 

@@ -130,7 +130,7 @@ struct RecordBackup {
 struct RecordMerge {
   static constexpr int kType = 1075;
   static constexpr std::string_view kName = "RecordMerge";
-  static constexpr FeatureLevel kLevel = FeatureLevel::kMerges;
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDiskEpochs;
   std::string database{};
   std::string backup{};
   std::string selection{};  ///< Empty for the whole database.

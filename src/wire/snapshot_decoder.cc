@@ -59,6 +59,12 @@ class StateBuilder {
         return TakeEvent(field.bytes);
       case RecordKind::kPlacement:
         return Decode(field.bytes, &placement_.emplace());
+      case RecordKind::kDisks:
+        return TakePart(field.bytes, &model::PrivateState::disks);
+      case RecordKind::kPlacementRules:
+        return TakePart(field.bytes, &model::PrivateState::rules);
+      case RecordKind::kMaintenance:
+        return TakePart(field.bytes, &model::PrivateState::maintenance);
       case RecordKind::kShardJobs:
         return Decode(field.bytes, &shard_jobs_.emplace());
       case RecordKind::kShardJob:
@@ -138,6 +144,15 @@ class StateBuilder {
     }
     if (!end_) ++records_;
     return {};
+  }
+
+  template <typename T>
+  [[nodiscard]] Status TakePart(std::string_view bytes,
+                                std::shared_ptr<const T> model::PrivateState::* part) {
+    if (!private_state_) return Damaged("a part of the private state comes before it");
+    const auto decoded = std::make_shared<T>();
+    (*private_state_).*part = decoded;
+    return Decode(bytes, decoded.get());
   }
 
   [[nodiscard]] Status TakeData(std::string_view bytes) {

@@ -76,6 +76,15 @@ void WriteShardJobs(const model::PrivateState& state, RecordWriter& writer) {
   if (state.placement) {
     writer.Write(RecordKind::kPlacement, [&](auto& out) { EncodeMessage(*state.placement, out); });
   }
+  if (state.disks) {
+    writer.Write(RecordKind::kDisks, [&](auto& out) { EncodeMessage(*state.disks, out); });
+  }
+  if (state.rules) {
+    writer.Write(RecordKind::kPlacementRules, [&](auto& out) { EncodeMessage(*state.rules, out); });
+  }
+  if (const auto& marks = state.maintenance) {
+    writer.Write(RecordKind::kMaintenance, [&](auto& out) { EncodeMessage(*marks, out); });
+  }
   model::CopyRecordsOf(state).by_copy.ForEach([&](const auto&, const model::CopyRecord& record) {
     writer.Write(RecordKind::kCopyRecord, [&](auto& out) { EncodeMessage(record, out); });
   });

@@ -79,6 +79,7 @@ Outcome ApplyTo(Draft& draft, const DropDatabase& command, const EntryContext&) 
       });
   draft.state.databases.Erase(*place);
   ForgetPermissionsOn(draft, command.name);
+  ForgetHomesOf(draft, command.name);
   draft.state.users.Transform([&](const User& user) -> std::optional<User> {
     if (user.grants.Find(command.name) == nullptr) return std::nullopt;
     User next = user;
@@ -104,7 +105,10 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry)
   draft.state = *command.state;  // Index and term are put right by Apply().
   draft.shard_index = ShardIndex::Build(draft.state.databases);
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
+  draft.internal.disks = nullptr;
+  draft.internal.maintenance = nullptr;
   DropShardNotes(draft);
+  KeepRules(draft);
   if (Outcome kept = KeepRestores(draft); !kept.ok()) return kept;
   KeepMetaNodeOrder(draft);
   return KeepAccess(draft, users_before);

@@ -119,6 +119,8 @@ Outcome ApplyTo(Draft& draft, const DeleteDataNode& command, const EntryContext&
   DropNodeMarks(draft, command.id);
   DropCopyRecords(draft, command.id);
   DropConditions(draft, command.id);
+  DropDisk(draft, command.id);
+  DropHome(draft, command.id);
 
   std::optional<ShardId> left_orphan;
   std::vector<ShardId> emptied;

@@ -234,6 +234,8 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   RecordCopiesOf(draft, *job, task, command, entry);
   if (task.kind == TaskKind::kRepair && command.result == TaskResult::kDone) {
     DropVerdict(draft, task.shard);
+    // A refill, which sets `replaced`, has not merged the other owners into each other.
+    if (task.replaced == NodeId()) DropDisplaced(draft, {task.shard}, NodeId());
   }
   task.step = command.to;
   task.result = command.result;

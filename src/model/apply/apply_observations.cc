@@ -117,6 +117,7 @@ Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext&) 
 }
 
 void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards) {
+  DropDisplaced(draft, shards, NodeId());
   if (shards.empty() || ObservationsOf(draft.internal).notes.empty()) return;
   Observations observations = ObservationsOf(draft.internal);
   for (const ShardId shard : shards) {

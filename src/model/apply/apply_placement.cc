@@ -140,8 +140,11 @@ Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryConte
   }
   draft.advances_index = adds || removals > 0;
   if (adds) ApplyTo(draft, CopyShardOwner{command.shard, command.add}, entry);
-  if (removals > 0)
+  // Without a record, nothing merges the copy unless an operator asks for it.
+  if (removals > 0 && !IsOnOldDisk(draft, command.shard, command.remove))
     RecordCopy(draft, command.shard, command.remove, CopyOrigin::kFormerOwner, entry);
+  if (adds) DropDisplaced(draft, {command.shard}, command.add);
+  if (removals > 0) DropDisplaced(draft, {command.shard}, command.remove);
   for (; removals > 0; --removals) {
     ApplyTo(draft, RemoveShardOwner{command.shard, command.remove}, entry);
   }

@@ -75,6 +75,27 @@ void DropVerdict(Draft& draft, ShardId shard);
 void DropConditions(Draft& draft, NodeId node);
 void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&)>& is_dropped);
 
+// apply_disks.cc
+Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& entry);
+void DropDisk(Draft& draft, NodeId node);
+/// The node's copies of these shards are no longer displaced. Node 0 stands for every node.
+void DropDisplaced(Draft& draft, const std::vector<ShardId>& shards, NodeId node);
+/// Whether the copy is displaced, and may hold deleted points.
+bool IsOnOldDisk(const Draft& draft, ShardId shard, NodeId node);
+
+// apply_homes.cc
+Outcome ApplyTo(Draft& draft, const SetPlacementRule& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetHomes& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const RestorePlacement& command, const EntryContext& entry);
+void ForgetHomesOf(Draft& draft, const std::string& database);
+void DropHome(Draft& draft, NodeId node);
+/// After SetData: drops the entries of databases and the homes that no longer exist.
+void KeepRules(Draft& draft);
+
+// apply_maintenance.cc
+Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext& entry);
+
 // apply_restore.cc
 Outcome ApplyTo(Draft& draft, const BeginRestore& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const HoldRestore& command, const EntryContext& entry);

@@ -133,6 +133,14 @@ void Describe(EventScope& scope, const NoteNode& command);
 void Describe(EventScope& scope, const NoteLeader& command);
 void Describe(EventScope& scope, const NoteShards& command);
 void Describe(EventScope& scope, const GiveUpShards& command);
+void Describe(EventScope& scope, const RecordDisk& command);
+void Describe(EventScope& scope, const SettleCopies& command);
+void Describe(EventScope& scope, const SetMaintenance& command);
+
+// describe_homes.cc
+void Describe(EventScope& scope, const SetPlacementRule& command);
+void Describe(EventScope& scope, const SetHomes& command);
+void Describe(EventScope& scope, const RestorePlacement& command);
 
 template <typename T>
 concept DescribedCommand =

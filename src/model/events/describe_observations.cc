@@ -63,4 +63,29 @@ void Describe(EventScope& scope, const GiveUpShards& command) {
   for (const ShardId shard : command.shards) DescribePresence(scope, shard);
 }
 
+void Describe(EventScope& scope, const RecordDisk& command) {
+  if (command.kind == DiskKind::kSame) return;
+  const std::vector<Node>& nodes = scope.after.state.data_nodes->nodes;
+  scope.Add("data-node.disk", "", std::ranges::find(nodes, command.node, &Node::id)->tcp_address,
+            Name(command.kind));
+  if (const NodeDisk* disk = DisksOf(scope.before).Find(command.node)) {
+    for (const DisplacedCopy& copy : disk->displaced) DescribePresence(scope, copy.shard);
+  }
+}
+
+void Describe(EventScope& scope, const SettleCopies& command) { Describe(scope, command.job); }
+
+void Describe(EventScope& scope, const SetMaintenance& command) {
+  const std::vector<MaintenanceMark>& before = MaintenanceOf(scope.before).marks;
+  if (command.until == 0 && std::ranges::count(before, command.node, &MaintenanceMark::node) == 0) {
+    return;
+  }
+  const std::vector<Node>& data = scope.after.state.data_nodes->nodes;
+  const auto node = std::ranges::find(data, command.node, &Node::id);
+  const std::vector<Node>& meta = scope.after.state.meta_nodes->nodes;
+  scope.Add(command.until == 0 ? "maintenance.end" : "maintenance.start", "",
+            node != data.end() ? node->tcp_address
+                               : std::ranges::find(meta, command.node, &Node::id)->http_address);
+}
+
 }  // namespace almanac::model

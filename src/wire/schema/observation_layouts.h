@@ -31,7 +31,8 @@ struct Layout<model::ShardVerdict> {
                                            Required(3, "compared_at", &T::compared_at),
                                            Repeated(4, "incomplete", &T::incomplete),
                                            Required(5, "conflicts", &T::conflicts),
-                                           Required(6, "problem", &T::problem)};
+                                           Required(6, "problem", &T::problem),
+                                           Repeated(7, "unindexed", &T::unindexed)};
 };
 
 template <>

@@ -19,6 +19,7 @@
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/event_layouts.h"
+#include "wire/schema/node_layouts.h"
 #include "wire/schema/observation_layouts.h"
 #include "wire/schema/restore_layouts.h"
 #include "wire/schema/shard_job_layouts.h"
@@ -54,6 +55,9 @@ enum class RecordKind : std::uint32_t {
   kObservations = 55,
   kShardVerdict = 56,
   kShardNote = 57,
+  kDisks = 60,
+  kPlacementRules = 61,
+  kMaintenance = 62,
 };
 
 template <>

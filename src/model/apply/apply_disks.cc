@@ -1,0 +1,158 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands of disks.h.
+//
+// Layer: model.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "model/apply/apply_to.h"
+#include "model/apply/rejections.h"
+#include "model/observations.h"
+
+namespace almanac::model {
+namespace {
+
+void StoreDisks(Draft& draft, Disks disks) {
+  draft.internal.disks =
+      disks.nodes.empty() ? nullptr : std::make_shared<const Disks>(std::move(disks));
+}
+
+NodeDisk& EditableDisk(Disks& disks, NodeId node) {
+  const auto place = std::ranges::lower_bound(disks.nodes, node, {}, &NodeDisk::node);
+  if (place != disks.nodes.end() && place->node == node) return *place;
+  return *disks.nodes.insert(place, NodeDisk{.node = node});
+}
+
+std::set<ShardId> ShardsWorthKeeping(const Draft& draft, NodeId node) {
+  std::set<ShardId> owned;
+  draft.state.databases.ForEach([&](const Database& database) {
+    if (database.name == kInternalDatabase) return;
+    database.retention_policies.ForEach([&](const RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const Ref<ShardGroup>& group) {
+        for (const Shard& shard : group->shards) {
+          if (group->is_live() && shard.owners.Contains(node)) owned.insert(shard.id);
+        }
+      });
+    });
+  });
+  return owned;
+}
+
+/// Displaces every copy of the node, except those whose own disk has returned.
+void ReplaceDisk(Draft& draft, const RecordDisk& command, const EntryContext& entry,
+                 NodeDisk& disk) {
+  std::vector<DisplacedCopy> displaced;
+  NoteShards found;
+  for (const ShardId shard : ShardsWorthKeeping(draft, disk.node)) {
+    const DisplacedCopy* earlier = disk.Find(shard);
+    const std::uint64_t epoch = earlier != nullptr ? earlier->epoch : disk.epoch;
+    const ShardNote* note = ObservationsOf(draft.internal).notes.Find(shard);
+    if (command.kind != DiskKind::kOld || epoch == 0 || epoch != command.shown) {
+      displaced.push_back({shard, epoch});
+    } else if (note != nullptr && note->presence == ShardPresence::kLost) {
+      found.notes.emplace_back(*note).presence = ShardPresence::kWritten;
+    }
+  }
+  disk.displaced = std::move(displaced);
+  disk.kind = command.kind;
+  // The records describe copies on the disk that has left.
+  DropCopyRecords(draft, disk.node);
+  if (!found.notes.empty()) ApplyTo(draft, found, entry);
+}
+
+}  // namespace
+
+void DropDisk(Draft& draft, NodeId node) {
+  Disks disks = DisksOf(draft.internal);
+  std::erase_if(disks.nodes, [node](const NodeDisk& disk) { return disk.node == node; });
+  StoreDisks(draft, std::move(disks));
+}
+
+void DropDisplaced(Draft& draft, const std::vector<ShardId>& shards, NodeId node) {
+  std::map<NodeId, std::set<ShardId>> dropped;
+  for (const NodeDisk& disk : DisksOf(draft.internal).nodes) {
+    if (node != NodeId() && disk.node != node) continue;
+    for (const ShardId shard : shards) {
+      if (disk.Find(shard) != nullptr) dropped[disk.node].insert(shard);
+    }
+  }
+  if (dropped.empty()) return;
+  Disks disks = DisksOf(draft.internal);
+  for (NodeDisk& disk : disks.nodes) {
+    const std::set<ShardId>& own = dropped[disk.node];
+    std::erase_if(disk.displaced,
+                  [&](const DisplacedCopy& copy) { return own.contains(copy.shard); });
+  }
+  StoreDisks(draft, std::move(disks));
+}
+
+bool IsOnOldDisk(const Draft& draft, ShardId shard, NodeId node) {
+  const NodeDisk* disk = DisksOf(draft.internal).Find(node);
+  return disk != nullptr && disk->may_hold_deleted_points() && disk->Find(shard) != nullptr;
+}
+
+Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& entry) {
+  if (std::ranges::count(draft.state.data_nodes->nodes, command.node, &Node::id) == 0) {
+    return Rejected(text::kNodeNotFound);
+  }
+  if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {
+    return Rejected("the record of the disk is malformed");
+  }
+  Disks disks = DisksOf(draft.internal);
+  NodeDisk& disk = EditableDisk(disks, command.node);
+  if (disk.epoch != command.previous) return Rejected("the node's disk has another epoch");
+  if (command.kind == DiskKind::kLostLog) {
+    disk.log_lost_at = entry.wall_now.unix_nanos;
+    disk.log_lost_shard = draft.state.max_shard_id;
+  } else if (command.kind != DiskKind::kSame) {
+    ReplaceDisk(draft, command, entry, disk);
+  }
+  disk.epoch = command.epoch;
+  StoreDisks(draft, std::move(disks));
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& entry) {
+  std::map<NodeId, std::vector<ShardId>> settled;
+  for (const NamedCopy& copy : command.sound) settled[copy.node].push_back(copy.shard);
+  std::vector<NamedCopy> old;
+  std::vector<ChangeShardOwners> disowned;
+  for (const ShardTask& task : command.job.tasks) {
+    if (task.kind != TaskKind::kRepair || task.replaced == NodeId()) continue;
+    if (DisksOf(draft.internal).IsDisplaced(task.shard, task.source)) {
+      return Rejected("the source of a refill has changed its disk");
+    }
+    // The task repeats a refill that has failed, so its node is no owner any more.
+    if (!DisksOf(draft.internal).IsDisplaced(task.shard, task.destination)) continue;
+    if (IsOnOldDisk(draft, task.shard, task.destination)) {
+      old.push_back({task.shard, task.destination});
+    }
+    settled[task.destination].push_back(task.shard);
+    disowned.push_back(
+        {.shard = task.shard, .remove = task.destination, .required = {task.source}});
+  }
+  // This comes first, because otherwise each change of owners would copy the node's whole list.
+  for (const auto& [node, shards] : settled) DropDisplaced(draft, shards, node);
+  for (const ChangeShardOwners& change : disowned) {
+    if (Outcome changed = ApplyTo(draft, change, entry); !changed.ok()) return changed;
+    DropVerdict(draft, change.shard);
+  }
+  for (const NamedCopy& copy : old) DropCopyRecord(draft, copy.shard, copy.node);
+  draft.advances_index = !disowned.empty();
+  Disks disks = DisksOf(draft.internal);
+  for (const NamedCopy& copy : command.outdated) {
+    if (!disks.IsDisplaced(copy.shard, copy.node)) continue;
+    std::vector<DisplacedCopy>& displaced = EditableDisk(disks, copy.node).displaced;
+    std::ranges::lower_bound(displaced, copy.shard, {}, &DisplacedCopy::shard)->epoch = 0;
+  }
+  StoreDisks(draft, std::move(disks));
+  return command.job.tasks.empty() ? Outcome() : ApplyTo(draft, command.job, entry);
+}
+
+}  // namespace almanac::model

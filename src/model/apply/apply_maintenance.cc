@@ -1,0 +1,41 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The marks of nodes in maintenance.
+//
+// Layer: model.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "model/apply/apply_to.h"
+#include "model/apply/rejections.h"
+
+namespace almanac::model {
+
+Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext& entry) {
+  const auto exists = [&](NodeId id) {
+    return std::ranges::count(draft.state.data_nodes->nodes, id, &Node::id) > 0 ||
+           std::ranges::count(draft.state.meta_nodes->nodes, id, &Node::id) > 0;
+  };
+  if (!exists(command.node)) return Rejected(text::kNodeNotFound);
+  std::vector<MaintenanceMark> marks = MaintenanceOf(draft.internal).marks;
+  std::erase_if(marks, [&](const MaintenanceMark& mark) {
+    return mark.node == command.node || mark.until <= entry.wall_now.unix_nanos ||
+           !exists(mark.node);
+  });
+  if (command.until != 0) {
+    for (const MaintenanceMark& mark : marks) {
+      if (std::ranges::count(command.others, mark.node) > 0) continue;
+      return Rejected("node " + std::to_string(mark.node.value()) +
+                      " has just entered maintenance");
+    }
+    marks.insert(std::ranges::lower_bound(marks, command.node, {}, &MaintenanceMark::node),
+                 {command.node, command.until});
+  }
+  draft.internal.maintenance =
+      marks.empty() ? nullptr : std::make_shared<const Maintenance>(Maintenance{std::move(marks)});
+  return {};
+}
+
+}  // namespace almanac::model

@@ -1,0 +1,101 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which disk each data node runs on. The leader marks a disk with an epoch
+// (census/disk_identity.h). When a node appears on another disk, each copy that it owns becomes
+// *displaced*: its points are on the disk that has left.
+//
+// Layer: model. Plain values.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "base/digest.h"
+#include "model/shard_commands.h"
+
+namespace almanac::model {
+
+class Cluster;
+struct PrivateState;
+
+/// What a node's disk is, compared with the recorded one. The numbers are stored.
+enum class DiskKind : std::uint32_t {
+  kSame = 1,
+  kLostLog = 2,  ///< The same disk without its write-ahead logs, so unflushed writes are lost.
+  kNew = 3,      ///< It holds only what was written since the node started.
+  kOld = 4,      ///< The node has used it before, so it may hold points that were deleted since.
+  kForeign = 5,  ///< Another node or cluster has marked it.
+};
+
+struct DisplacedCopy {
+  ShardId shard{};
+  /// The disk with this epoch makes the copy sound again. 0: none does, because another owner has
+  /// served the shard since.
+  std::uint64_t epoch = 0;
+  friend bool operator==(const DisplacedCopy&, const DisplacedCopy&) = default;
+};
+
+struct NodeDisk {
+  NodeId node{};
+  std::uint64_t epoch = 0;
+  DiskKind kind = DiskKind::kSame;         ///< What the disk was when it replaced another.
+  std::vector<DisplacedCopy> displaced{};  ///< By rising shard id.
+  std::int64_t log_lost_at = 0;            ///< When kLostLog was last recorded; Unix nanoseconds.
+  ShardId log_lost_shard{};                ///< The newest shard at that time.
+
+  /// Null unless the node's copy of that shard is displaced.
+  [[nodiscard]] const DisplacedCopy* Find(ShardId shard) const;
+  /// Whether its files must not be merged without an operator's consent.
+  [[nodiscard]] bool may_hold_deleted_points() const { return kind >= DiskKind::kOld; }
+};
+
+struct Disks {
+  std::vector<NodeDisk> nodes{};  ///< By rising id.
+
+  /// Null if no disk of the node was marked yet.
+  [[nodiscard]] const NodeDisk* Find(NodeId node) const;
+  [[nodiscard]] bool IsDisplaced(ShardId shard, NodeId node) const;
+};
+[[nodiscard]] Digest StateDigest(const Disks& disks);
+
+/// The reference lives as long as the argument.
+[[nodiscard]] const Disks& DisksOf(const PrivateState& state);
+[[nodiscard]] const Disks& DisksOf(const Cluster& cluster);
+
+/// "same", "lost-log", "new", "old" or "foreign".
+[[nodiscard]] std::string_view Name(DiskKind kind);
+
+/// Records the epoch with which the leader has just marked a node's disk. If the disk is another
+/// one, the same entry displaces the node's copies. Rejected unless `previous` is the recorded
+/// epoch.
+struct RecordDisk {
+  static constexpr int kType = 1085;
+  static constexpr std::string_view kName = "RecordDisk";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDiskEpochs;
+  NodeId node{};
+  std::uint64_t previous = 0;
+  std::uint64_t epoch = 0;
+  DiskKind kind = DiskKind::kSame;
+  std::uint64_t shown = 0;  ///< The epoch that the disk had before; 0: none.
+};
+
+struct NamedCopy {
+  ShardId shard{};
+  NodeId node{};
+};
+
+/// Acts on displaced copies. If `job` has tasks, it starts, the destination of each refill stops
+/// being an owner, and the outcome's value is the job's id. Rejected if a refill's source is
+/// displaced.
+struct SettleCopies {
+  static constexpr int kType = 1086;
+  static constexpr std::string_view kName = "SettleCopies";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDiskEpochs;
+  StartJob job{};
+  std::vector<NamedCopy> sound{};     ///< Their shards had no points to lose.
+  std::vector<NamedCopy> outdated{};  ///< Their earlier disks no longer count.
+};
+
+}  // namespace almanac::model

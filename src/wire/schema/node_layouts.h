@@ -1,0 +1,127 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Field tables for placement rules, maintenance and disks, in commands and in snapshots.
+//
+// Layer: wire, private to the codecs.
+#pragma once
+
+#include <tuple>
+
+#include "model/disks.h"
+#include "model/homes.h"
+#include "model/maintenance.h"
+#include "wire/schema/shard_job_layouts.h"
+
+namespace almanac::wire {
+
+template <>
+struct Value<model::PlacementRule> : Varint<model::PlacementRule> {};
+template <>
+struct Value<model::DiskKind> : Varint<model::DiskKind> {};
+
+template <>
+struct Layout<model::DatabaseHomes> {
+  using T = model::DatabaseHomes;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "database", &T::database), Required(2, "rule", &T::rule),
+                 Repeated(3, "homes", &T::homes), Required(4, "is_chosen", &T::is_chosen)};
+};
+
+template <>
+struct Layout<model::PlacementRules> {
+  using T = model::PlacementRules;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "fallback", &T::fallback), Repeated(2, "databases", &T::databases)};
+};
+
+template <>
+struct Layout<model::SetPlacementRule> {
+  using T = model::SetPlacementRule;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "database", &T::database), Required(2, "rule", &T::rule),
+                 Repeated(3, "homes", &T::homes), Required(4, "only_if_new", &T::only_if_new)};
+};
+
+template <>
+struct Layout<model::SetHomes> {
+  using T = model::SetHomes;
+  static constexpr auto kRows = std::tuple{Repeated(1, "databases", &T::databases)};
+};
+
+template <>
+struct Layout<model::RestorePlacement> {
+  using T = model::RestorePlacement;
+  static constexpr auto kRows = std::tuple{Required(1, "rules", &T::rules)};
+};
+
+template <>
+struct Layout<model::MaintenanceMark> {
+  using T = model::MaintenanceMark;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "until", &T::until)};
+};
+
+template <>
+struct Layout<model::Maintenance> {
+  using T = model::Maintenance;
+  static constexpr auto kRows = std::tuple{Repeated(1, "marks", &T::marks)};
+};
+
+template <>
+struct Layout<model::SetMaintenance> {
+  using T = model::SetMaintenance;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "until", &T::until),
+                 Repeated(3, "others", &T::others)};
+};
+
+template <>
+struct Layout<model::DisplacedCopy> {
+  using T = model::DisplacedCopy;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "shard", &T::shard), Required(2, "epoch", &T::epoch)};
+};
+
+template <>
+struct Layout<model::NodeDisk> {
+  using T = model::NodeDisk;
+  static constexpr auto kRows = std::tuple{Required(1, "node", &T::node),
+                                           Required(2, "epoch", &T::epoch),
+                                           Required(3, "kind", &T::kind),
+                                           Repeated(4, "displaced", &T::displaced),
+                                           Required(5, "log_lost_at", &T::log_lost_at),
+                                           Required(6, "log_lost_shard", &T::log_lost_shard)};
+};
+
+template <>
+struct Layout<model::Disks> {
+  using T = model::Disks;
+  static constexpr auto kRows = std::tuple{Repeated(1, "nodes", &T::nodes)};
+};
+
+template <>
+struct Layout<model::RecordDisk> {
+  using T = model::RecordDisk;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "previous", &T::previous),
+                 Required(3, "epoch", &T::epoch), Required(4, "kind", &T::kind),
+                 Required(5, "shown", &T::shown)};
+};
+
+template <>
+struct Layout<model::NamedCopy> {
+  using T = model::NamedCopy;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "shard", &T::shard), Required(2, "node", &T::node)};
+};
+
+template <>
+struct Layout<model::SettleCopies> {
+  using T = model::SettleCopies;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "job", &T::job), Repeated(2, "sound", &T::sound),
+                 Repeated(3, "outdated", &T::outdated)};
+};
+
+}  // namespace almanac::wire
