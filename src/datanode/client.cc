@@ -304,6 +304,19 @@ Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& add
       .map(FieldTypeOf);
 }
 
+Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, ShardId shard) const {
+  const auto answer = Ask(address, dn::EncodeRequest(dn::IteratorCostRequest{shard}), kSilenceMax,
+                          Failures::kPlain, WhileAlive(address, kSlowWorkMax))
+                          .and_then(dn::DecodeIteratorCostAnswer);
+  if (!answer) return tl::unexpected(answer.error());
+  if (const Status reported = StatusOf(answer->error, address); !reported) {
+    return tl::unexpected(reported.error());
+  }
+  const std::optional<dn::IteratorCostAnswer::Cost>& cost = answer->cost;
+  if (!cost) return Fail(ErrorCode::kCorrupt, address + " did not report a count of series");
+  return cost->series;
+}
+
 Result<bool> Client::IsRunningDelete(const std::string& address) const {
   const dn::TaskStatementRequest request{"SHOW QUERIES"};
   return Ask(address, dn::EncodeRequest(request), kBarrierPatience, Failures::kPlain)

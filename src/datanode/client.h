@@ -91,6 +91,10 @@ class Client final : public DataNodeRpc {
                                                                   ShardId shard,
                                                                   std::string_view measurement,
                                                                   std::string_view field) const;
+  /// How many series the shard's index has; 0 if the node lacks the shard. With the inmem index,
+  /// the count covers the whole database. Its cost grows with the series.
+  [[nodiscard]] Result<std::uint64_t> CountIndexedSeries(const std::string& address,
+                                                         ShardId shard) const;
   /// Whether a query that a client has sent to this node is running a DELETE or a DROP.
   [[nodiscard]] Result<bool> IsRunningDelete(const std::string& address) const;
   /// Sends a request that needs the lock that every write needs. True if it gets no response for

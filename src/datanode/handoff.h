@@ -62,6 +62,8 @@ struct ShardCounters {
   bool is_internal = false;       ///< It belongs to `_internal`.
   std::uint64_t files = 0;        ///< The number of its TSM files.
   std::uint64_t log_writes = 0;   ///< Like `stored`, but since the copy was last reopened.
+  std::optional<std::uint64_t> indexed_series{};  ///< The series that its index has now.
+  bool is_index_shared = false;                   ///< It has the inmem index of its database.
 };
 
 /// The counters start when the node starts, or leaves a cluster.

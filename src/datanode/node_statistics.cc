@@ -77,6 +77,8 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
     shard.engine_errors = entry.Value("writeReqErr");
     shard.fields_created = entry.Value("fieldsCreate");
     shard.points = entry.Value("writePointsOk");
+    shard.indexed_series = entry.Value("seriesCreate");
+    shard.is_index_shared = entry.Tag("indexType") == "inmem";
     shard.is_internal = entry.Tag("database") == kMonitorDatabaseName;
   });
   read("tsm1_wal", [](const Statistic& entry, ShardCounters& shard) {

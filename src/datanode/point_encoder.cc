@@ -48,17 +48,6 @@ std::string_view TakeUntil(char separator, std::string_view* text) {
   return taken;
 }
 
-/// Whether it is a measurement followed by `,key=value` pairs. A node does not check that.
-bool IsSeriesKey(std::string_view series) {
-  if (TakeUntil(',', &series).empty()) return false;
-  while (!series.empty()) {
-    series.remove_prefix(1);
-    std::string_view tag = TakeUntil(',', &series);
-    if (TakeUntil('=', &tag).empty() || tag.size() < 2) return false;
-  }
-  return true;
-}
-
 tl::unexpected<Error> Unwritable(std::string_view key, std::string_view why) {
   return Fail(ErrorCode::kInvalid, DescribeKey(key) + " cannot be copied: " + std::string(why));
 }
@@ -99,6 +88,16 @@ std::string UnescapeName(std::string_view escaped) {
   return name;
 }
 
+bool IsSeriesKey(std::string_view series) {
+  if (TakeUntil(',', &series).empty()) return false;
+  while (!series.empty()) {
+    series.remove_prefix(1);
+    std::string_view tag = TakeUntil(',', &series);
+    if (TakeUntil('=', &tag).empty() || tag.size() < 2) return false;
+  }
+  return true;
+}
+
 bool IsAmbiguousKey(std::string_view key) {
   const std::size_t at = key.find(tsm::kFieldSeparator);
   return at != std::string_view::npos &&
@@ -115,6 +114,11 @@ std::string DescribeKey(std::string_view key) {
     }
   }
   return out + (key.size() > kShownKeyBytesMax ? "...\"" : "\"");
+}
+
+Result<std::string> EncodeIndexPoint(std::string_view series) {
+  if (!IsSeriesKey(series)) return Unwritable(series, "the series key is malformed");
+  return wire::data_node::EncodePoint({std::string(series), "time=t", 0});
 }
 
 Result<PointEncoder> PointEncoder::For(std::string_view key, tsm::ValueType type) {

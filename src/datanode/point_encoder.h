@@ -34,11 +34,18 @@ struct KeyParts {
 /// For the name of a measurement or a tag.
 [[nodiscard]] std::string UnescapeName(std::string_view escaped);
 
+/// Whether it is a measurement followed by `,key=value` pairs. A node does not check that.
+[[nodiscard]] bool IsSeriesKey(std::string_view series);
+
 /// Whether the separator occurs twice, so that the key may have been written with another split.
 [[nodiscard]] bool IsAmbiguousKey(std::string_view key);
 
 /// The key for a message: quoted, shortened, and without control characters.
 [[nodiscard]] std::string DescribeKey(std::string_view key);
+
+/// A point whose only field is named `time`. A node adds its series to the shard's index, and then
+/// drops the point with a partial write. kInvalid if `series` is malformed.
+[[nodiscard]] Result<std::string> EncodeIndexPoint(std::string_view series);
 
 /// Encodes the values of one key. Errors are kInvalid. Thread-compatible.
 class PointEncoder {

@@ -16,6 +16,9 @@ std::string EncodeRequest(const TaskStatementRequest& request) {
 std::string EncodeRequest(const MeasurementNamesRequest& request) {
   return EncodeRequestRecord(RecordType::kMeasurementNames, request);
 }
+std::string EncodeRequest(const IteratorCostRequest& request) {
+  return EncodeRequestRecord(RecordType::kIteratorCost, request);
+}
 std::string EncodeRequest(const MapTypeRequest& request) {
   return EncodeRequestRecord(RecordType::kMapType, request);
 }
@@ -71,6 +74,9 @@ Result<PlainAnswer> DecodePlainAnswer(std::string_view message) {
 
 Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message) {
   return DecodeAs<WriteShardAnswer>(message, "write shard answer");
+}
+Result<IteratorCostAnswer> DecodeIteratorCostAnswer(std::string_view message) {
+  return DecodeAs<IteratorCostAnswer>(message, "count of series");
 }
 Result<MapTypeAnswer> DecodeMapTypeAnswer(std::string_view message) {
   return DecodeAs<MapTypeAnswer>(message, "field type");

@@ -27,6 +27,7 @@ enum class RecordType : std::uint8_t {
   kWriteShard = 1,
   kTaskStatement = 5,
   kMeasurementNames = 7,
+  kIteratorCost = 23,
   kMapType = 27,
   kBackupShard = 31,
   kCopyShard = 33,
@@ -71,6 +72,24 @@ struct TaskStatementAnswer {
 struct MeasurementNamesRequest {
   std::string database;
   friend bool operator==(const MeasurementNamesRequest&, const MeasurementNamesRequest&) = default;
+};
+
+/// Asks how many series of the matching measurements the index of one shard has.
+struct IteratorCostRequest {
+  struct Measurements {
+    std::string regex = "^";  ///< The default matches every name.
+  };
+  ShardId shard;
+  Measurements measurements{};
+  std::string options{};  ///< An encoded message. The empty one selects every series.
+};
+
+struct IteratorCostAnswer {
+  struct Cost {
+    std::uint64_t series = 0;
+  };
+  std::optional<std::string> error;
+  std::optional<Cost> cost;
 };
 
 /// Asks for the type of one field in one shard. Both names are unescaped.
@@ -151,6 +170,7 @@ struct PlainAnswer {
 [[nodiscard]] std::string EncodeRequest(const WriteShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const TaskStatementRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MeasurementNamesRequest& request);
+[[nodiscard]] std::string EncodeRequest(const IteratorCostRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MapTypeRequest& request);
 [[nodiscard]] std::string EncodeRequest(const BackupShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveShardRequest& request);
@@ -168,6 +188,7 @@ struct PlainAnswer {
 /// required.
 [[nodiscard]] Result<JoinClusterAnswer> DecodeJoinClusterAnswer(std::string_view message);
 [[nodiscard]] Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message);
+[[nodiscard]] Result<IteratorCostAnswer> DecodeIteratorCostAnswer(std::string_view message);
 [[nodiscard]] Result<MapTypeAnswer> DecodeMapTypeAnswer(std::string_view message);
 [[nodiscard]] Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);

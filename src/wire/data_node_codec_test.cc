@@ -36,6 +36,17 @@ TEST(DataNodeCodec, AsksWhetherANameIsAField) {
   EXPECT_FALSE(DecodeMapTypeAnswer(Head("08")));
 }
 
+TEST(DataNodeCodec, AsksForTheIndexedSeriesOfEveryMeasurement) {
+  EXPECT_EQ(HexEncode(EncodeRequest(IteratorCostRequest{ShardId(300)})),
+            "17000000000000000a08ac02120322015e1a00");
+  const IteratorCostAnswer answer =
+      DecodeIteratorCostAnswer(Head("120d080210ad041800200028003000")).value();
+  EXPECT_EQ(answer.error, std::nullopt);
+  EXPECT_EQ(answer.cost.value_or(IteratorCostAnswer::Cost{}).series, 557U);
+  EXPECT_EQ(DecodeIteratorCostAnswer(Head("0a026e6f")).value().error, "no");
+  EXPECT_FALSE(DecodeIteratorCostAnswer(Head("120210")));
+}
+
 TEST(DataNodeCodec, ReadsWhatItWrites) {
   const CopyShardRequest copy{"d1:8088", "db", "autogen", ShardId(9), -6795364578871345152};
   const std::string copied = EncodeRequest(copy);

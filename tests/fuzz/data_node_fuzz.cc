@@ -48,6 +48,7 @@ void RunOne(std::string_view input) {
   ReadTwice(input, DecodeJoinClusterRequest, request);
   (void)datanode::ParseHeldShards(input);
   (void)datanode::ParseNodeStatistics(input);
+  (void)DecodeIteratorCostAnswer(input);
   (void)DecodeMapTypeAnswer(input);
   (void)datanode::KeyParts::Of(input).Measurement();
   if (auto encoder = datanode::PointEncoder::For(input, tsm::ValueType::kString)) {

@@ -183,19 +183,6 @@ TEST(Verification, ANodeThatHidesItsQueuesIsAWarningUntilItShowsThem) {
   });
 }
 
-TEST(Verification, SizesAloneReportALargeGapBeforeAnyComparison) {
-  constexpr std::uint64_t kMiB = 1 << 20;
-  const auto is_hollow = [](std::uint64_t small, std::uint64_t large) {
-    const ReplicaCheck check{{}, {{kA, "1", large * kMiB}, {kB, "2", small * kMiB}}};
-    EXPECT_FALSE(IsHollow(check, check.owners[0]));
-    return IsHollow(check, check.owners[1]);
-  };
-  EXPECT_TRUE(is_hollow(0, 257));
-  EXPECT_TRUE(is_hollow(999, 4000));
-  EXPECT_FALSE(is_hollow(0, 256)) << "one replica's log can explain that";
-  EXPECT_FALSE(is_hollow(1000, 4000)) << "compaction can explain that";
-}
-
 void ExpectAComparisonToOverturnAVerdict(unsigned commands_to_lose) {
   InWorld([&](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

@@ -5,7 +5,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go/go_time.h"
+#include "base/log.h"
 #include "base/planted.h"
+#include "datanode/throttle.h"
 #include "model/lookups.h"
 #include "model/observation_commands.h"
 #include "server/census/lost_shards.h"
@@ -23,6 +26,30 @@ using OperationCode = ShardObservation::Code;
 constexpr unsigned kUnacceptedUploadsMax = 3;
 /// Ten seconds of writing at the default rate. A replica that lacks more is replaced with files.
 constexpr std::uint64_t kMergedValuesMax = 1'000'000;
+/// Nothing repeats the repair of an index after a deletion, so it outlasts a brief failure.
+constexpr int kIndexAttemptsMax = 4;
+constexpr std::chrono::seconds kIndexRetryPause{1};
+/// Covers the error in the known offset of a node's clock.
+constexpr std::chrono::seconds kWriteTimeSlack{1};
+
+/// Returns the result of the first attempt that `is_final` accepts, or else of the last.
+template <typename Try, typename IsFinal>
+auto WithIndexRetries(const Clock& clock, const std::stop_token& stop, const Try& attempt,
+                      const IsFinal& is_final) {
+  for (int attempts = 1;; ++attempts) {
+    auto result = attempt();
+    if (is_final(result) || attempts == kIndexAttemptsMax ||
+        !datanode::PauseUnlessStopped(clock, kIndexRetryPause, stop)) {
+      return result;
+    }
+  }
+}
+
+/// A copy whose time is unknown may have changed.
+bool MayHaveChangedSince(const datanode::HeldShard& held, WallTime time) {
+  const std::optional<WallTime> modified = ParseGoTime(held.last_modified).value_or(std::nullopt);
+  return !modified || modified->unix_nanos >= time.unix_nanos - Duration(kWriteTimeSlack).count();
+}
 
 ShardObservation Observed(OperationCode code, std::string reason) {
   return {.code = code, .reason = std::move(reason)};
@@ -80,6 +107,10 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
                  : "merging " + node + " into " + address(operation.target);
     case OperationKind::kRemove:
       return "deleting the files on " + node;
+    case OperationKind::kIndex:
+      return "checking the index on " + node;
+    case OperationKind::kIndexesAfterDeletion:
+      return "checking the indexes of the shards on " + node + " that took writes";
   }
   return "";
 }
@@ -106,15 +137,36 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     } else if (kind == OperationKind::kRank) {
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
-      seen = kind == OperationKind::kUpload   ? Upload(request)
-             : kind == OperationKind::kMerge  ? Merge(request, freshness.landed_by)
-             : kind == OperationKind::kCreate ? Create(request)
-                                              : Remove(request);
+      seen = UseCopies(request, freshness.landed_by);
       freshness.since = env_.clock.Now();
     }
   }
   seen.operation = operation;
   return seen;
+}
+
+ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
+  for (const model::Node* node : {request.target, &request.node}) {
+    if (node == nullptr || !env_.why_unconfirmed) continue;
+    if (std::string why = env_.why_unconfirmed(node->id); !why.empty()) {
+      return DownNode(request, false).value_or(Observed(OperationCode::kFailed, std::move(why)));
+    }
+  }
+  switch (request.operation.kind) {
+    case OperationKind::kUpload:
+      return Upload(request);
+    case OperationKind::kMerge:
+      return Merge(request, landed_by);
+    case OperationKind::kCreate:
+      return Create(request);
+    case OperationKind::kIndex:
+      return CheckIndex(request);
+    case OperationKind::kIndexesAfterDeletion:
+      return RepairIndexes(request);
+    default:
+      CHECK(request.operation.kind == OperationKind::kRemove);
+      return Remove(request);
+  }
 }
 
 ShardObservation ShardIo::Window(const Request& request) const {
@@ -309,6 +361,71 @@ ShardObservation ShardIo::Remove(const Request& request) {
   if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
   const Status removed = env_.copies.Remove(address, request.at.task().shard, request.stop);
   return removed ? ShardObservation() : failed(removed.error());
+}
+
+ShardObservation ShardIo::CheckIndex(const Request& request) {
+  if (auto down = DownNode(request, false)) return *down;
+  const bool repairs = request.operation.mode != copies::Mode::kCompare;
+  copies::IndexReport report =
+      env_.copies.CheckIndex(request.node.tcp_address, IdentityOfTask(request.at),
+                             repairs ? copies::IndexMode::kRepair : copies::IndexMode::kCheck,
+                             request.progress, request.stop);
+  ShardObservation seen = Judge(request, report.outcome, report.reason);
+  seen.index = std::move(report);
+  return seen;
+}
+
+std::string ShardIo::RepairIndex(const Request& request, const copies::ShardIdentity& shard) {
+  using copies::Outcome;
+  const copies::IndexReport report = WithIndexRetries(
+      env_.clock, request.stop,
+      [&] {
+        return env_.copies.CheckIndex(request.node.tcp_address, shard,
+                                      copies::IndexMode::kRepairAfterDeletion, request.progress,
+                                      request.stop);
+      },
+      [](const copies::IndexReport& result) {
+        return result.outcome != Outcome::kRetry && result.unindexed == 0;
+      });
+  if (report.repaired > 0) {
+    log::Info("Repaired an index after a deletion", {{"shard", shard.id.value()},
+                                                     {"node", request.node.id.value()},
+                                                     {"series", report.repaired}});
+  }
+  if (report.unindexed > 0)
+    return "its index lacks " + std::to_string(report.unindexed) + " series";
+  return report.outcome == Outcome::kSourceUnlisted ? "" : report.reason;
+}
+
+ShardObservation ShardIo::RepairIndexes(const Request& request) {
+  const NodeId node = request.node.id;
+  const auto listing = WithIndexRetries(
+      env_.clock, request.stop,
+      [&] { return env_.copies.List(request.node.tcp_address, request.stop); },
+      [&](const auto& result) { return result || probes_.KnownDown(node); });
+  if (!listing) {
+    return Observed(OperationCode::kFailed, "run `entropy show` when it lists its shards again: " +
+                                                listing.error().message);
+  }
+  const WallTime began = env_.census()->TimeOn(node, WallTime{request.at.job.started_at});
+  ShardObservation seen;
+  for (const auto& [id, held] : *listing) {
+    const model::ShardView shard = model::FindShard(request.at.cluster, id);
+    if (!shard || !shard.is_live || !shard.owners->Contains(node) ||
+        !request.operation.databases.contains(shard.database->name) ||
+        !MayHaveChangedSince(held, began)) {
+      continue;
+    }
+    const std::string why = RepairIndex(request, IdentityOf(id, shard));
+    if (why.empty()) continue;
+    // After a second failure the node is at fault, and one command covers the remaining shards.
+    const bool is_first = seen.code == OperationCode::kOk;
+    seen = Observed(OperationCode::kFailed,
+                    "run `entropy repair " + (is_first ? std::to_string(id.value()) : "-all") +
+                        "`, or restart the node if its index is inmem: " + why);
+    if (!is_first || request.stop.stop_requested()) break;
+  }
+  return seen;
 }
 
 }  // namespace almanac::server

@@ -50,6 +50,13 @@ class ShardIo {
   [[nodiscard]] ShardObservation Merge(const Request& request, Instant landed_by);
   [[nodiscard]] ShardObservation Create(const Request& request);
   [[nodiscard]] ShardObservation Remove(const Request& request);
+  [[nodiscard]] ShardObservation CheckIndex(const Request& request);
+  /// Fails only with kFailed or kNodeDown. The reason then ends with what the operator can do.
+  [[nodiscard]] ShardObservation RepairIndexes(const Request& request);
+  /// The reason if the index may still lack series; otherwise empty.
+  [[nodiscard]] std::string RepairIndex(const Request& request, const copies::ShardIdentity& shard);
+  /// One of the operations that read or change a copy.
+  [[nodiscard]] ShardObservation UseCopies(const Request& request, Instant landed_by);
   /// Data nodes cannot tell a deposed leader from the current one. This proves through the log that
   /// this server leads, that the task is at its step, and that the owners have not changed.
   [[nodiscard]] ShardObservation Fence(const TaskInCluster& at);

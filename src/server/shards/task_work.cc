@@ -28,8 +28,8 @@ constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
 NodeId TurnOf(const ShardOperation& operation) {
   using enum ShardOperation::Kind;
   if (operation.kind == kUpload) return operation.target;
-  const bool is_exclusive =
-      operation.kind == kTurn || operation.kind == kList || operation.kind == kRemove;
+  const bool is_exclusive = operation.kind == kTurn || operation.kind == kList ||
+                            operation.kind == kRemove || operation.kind == kIndexesAfterDeletion;
   return is_exclusive ? operation.node : NodeId();
 }
 

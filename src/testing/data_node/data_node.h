@@ -151,6 +151,7 @@ class DataNode {
   void TakePoints(const std::string& message, const Answered& done);
   void TakeStatement(const std::string& message, const Answered& done);
   void TellFieldType(const std::string& message, const Answered& done);
+  void CountSeries(const std::string& message, const Answered& done);
   void CountForPeer(const std::string& message, const Answered& done);
   void CountHere(ShardId id, const PointSelection& selection, const Counted& done);
   // Deletes (data_node_deletes.cc).

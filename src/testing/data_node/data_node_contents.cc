@@ -62,6 +62,22 @@ void DataNode::TellFieldType(const std::string& message, const Answered& done) {
                    });
 }
 
+// It counts every measurement. An inmem index covers the whole database.
+void DataNode::CountSeries(const std::string& message, const Answered& done) {
+  const ShardId id(ParseUnsigned(TextIn(message, 1)).value_or(0));
+  store_.WithShard(id, [this, done](const StoredShard* asked) {
+    std::set<std::string> series;
+    for (const auto& [other, shard] : store_.shards()) {
+      const bool is_shared = asked != nullptr && !asked->index().is_persistent() &&
+                             shard.place().database == asked->place().database;
+      if (&shard != asked && !is_shared) continue;
+      series.insert(shard.index().series().begin(), shard.index().series().end());
+    }
+    const dn::IteratorCostAnswer::Cost cost{series.size()};
+    done({dn::EncodeAnswer(dn::IteratorCostAnswer{std::nullopt, cost}), {}});
+  });
+}
+
 void DataNode::CountForPeer(const std::string& message, const Answered& done) {
   CountHere(ShardId(ParseUnsigned(TextIn(message, 1)).value_or(0)),
             {"", "", TextIn(message, 2), TextIn(message, 3)},

@@ -34,12 +34,15 @@ std::string ShardStatisticLines(const ShardStore& store) {
   for (const auto& [id, shard] : store.shards()) {
     const ShardPlace& place = shard.place();
     const std::string key = std::to_string(id.value());
-    const boost::json::object tags{
-        {"database", place.database}, {"id", key}, {"retentionPolicy", place.policy}};
+    const boost::json::object tags{{"database", place.database},
+                                   {"id", key},
+                                   {"indexType", shard.index().is_persistent() ? "tsi1" : "inmem"},
+                                   {"retentionPolicy", place.policy}};
     lines += StatisticLine("shard", key, tags,
                            {{"writeReq", shard.writes() + shard.log_errors()},
                             {"writeReqOk", shard.writes()},
                             {"fieldsCreate", shard.fields_created()},
+                            {"seriesCreate", shard.index().series().size()},
                             {"writeReqErr", shard.log_errors()},
                             {"writePointsOk", shard.points_written()}});
     lines += StatisticLine("tsm1_cache", key, tags, OneField("memBytes", shard.cache_bytes()));

@@ -88,7 +88,9 @@ std::string EncodeAnswer(const MeasurementNamesAnswer& answer) {
 std::string EncodeAnswer(const TaskStatementAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kTaskStatement), answer);
 }
-
+std::string EncodeAnswer(const IteratorCostAnswer& answer) {
+  return EncodeRecord(AnswerType(RecordType::kIteratorCost), answer);
+}
 std::string EncodeAnswer(const JoinClusterAnswer& answer) {
   return EncodeRecord(AnswerType(RecordType::kJoinCluster), answer);
 }

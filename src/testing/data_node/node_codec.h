@@ -54,6 +54,7 @@ struct CopyShardRequest {
 [[nodiscard]] std::string EncodeAnswer(const WriteShardAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const MeasurementNamesAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const TaskStatementAnswer& answer);
+[[nodiscard]] std::string EncodeAnswer(const IteratorCostAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const JoinClusterAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(const ListShardsAnswer& answer);
 [[nodiscard]] std::string EncodeAnswer(RecordType request, const PlainAnswer& answer);

@@ -40,7 +40,7 @@ std::optional<dn::RecordType> KnownType(char byte) {
   for (const dn::RecordType type :
        std::array{kWriteShard, kMeasurementNames, kBackupShard, kCopyShard, kRemoveShard,
                   kListShards, kJoinCluster, kLeaveCluster, kRemoveHintedHandoff, kStatementRecord,
-                  kCountRecord, dn::RecordType::kMapType, kTaskStatement}) {
+                  kCountRecord, dn::RecordType::kMapType, kTaskStatement, kIteratorCost}) {
     if (static_cast<char>(type) == byte) return type;
   }
   return std::nullopt;

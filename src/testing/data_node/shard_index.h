@@ -27,6 +27,7 @@ class ShardIndex {
 
   /// kRejected, without a change, if a field has another type in this shard.
   [[nodiscard]] Status Add(const KeyedValues& values);
+  void AddSeries(const std::string& series) { is_changed_ |= series_.insert(series).second; }
   void Hide(const std::set<std::string>& series);
   /// Writes the changes of a persistent index to its files.
   [[nodiscard]] Status Save();
@@ -36,6 +37,7 @@ class ShardIndex {
                                                      const std::string& field) const;
   [[nodiscard]] const std::set<std::string>& series() const { return series_; }
   [[nodiscard]] std::size_t field_count() const { return types_.size(); }
+  [[nodiscard]] bool is_persistent() const { return is_persistent_; }
   /// It has to be built from the shard's values.
   [[nodiscard]] bool is_missing() const { return types_.empty(); }
 

@@ -92,9 +92,18 @@ Status StoredShard::Write(const std::vector<Point>& points) {
   Status outcome;
   KeyedValues accepted;
   const std::size_t fields_before = index_.field_count();
+  std::size_t dropped = 0;
   for (const Point& point : points) {
     KeyedValues values;
-    for (auto& [key, value] : StoredValuesOf(point)) values[key][point.time] = std::move(value);
+    for (auto& [key, value] : StoredValuesOf(point)) {
+      if (SplitKey(key).second != "time") values[key][point.time] = std::move(value);
+    }
+    if (values.empty()) {
+      index_.AddSeries(point.series);
+      outcome = Fail(ErrorCode::kRejected, "partial write: invalid field name: time dropped=" +
+                                               std::to_string(++dropped));
+      continue;
+    }
     const Status indexed = index_.Add(values);
     if (indexed) Overlay(values, &accepted);
     if (!indexed) outcome = indexed;
@@ -106,7 +115,7 @@ Status StoredShard::Write(const std::vector<Point>& points) {
     ++log_errors_;
     return NoSpace();
   }
-  points_written_ += points.size();
+  points_written_ += points.size() - dropped;
   const std::string entries = EncodeLogEntries(accepted) + "\n";
   log_bytes_ += entries.size();
   ++log_writes_;

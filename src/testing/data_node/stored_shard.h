@@ -53,7 +53,8 @@ class StoredShard {
   StoredShard(ShardPlace place, const DataNodeSettings& settings, FileSystem& files,
               const Clock& clock);
 
-  /// kRejected if points were dropped for a type conflict. On a full disk the write fails, but its
+  /// kRejected if points were dropped for a type conflict, or because their only field is named
+  /// `time`. The series of the latter are still indexed. On a full disk the write fails, but its
   /// points stay in the cache, and the log stays broken until a restart.
   [[nodiscard]] Status Write(const std::vector<Point>& points);
   /// How long the next Backup() takes: seconds if it has work and the node has a file `slow`.

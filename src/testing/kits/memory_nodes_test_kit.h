@@ -17,6 +17,7 @@
 #include <memory>
 #include <mutex>
 #include <ranges>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -99,6 +100,8 @@ struct MemoryCopy {
   std::uint64_t writes = 0;
   std::uint64_t log_writes = 0;
 
+  std::set<std::string> unindexed{};  ///< Series that its index lacks.
+
   /// The node restarts, and fails to read the directory.
   void OpenWithoutFiles() {
     unread = std::exchange(files, {});
@@ -170,7 +173,10 @@ struct MemoryNode {
   char field_type = dn::MapTypeAnswer::kUnknown;
   bool hides_statistics = false;
   bool fails_to_reopen = false;
-  std::string queries = "{}";  ///< Its response to SHOW QUERIES.
+  std::string index_type = "tsi1";
+  std::function<void()> on_count = nullptr;  ///< Runs before it counts the series of its index.
+  std::uint64_t index_points = 0;            ///< Received points whose only field is `time`.
+  std::string queries = "{}";                ///< Its response to SHOW QUERIES.
   /// Every stream ends validly after this many TSM files.
   std::size_t streamed_files_max = std::numeric_limits<std::size_t>::max();
   std::string write_error{};
@@ -227,7 +233,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
       text +=
           ",\n"
           R"("": {"name":")" +
-          name + R"(","tags":{"id":"7"},"values":{"":0)";
+          name + R"(","tags":{"id":"7","indexType":")" + node.index_type + R"("},"values":{"":0)";
       for (const auto& [key, value] : all) text += ",\"" + key + "\":" + std::to_string(value);
       text += "}}";
     };
@@ -301,11 +307,23 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
       return dn::EncodeAnswer(type,
                               had_copy ? dn::PlainAnswer{} : dn::PlainAnswer{"shard not found"});
     }
+    if (type == dn::RecordType::kIteratorCost) return CountSeries(node);
     if (type == dn::RecordType::kMeasurementNames) return dn::EncodeAnswer(type, {});
     if (type == dn::RecordType::kTaskStatement) {
       return dn::EncodeAnswer(dn::TaskStatementAnswer{node.queries, std::nullopt});
     }
     return std::string("\x1c\0\0\0\0\0\0\0\x02\x08", 10) + node.field_type;
+  }
+
+  static std::string CountSeries(MemoryNode& node) {
+    if (node.on_count) node.on_count();
+    std::set<std::string> indexed;
+    for (const auto& [place, value] : node.copy ? node.copy->Values() : ModelValues()) {
+      const std::string series = std::get<0>(place).substr(0, std::get<0>(place).rfind("#!~#"));
+      if (!node.copy->unindexed.contains(series)) indexed.insert(series);
+    }
+    const dn::IteratorCostAnswer::Cost cost{indexed.size()};
+    return dn::EncodeAnswer(dn::IteratorCostAnswer{std::nullopt, cost});
   }
 
   static std::string List(MemoryNode& node) {
@@ -408,11 +426,20 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     if (!node.write_error.empty())
       return dn::EncodeAnswer(dn::WriteShardAnswer{1, node.write_error});
     if (node.copy && request.points.empty()) node.copy->Write({});
-    for (const std::string& point : request.points) {
-      if (node.copy) node.copy->Write(Parse(dn::DecodePoint(point).value()));
+    dn::WriteShardAnswer answer;
+    for (const std::string& bytes : request.points) {
+      if (!node.copy) break;
+      const dn::Point point = dn::DecodePoint(bytes).value();
+      node.copy->unindexed.erase(point.series);
+      if (point.fields.starts_with("time=")) {
+        ++node.index_points;
+        answer = {1, "partial write: invalid field name"};
+      } else {
+        node.copy->Write(Parse(point));
+      }
     }
     if (node.after_write) node.after_write();
-    return dn::EncodeAnswer(dn::WriteShardAnswer{});
+    return dn::EncodeAnswer(answer);
   }
 
   std::mutex mutex_;

@@ -97,6 +97,10 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
                            std::stop_token) override {
     return true;
   }
+  copies::IndexReport CheckIndex(const std::string&, const copies::ShardIdentity&,
+                                 copies::IndexMode, copies::Progress&, std::stop_token) override {
+    return {copies::Outcome::kDone};
+  }
   Status Remove(const std::string& node, ShardId shard, std::stop_token) override {
     disks[node].erase(shard);
     return {};

@@ -70,6 +70,10 @@ datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node) {
   for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
   for (const auto& [shard, copy] : data_node.copies) {
     statistics.shards[shard].cache_bytes = copy.cached * kSimPointBytes;
+    if (copy.unindexed > 0) {
+      statistics.shards[shard].files = 1;
+      statistics.shards[shard].indexed_series = copy.points.size() - copy.unindexed;
+    }
     statistics.shards[shard].file_bytes =
         (copy.points.size() - std::min(copy.cached, copy.points.size())) * kSimPointBytes;
   }
@@ -431,6 +435,24 @@ Result<bool> ShardWorld::IsUnchanged(const std::string& node,
   if (target == nullptr) return NodeIsDown();
   const auto copy = target->copies.find(shard.id);
   return copy != target->copies.end() && std::to_string(copy->second.version) == version;
+}
+
+server::copies::IndexReport ShardWorld::CheckIndex(const std::string& node,
+                                                   const server::copies::ShardIdentity& shard,
+                                                   server::copies::IndexMode mode,
+                                                   server::copies::Progress&,
+                                                   std::stop_token stop) {
+  using enum server::copies::Outcome;
+  SimDataNode* target = Reach(node, stop);
+  if (target == nullptr) return {kRetry, "connection refused"};
+  ++index_checks;
+  if (unmergeable.contains(shard.id)) return {kRefused, "a damaged file"};
+  if (!target->copies.contains(shard.id)) return {kSourceUnlisted, "unlisted"};
+  Flush(*target, shard.id);
+  SimCopy& copy = target->copies.at(shard.id);
+  if (mode == server::copies::IndexMode::kCheck) return {kDone, "", copy.unindexed};
+  if (copy.unindexed > 0) copy.version = ++last_number_;
+  return {kDone, "", 0, std::exchange(copy.unindexed, 0)};
 }
 
 Status ShardWorld::Create(const std::string& node, const server::copies::ShardIdentity& shard,

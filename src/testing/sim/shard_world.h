@@ -35,6 +35,7 @@ struct SimCopy {
   std::uint64_t version = 0;
   std::size_t cached = 0;  ///< Points that are in no file yet.
   Instant written_at{};
+  std::uint64_t unindexed = 0;  ///< Points that its index lacks; each is a series.
 };
 
 struct SimDataNode {
@@ -103,6 +104,7 @@ class ShardWorld final : public server::copies::ShardCopies {
 
   std::uint64_t listings = 0;
   std::uint64_t comparisons = 0;
+  std::uint64_t index_checks = 0;
   std::uint64_t uploads = 0;
   std::uint64_t forced_flushes = 0;       ///< Files that merges and comparisons have added.
   std::uint64_t statistics_requests = 0;  ///< By verifiers.
@@ -130,6 +132,11 @@ class ShardWorld final : public server::copies::ShardCopies {
                                       std::stop_token stop) override;
   Result<bool> IsUnchanged(const std::string& node, const server::copies::ShardIdentity& shard,
                            const std::string& version, std::stop_token stop) override;
+  server::copies::IndexReport CheckIndex(const std::string& node,
+                                         const server::copies::ShardIdentity& shard,
+                                         server::copies::IndexMode mode,
+                                         server::copies::Progress& progress,
+                                         std::stop_token stop) override;
   Status Create(const std::string& node, const server::copies::ShardIdentity& shard,
                 std::stop_token stop) override;
   Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override;

@@ -51,6 +51,33 @@ struct Layout<data_node::WriteShardAnswer> {
 };
 
 template <>
+struct Layout<data_node::IteratorCostRequest::Measurements> {
+  using T = data_node::IteratorCostRequest::Measurements;
+  static constexpr auto kRows = std::tuple{Required(4, "Regex", &T::regex)};
+};
+
+template <>
+struct Layout<data_node::IteratorCostRequest> {
+  using T = data_node::IteratorCostRequest;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "ShardIDs", &T::shard), Required(2, "Measurement", &T::measurements),
+                 Required(3, "Opt", &T::options)};
+};
+
+template <>
+struct Layout<data_node::IteratorCostAnswer::Cost> {
+  using T = data_node::IteratorCostAnswer::Cost;
+  static constexpr auto kRows = std::tuple{Defaulted(2, "NumSeries", &T::series)};
+};
+
+template <>
+struct Layout<data_node::IteratorCostAnswer> {
+  using T = data_node::IteratorCostAnswer;
+  static constexpr auto kRows =
+      std::tuple{Optional(1, "Err", &T::error), Optional(2, "Cost", &T::cost)};
+};
+
+template <>
 struct Layout<data_node::MapTypeRequest::Measurement> {
   using T = data_node::MapTypeRequest::Measurement;
   static constexpr auto kRows = std::tuple{Required(3, "Name", &T::name)};

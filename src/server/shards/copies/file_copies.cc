@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/shards/copies/file_copies.h"
 
-#include <functional>
 #include <optional>
 
 #include "datanode/fixed_texts.h"
@@ -10,6 +9,7 @@
 #include "server/shards/copies/comparison.h"
 #include "server/shards/copies/copy_reader.h"
 #include "server/shards/copies/file_cursor.h"
+#include "server/shards/copies/index_check.h"
 #include "server/shards/copies/value_writer.h"
 
 namespace almanac::server::copies {
@@ -38,19 +38,6 @@ class TaskOperation {
   const Operation operation_;
 };
 
-/// Calls `visitor` with a cursor at each key of the file.
-Status VisitKeys(CopyReader& reader, const KnownFile& file,
-                 const std::function<Status(FileCursor&)>& visitor) {
-  const auto opened = FileCursor::Open(reader.streams(), file);
-  if (!opened) return tl::unexpected(opened.error());
-  FileCursor& cursor = **opened;
-  Status step;
-  while (step && cursor.has_key()) {
-    step = visitor(cursor).and_then([&] { return cursor.NextKey(); });
-  }
-  return step;
-}
-
 Attempt<> WriteKey(FileCursor& cursor, ValueWriter& writer) {
   Attempt<> step;
   while (step && cursor.has_values()) {
@@ -68,7 +55,7 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
   CopyReader source(operation, pair.source);
   Attempt<> written;
   const auto next = source.VisitFlushes(mark, [&](const KnownFile& file) {
-    return VisitKeys(source, file, [&](FileCursor& cursor) -> Status {
+    return VisitKeys(source.streams(), file, [&](FileCursor& cursor) -> Status {
       written = WriteKey(cursor, writer);
       return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
     });
@@ -84,7 +71,7 @@ Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
 MergeReport CheckCopy(const Operation& operation, const std::string& node) {
   CopyReader reader(operation, node);
   const auto check_file = [&](const KnownFile& file) {
-    return VisitKeys(reader, file, &FileCursor::CheckBlocks);
+    return VisitKeys(reader.streams(), file, &FileCursor::CheckBlocks);
   };
   for (int checks = 1;; ++checks) {
     const auto files =
@@ -161,9 +148,9 @@ class FileRelay {
     const auto check_key = [&](FileCursor& cursor) {
       return names.Check(cursor.name().key).and_then([&] { return cursor.CheckBlocks(); });
     };
-    const auto files =
-        source.Stream([&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
-                      [&](const KnownFile& file) { return VisitKeys(source, file, check_key); });
+    const auto files = source.Stream(
+        [&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
+        [&](const KnownFile& file) { return VisitKeys(source.streams(), file, check_key); });
     if (files) {
       mark_ = source.MarkAfter(*files);
       uploaded_ = *files;
@@ -310,6 +297,12 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;
   return tl::unexpected(files.error());
+}
+
+IndexReport FileCopies::CheckIndex(const std::string& node, const ShardIdentity& shard,
+                                   IndexMode mode, Progress& progress, std::stop_token stop) {
+  const TaskOperation task(shared_, client_.With(std::move(stop)), shard, progress);
+  return CheckIndexOfCopy(task.get(), node, mode);
 }
 
 Status FileCopies::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -43,6 +43,9 @@ class FileCopies final : public ShardCopies {
                                     Progress& progress, std::stop_token stop) override;
   [[nodiscard]] Result<bool> IsUnchanged(const std::string& node, const ShardIdentity& shard,
                                          const std::string& version, std::stop_token stop) override;
+  [[nodiscard]] IndexReport CheckIndex(const std::string& node, const ShardIdentity& shard,
+                                       IndexMode mode, Progress& progress,
+                                       std::stop_token stop) override;
   [[nodiscard]] Status Create(const std::string& node, const ShardIdentity& shard,
                               std::stop_token stop) override {
     return client_.With(std::move(stop))

@@ -227,4 +227,16 @@ Result<ValueRun> FileCursor::Take(std::int64_t last) {
   return ValueRun{&decoded_, begin, taken_, number_};
 }
 
+Status VisitKeys(FileStreams& streams, const KnownFile& file,
+                 const std::function<Status(FileCursor&)>& visitor) {
+  const auto opened = FileCursor::Open(streams, file);
+  if (!opened) return tl::unexpected(opened.error());
+  FileCursor& cursor = **opened;
+  Status step;
+  while (step && cursor.has_key()) {
+    step = visitor(cursor).and_then([&] { return cursor.NextKey(); });
+  }
+  return step;
+}
+
 }  // namespace almanac::server::copies

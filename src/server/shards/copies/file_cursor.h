@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -90,5 +91,9 @@ class FileCursor {
   std::size_t taken_ = 0;
   tsm::Column scratch_;
 };
+
+/// Calls `visitor` with a cursor at each key of the file.
+[[nodiscard]] Status VisitKeys(FileStreams& streams, const KnownFile& file,
+                               const std::function<Status(FileCursor&)>& visitor);
 
 }  // namespace almanac::server::copies

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What shard jobs do to the copies of a shard: list, compare, merge, upload and delete them. A copy
-// is read only from its flushed files, never through its node's index.
+// What shard jobs do to the copies of a shard: list, compare, merge, upload and delete them, and
+// check their indexes. A copy is read only from its flushed files, never through its node's index.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
@@ -147,6 +147,21 @@ struct UploadReport {
   std::uint64_t bytes = 0;
 };
 
+enum class IndexMode : std::uint8_t {
+  kCheck,   ///< Writes nothing.
+  kRepair,  ///< Adds the series of the files to the index, if it may lack any.
+  /// As kRepair, but also for an inmem index, whose losses no count shows.
+  kRepairAfterDeletion,
+};
+
+struct IndexReport {
+  Outcome outcome = Outcome::kRetry;
+  std::string reason{};
+  /// The index lacks at least this many series that have values in the files, after any repair.
+  std::uint64_t unindexed = 0;
+  std::uint64_t repaired = 0;  ///< How many series it lacked before the repair, as far as known.
+};
+
 struct TaskMemory;
 
 /// Counters that an operation increases while it runs. Thread-safe. Use one for all operations of a
@@ -194,6 +209,12 @@ class ShardCopies {
                                                  const ShardIdentity& shard,
                                                  const std::string& version,
                                                  std::stop_token stop) = 0;
+
+  /// Flushes the copy, and compares the number of series in its files with that in its index. A
+  /// repair writes no value. An inmem index covers the whole database, so it is not compared.
+  [[nodiscard]] virtual IndexReport CheckIndex(const std::string& node, const ShardIdentity& shard,
+                                               IndexMode mode, Progress& progress,
+                                               std::stop_token stop) = 0;
 
   /// Creates an empty copy unless the node has one. kInvalid: its copy failed to open.
   [[nodiscard]] virtual Status Create(const std::string& node, const ShardIdentity& shard,

@@ -15,6 +15,13 @@ constexpr std::size_t kWriteBytesMax = 512 << 10;
 
 }  // namespace
 
+bool FillsWrite(const Operation& operation, std::size_t points, std::size_t bytes) {
+  const std::uint64_t rate = operation.shared.written_values.units_per_second();
+  const std::uint64_t points_max =
+      rate == 0 ? kWritePointsMax : std::min(kWritePointsMax, rate / 8 + 1);
+  return points >= points_max || bytes >= kWriteBytesMax;
+}
+
 tl::unexpected<Failure> WriteFailure(const Error& error) {
   Outcome outcome = Outcome::kRetry;
   if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
@@ -60,10 +67,7 @@ Attempt<> ValueWriter::Add(std::int64_t time, std::uint64_t bits, std::string_vi
   if (!point) return ReadFailure(point.error(), Side::kSource);
   bytes_ += point->size();
   points_.push_back(std::move(*point));
-  const std::uint64_t rate = operation_.shared.written_values.units_per_second();
-  const std::uint64_t points_max =
-      rate == 0 ? kWritePointsMax : std::min(kWritePointsMax, rate / 8 + 1);
-  return points_.size() >= points_max || bytes_ >= kWriteBytesMax ? Flush() : Attempt<>();
+  return FillsWrite(operation_, points_.size(), bytes_) ? Flush() : Attempt<>();
 }
 
 Attempt<> ValueWriter::Flush() {

@@ -61,6 +61,9 @@ class ValueWriter {
   std::uint64_t written_ = 0;
 };
 
+/// Whether so many points, of so many bytes in all, are enough for one request.
+[[nodiscard]] bool FillsWrite(const Operation& operation, std::size_t points, std::size_t bytes);
+
 /// The outcome for an error of datanode::Client::WriteShard or CreateShard.
 [[nodiscard]] tl::unexpected<Failure> WriteFailure(const Error& error);
 

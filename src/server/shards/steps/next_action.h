@@ -48,6 +48,11 @@ struct ShardOperation {
     kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
     kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
     kRemove,  ///< Deletes the files on `node`, which is no owner.
+    /// Checks the index of the copy on `node`, which is also the `target`. Repairs it unless `mode`
+    /// is kCompare.
+    kIndex,
+    /// Repairs the indexes of the shards of `databases` on `node` that took writes during the job.
+    kIndexesAfterDeletion,
   };
   /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
@@ -70,6 +75,7 @@ struct ShardOperation {
   bool is_provisional = false;    ///< kMerge: see copies::MergeOptions.
   /// kMerge: this task has created the copy on `node`, so the copy has no older files.
   bool is_own_copy = false;
+  std::set<std::string> databases{};  ///< kIndexesAfterDeletion.
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 
@@ -101,6 +107,7 @@ struct ShardObservation {
   std::uint64_t copy_bytes = 0;  ///< kList.
   NodeId best{};                 ///< kRank.
   copies::MergeReport merge{};
+  copies::IndexReport index{};  ///< kIndex.
 };
 
 /// Why a task waits. Each cause has its own bound.

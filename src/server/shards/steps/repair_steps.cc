@@ -72,16 +72,28 @@ void StepReplay::MergeOwners() {
     action_ = TaskRetry{};
     return;
   }
+  const std::optional<IndexFindings> indexes = CheckIndexes(owners);
+  if (!indexes) return;
   if (!type_conflict.empty()) return GiveUp(TaskResult::kRefused, type_conflict);
+  if (!repairs && owners.size() == 1) is_any_listed = indexes->is_any_listed;
+  FinishMerge({missing, differing, is_any_listed, std::move(unconfirmed)}, *indexes);
+}
+
+void StepReplay::FinishMerge(ValueFindings values, const IndexFindings& indexes) {
+  const bool repairs = task_.kind == TaskKind::kRepair;
   model::AdvanceTask command = Command(TaskStep::kFinished, std::nullopt);
-  command.detail = unconfirmed;
-  command.result = TaskResult::kDone;
-  command.differing_values = differing;
-  if (!repairs) command.missing_values = missing;
-  if (missing > 0 || (!repairs && differing > 0)) command.result = TaskResult::kDiffers;
-  if (repairs && differing > 0) command.detail = "values that differ were left as they are";
-  if (repairs && missing > 0) command.detail = "values were still missing in the last round";
-  if (!is_any_listed) {
+  command.detail = std::move(values.unconfirmed);
+  const bool differs =
+      values.missing > 0 || (!repairs && values.differing > 0) || indexes.is_incomplete;
+  command.result = differs ? TaskResult::kDiffers : TaskResult::kDone;
+  command.differing_values = values.differing;
+  if (!repairs) command.missing_values = values.missing;
+  if (repairs && values.differing > 0) command.detail = "values that differ were left as they are";
+  if (repairs && values.missing > 0) command.detail = "values were still missing in the last round";
+  if (!indexes.detail.empty()) {
+    command.detail = indexes.detail + (command.detail.empty() ? "" : "; ") + command.detail;
+  }
+  if (!values.is_any_listed) {
     command.result = TaskResult::kUnknownCopy;
     command.detail = "no owner lists the shard";
   }

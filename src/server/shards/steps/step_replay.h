@@ -71,8 +71,27 @@ class StepReplay {
   /// Deletes a copy that never became an owner's, unless no owner lists the shard.
   [[nodiscard]] bool DeleteUnfinished(NodeId node);
 
+  // index_steps.cc
+  struct IndexFindings {
+    bool is_any_listed = false;
+    bool is_incomplete = false;  ///< An index still lacks series.
+    std::string detail{};        ///< Empty if every index was complete.
+  };
+  /// Checks the index of each owner, and repairs it if the task is a repair.
+  [[nodiscard]] std::optional<IndexFindings> CheckIndexes(const Nodes& owners);
+  /// A deletion can drop series from the indexes of the node's other shards (removal_window.h). If
+  /// the action ends the job's last task on its source, this repairs those indexes first.
+  void CheckIndexesBeforeFinish();
+
   // repair_steps.cc
+  struct ValueFindings {
+    std::uint64_t missing = 0;
+    std::uint64_t differing = 0;
+    bool is_any_listed = false;
+    std::string unconfirmed{};  ///< As in copies::MergeReport.
+  };
   void MergeOwners();
+  void FinishMerge(ValueFindings values, const IndexFindings& indexes);
   void Refill(NodeId from, NodeId to);
 
   // refill_steps.cc
@@ -85,6 +104,7 @@ class StepReplay {
   void RunStep();
   /// Whether the task cannot continue as planned; then the action is set.
   [[nodiscard]] bool FindObstacle();
+  [[nodiscard]] NodeId OwnerOnOldDisk() const;
   void GiveUp(TaskResult result, const std::string& why);
   /// The observation, if its code is kOk or one of `accepted`.
   const ShardObservation* Ask(ShardOperation operation, Codes accepted = {});

@@ -10,6 +10,7 @@
 #include "model/observations.h"
 #include "model/shard_jobs.h"
 #include "server/census/activity.h"
+#include "server/census/disk_identity.h"
 #include "server/census/lost_shards.h"
 
 namespace almanac::server {
@@ -39,6 +40,7 @@ CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
   owner.cache_bytes = counters == shards.end() ? 0 : counters->second.cache_bytes;
   owner.file_bytes = counters == shards.end() ? 0 : counters->second.file_bytes;
   owner.log_errors = counters == shards.end() ? 0 : counters->second.log_errors;
+  owner.stored_points = counters == shards.end() ? 0 : counters->second.points;
   owner.counted_at = node.activity->asked_at;
   owner.restarted_at = node.activity->restarted_at;
   return owner;
@@ -52,6 +54,22 @@ bool IsHeldBack(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
         verdict != nullptr &&
         std::ranges::count(verdict->incomplete, owner.id, &model::IncompleteCopy::node) > 0;
     return !owner.has_queue && !is_reported && owner.bytes < check.largest() / 2;
+  });
+}
+
+/// An index can be emptied or rebuilt while its node is stopped, which changes no listing.
+bool MayHaveNewIndex(const CensusReport& report, const model::Shard& shard,
+                     const model::ShardVerdict& verdict) {
+  return std::ranges::any_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    if (node == nullptr || !node->has_workload()) return false;
+    const datanode::NodeStatistics& statistics = node->activity->statistics;
+    const WallTime compared = report.TimeOn(owner.node_id, WallTime{verdict.compared_at});
+    if (statistics.started.value_or(compared).unix_nanos <= compared.unix_nanos) return false;
+    const auto counters = statistics.shards.find(shard.id);
+    if (counters == statistics.shards.end()) return false;
+    return (counters->second.files > 0 && counters->second.indexed_series == 0U) ||
+           std::ranges::count(verdict.unindexed, owner.node_id, &model::IncompleteCopy::node) > 0;
   });
 }
 
@@ -77,10 +95,12 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
     for (const model::Shard& shard : group.shards) {
       const std::optional<std::uint64_t> listings = report.ListingsOf(shard);
       const model::ShardVerdict* verdict = verdicts.Find(shard.id);
-      if (!listings || busy.contains(shard.id)) continue;
+      if (!listings || busy.contains(shard.id) || HasDisplacedOwner(report, shard)) continue;
       // Skip a shard unchanged since its verdict, unless that comparison failed: it may work now.
-      if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty())
+      if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty() &&
+          !MayHaveNewIndex(report, shard, *verdict)) {
         continue;
+      }
       ReplicaCheck check{
           {shard.id, database.name, policy.name, group.start_time, group.end_time}, {}, *listings};
       for (const model::ShardOwner& owner : shard.owners) {
@@ -94,6 +114,10 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
       }
       if (verdict != nullptr) check.compared_at = verdict->compared_at;
       check.has_had_points = HasHadPoints(cluster, shard.id);
+      check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
+      check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
+        return HasLostLogSince(cluster, owner.id, shard.id, check.compared_at);
+      });
       if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
         changed.push_back(std::move(check));
       }
@@ -158,7 +182,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     const LossSign sign = watch.loss.Observe(check, statistics_at, tick_);
     due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
     // Dropped handoff makes a shard suspect. ForgetVerdicts() removes an earlier clean verdict.
-    watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident ||
+    watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident || check.has_lost_log ||
                        (verdict == nullptr && HasDroppedHandoff(cluster, report, shard));
     check.is_at_rest = IsAtRest(check, watch, wall);
     ++(check.is_at_rest ? due.at_rest : due.busy);

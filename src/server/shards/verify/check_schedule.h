@@ -22,7 +22,8 @@
 namespace almanac::server {
 
 /// The replicated shards that can be compared now and have changed since their verdict. Leaves out
-/// those on which a job works. `cluster` is at least as new as the report.
+/// those on which a job works, and those with an owner on another disk. `cluster` is at least as
+/// new as the report.
 [[nodiscard]] std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster,
                                                       const CensusReport& report);
 

@@ -14,6 +14,24 @@ namespace {
 constexpr std::uint64_t kCountedValuesMin = 100'000;
 constexpr std::uint64_t kShardBytesPerCountedValue = 8;
 
+/// Adds the owners whose index lacks series. False if a node failed or `stop` was triggered.
+bool FindUnindexed(const ReplicaCheck& check, copies::ShardCopies& copies,
+                   copies::Progress& progress, const std::stop_token& stop,
+                   model::ShardVerdict* verdict) {
+  using copies::Outcome;
+  for (const CheckedOwner& owner : check.owners) {
+    const copies::IndexReport report =
+        copies.CheckIndex(owner.address, check.shard, copies::IndexMode::kCheck, progress, stop);
+    if (report.outcome == Outcome::kRetry || report.outcome == Outcome::kStopped) return false;
+    if (report.outcome != Outcome::kDone && report.outcome != Outcome::kSourceUnlisted) {
+      verdict->problem = report.reason;
+    }
+    if (report.unindexed > 0) verdict->unindexed.push_back({owner.id, report.unindexed});
+  }
+  std::ranges::sort(verdict->unindexed, {}, &model::IncompleteCopy::node);
+  return true;
+}
+
 }  // namespace
 
 std::uint64_t ReplicaCheck::largest() const {
@@ -82,6 +100,10 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
   }
   verdict.incomplete.reserve(missing.size());
   for (const auto& [node, values] : missing) verdict.incomplete.push_back({node, values});
+  // Missing values are reported without delay, and their repair also covers the indexes.
+  const bool checks_index = check.may_check_index && missing.empty() && verdict.problem.empty() &&
+                            (check.is_at_rest || check.urgency == CheckUrgency::kSuspect);
+  if (checks_index && !FindUnindexed(check, copies, progress, stop, &verdict)) return std::nullopt;
   return verdict;
 }
 

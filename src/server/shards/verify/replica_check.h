@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Compares all replicas of one shard.
+// Compares all replicas of one shard, and checks their indexes.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
@@ -37,7 +37,8 @@ struct CheckedOwner {
   std::optional<std::uint64_t> file_bytes{};
   Instant counted_at{};
   std::optional<Instant> restarted_at{};
-  std::optional<std::uint64_t> log_errors{};  ///< Since the node opened the copy.
+  std::optional<std::uint64_t> log_errors{};     ///< Since the node opened the copy.
+  std::optional<std::uint64_t> stored_points{};  ///< The same.
 };
 
 struct ReplicaCheck {
@@ -50,6 +51,8 @@ struct ReplicaCheck {
   bool has_had_points = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};
+  bool may_check_index = false;  ///< Every server can store such a finding.
+  bool has_lost_log = false;     ///< An owner has lost unflushed writes since the last verdict.
 
   [[nodiscard]] std::uint64_t largest() const;
   [[nodiscard]] std::uint64_t smallest() const;

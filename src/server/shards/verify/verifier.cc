@@ -119,7 +119,6 @@ void Verifier::CompareRound() {
                                 env_.clock.WallNow());
   const bool needs_statistics = due.needs_statistics;
   const bool needs_listings = due.at_rest + due.busy > 0 || !finished.empty();
-  RecordHollow(due.checks);
   Dispatch(std::move(due), *report);
   if (needs_statistics) static_cast<void>(RefreshStatistics(now));
   if (needs_listings) env_.hurry();

@@ -92,7 +92,6 @@ class Verifier {
   [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before);
   [[nodiscard]] Instant StatisticsTime(const CensusReport& report) const;
   void Record(const std::vector<Finished>& finished);
-  void RecordHollow(const std::vector<ReplicaCheck>& due);
   void ForgetVerdicts(const CensusReport& report);
   [[nodiscard]] std::set<ShardId> Contradicted(const model::Cluster& cluster,
                                                const CensusReport& report);

@@ -18,6 +18,8 @@ bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& no
   return old != nullptr && old->problem.empty() == now.problem.empty() &&
          (old->conflicts == 0) == (now.conflicts == 0) &&
          std::ranges::equal(old->incomplete, now.incomplete, {}, &model::IncompleteCopy::node,
+                            &model::IncompleteCopy::node) &&
+         std::ranges::equal(old->unindexed, now.unindexed, {}, &model::IncompleteCopy::node,
                             &model::IncompleteCopy::node);
 }
 
@@ -39,6 +41,10 @@ void LogFinding(const model::ShardVerdict& verdict) {
   for (const model::IncompleteCopy& copy : verdict.incomplete) {
     log::Warn("A replica is incomplete",
               {{"shard", shard}, {"node", copy.node.value()}, {"missing_at_least", copy.missing}});
+  }
+  for (const model::IncompleteCopy& copy : verdict.unindexed) {
+    log::Warn("The index of a replica lacks series",
+              {{"shard", shard}, {"node", copy.node.value()}, {"series_at_least", copy.missing}});
   }
   if (verdict.conflicts > 0) {
     log::Warn("Replicas hold different values", {{"shard", shard}, {"points", verdict.conflicts}});
@@ -74,26 +80,6 @@ void Verifier::Record(const std::vector<Finished>& finished) {
     }
     command.verdicts.push_back(*verdict);
     if (command.verdicts.size() == kVerdictsPerEntry) Commit(std::exchange(command, {}));
-  }
-  if (!command.verdicts.empty()) Commit(command);
-}
-
-// Reports far smaller copies at once, by size: their comparison takes minutes, and follows.
-void Verifier::RecordHollow(const std::vector<ReplicaCheck>& due) {
-  const auto cluster = env_.store.cluster();
-  model::RecordVerdicts command;
-  for (const ReplicaCheck& check : due) {
-    if (check.urgency != CheckUrgency::kSuspect) break;
-    model::ShardVerdict verdict{.shard = check.shard.id,
-                                .compared_at = env_.clock.WallNow().unix_nanos};
-    for (const CheckedOwner& owner : check.owners) {
-      if (!owner.has_queue && IsHollow(check, owner)) verdict.incomplete.push_back({owner.id, 0});
-    }
-    const model::ShardVerdict* old = model::ObservationsOf(*cluster).verdicts.Find(verdict.shard);
-    if (verdict.is_clean() || (old != nullptr && !old->incomplete.empty())) continue;
-    LogFinding(verdict);
-    command.verdicts.push_back(std::move(verdict));
-    if (command.verdicts.size() == kVerdictsPerEntry) break;
   }
   if (!command.verdicts.empty()) Commit(command);
 }

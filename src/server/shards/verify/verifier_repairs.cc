@@ -8,6 +8,7 @@
 #include "model/lookups.h"
 #include "model/observations.h"
 #include "model/shard_jobs.h"
+#include "server/census/disk_identity.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server {
@@ -37,16 +38,19 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
     return node != nullptr && (node->state == DataNodeState::kDown || node->is_full);
   };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
-    if (of.incomplete.empty() || busy.contains(id) || tasks.size() == model::kTasksPerJobMax)
-      return;
+    const bool has_flaw = !of.incomplete.empty() || !of.unindexed.empty();
+    if (!has_flaw || busy.contains(id) || tasks.size() == model::kTasksPerJobMax) return;
     const auto repaired = repaired_at_.find(id);
     const model::ShardView shard = model::FindShard(*cluster, id);
     if ((repaired != repaired_at_.end() && repaired->second > recently) || !shard ||
-        !shard.is_live || std::ranges::any_of(shard.owners->list(), is_unfit)) {
+        !shard.is_live || std::ranges::any_of(shard.owners->list(), is_unfit) ||
+        HasDisplacedOwner(report, {id, shard.owners->list(), {}})) {
       return;
     }
     model::ShardTask task{
-        .shard = id, .kind = model::TaskKind::kRepair, .reason = "a replica is incomplete"};
+        .shard = id,
+        .kind = model::TaskKind::kRepair,
+        .reason = of.incomplete.empty() ? "an index is incomplete" : "a replica is incomplete"};
     for (const model::ShardOwner& owner : *shard.owners) {
       task.bytes = std::max(task.bytes, report.BytesOf(owner.node_id, id).value_or(0));
     }
@@ -99,9 +103,10 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
     }
     if (verdict == nullptr) continue;
     for (placement::Replica& replica : shard.owners) {
+      const NodeId node = layout->nodes[replica.node].id;
       replica.is_incomplete =
-          std::ranges::count(verdict->incomplete, layout->nodes[replica.node].id,
-                             &model::IncompleteCopy::node) > 0;
+          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0 ||
+          std::ranges::count(verdict->unindexed, node, &model::IncompleteCopy::node) > 0;
     }
   }
 }

@@ -1,0 +1,21 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds and repairs series that a copy has in its files, but not in its index. Queries do not
+// return them. A node only tells how many series its index has, so the check compares numbers, and
+// every doubt lowers the number for the files.
+//
+// Layer: server/shards. Blocking: for worker threads.
+#pragma once
+
+#include <string>
+
+#include "server/shards/copies/operation.h"
+
+namespace almanac::server::copies {
+
+/// See ShardCopies::CheckIndex().
+[[nodiscard]] IndexReport CheckIndexOfCopy(const Operation& operation, const std::string& node,
+                                           IndexMode mode);
+
+}  // namespace almanac::server::copies

@@ -1,0 +1,122 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks and repairs of the index of a node in memory.
+#include <limits>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "testing/kits/file_copies_test_kit.h"
+
+namespace almanac::server::copies {
+namespace {
+
+class IndexCheckTest : public FileCopiesTest {
+ protected:
+  static std::string Host(int number) { return "m,host=" + std::to_string(number); }
+  /// One more file, with two fields for each of so many series.
+  void FillHosts(int count, std::int64_t time = 0) {
+    ModelValues values;
+    for (int host = 0; host < count; ++host) {
+      values.merge(Integers(Host(host) + "#!~#a", time, 2));
+      values.merge(Integers(Host(host) + "#!~#b", time, 2));
+    }
+    Fill(s_, values);
+  }
+  void DropHost(int number) {
+    for (const char* field : {"#!~#a", "#!~#b"}) {
+      s_.copy->Delete(Host(number) + field, {kGroupStart, kGroupEnd});
+    }
+  }
+  IndexReport Check(IndexMode mode = IndexMode::kCheck) {
+    IndexReport report = copies_->CheckIndex("s", shard_, mode, progress_, {});
+    EXPECT_EQ(report.outcome, Outcome::kDone) << report.reason;
+    return report;
+  }
+};
+
+TEST_F(IndexCheckTest, CountsASeriesOnceInAllItsFieldsAndFiles) {
+  FillHosts(200);
+  FillHosts(150, 10);
+  EXPECT_EQ(Check().unindexed, 0U);
+  s_.copy->unindexed = {Host(3), Host(199)};
+  EXPECT_EQ(Check().unindexed, 2U);
+  EXPECT_EQ(s_.index_points, 0U);
+}
+
+TEST_F(IndexCheckTest, RepairsWithoutAValue) {
+  FillHosts(20);
+  FillHosts(20, 10);
+  Fill(s_, Integers(R"(m,host=a\ b#!~#a)", 0, 1));
+  EXPECT_EQ(Check(IndexMode::kRepair).repaired, 0U);
+  EXPECT_EQ(s_.index_points, 0U);
+  const ModelValues values = s_.copy->Values();
+  s_.copy->unindexed = {Host(3), R"(m,host=a\ b)"};
+  const IndexReport report = Check(IndexMode::kRepair);
+  EXPECT_EQ(report.repaired, 2U);
+  EXPECT_EQ(report.unindexed, 0U);
+  EXPECT_EQ(s_.index_points, 21U);
+  EXPECT_EQ(s_.copy->Values(), values);
+  EXPECT_EQ(progress_.values_written, 0U);
+}
+
+TEST_F(IndexCheckTest, ADeletedSeriesIsNeitherAFindingNorRepaired) {
+  FillHosts(10);
+  DropHost(1);
+  s_.copy->Delete(Host(2) + "#!~#a", {0, 1});
+  s_.copy->Delete(Host(2) + "#!~#b", {0, 0});
+  EXPECT_EQ(Check().unindexed, 0U);
+  s_.copy->unindexed = {Host(2)};
+  EXPECT_EQ(Check(IndexMode::kRepair).repaired, 1U);
+  EXPECT_EQ(s_.index_points, 9U);
+}
+
+TEST_F(IndexCheckTest, DeletesAndNewSeriesDuringTheCheckAreNoFinding) {
+  FillHosts(10);
+  int counts = 0;
+  s_.on_count = [&] { DropHost(++counts); };
+  s_.on_stream = [&] {
+    s_.copy->Write(Integers(Host(100 + counts) + "#!~#a", 0, 1));
+    return std::numeric_limits<std::size_t>::max();
+  };
+  EXPECT_EQ(Check().unindexed, 0U);
+  EXPECT_EQ(counts, 2);
+}
+
+TEST_F(IndexCheckTest, ReportsSeriesThatARepairDoesNotBringBack) {
+  FillHosts(10);
+  s_.on_count = [&] { s_.copy->unindexed = {Host(4)}; };
+  const IndexReport report = Check(IndexMode::kRepair);
+  EXPECT_EQ(report.unindexed, 1U);
+  EXPECT_EQ(report.repaired, 0U);
+}
+
+TEST_F(IndexCheckTest, ASharedIndexIsOnlyRepairedAfterADeletion) {
+  FillHosts(10);
+  s_.index_type = "inmem";
+  s_.copy->unindexed = {Host(4)};
+  EXPECT_EQ(Check().unindexed, 0U);
+  EXPECT_EQ(Check(IndexMode::kRepair).repaired, 0U);
+  EXPECT_EQ(s_.streamed_bytes, 0U);
+  Check(IndexMode::kRepairAfterDeletion);
+  EXPECT_TRUE(s_.copy->unindexed.empty());
+}
+
+TEST_F(IndexCheckTest, ALargeCopyThatWasJustComparedIsNotStreamedAgain) {
+  Restart(TinyLimits());
+  Fill(s_, Integers("m#!~#v", 0, 3000));
+  Fill(d_, Integers("m#!~#v", 0, 3000));
+  ASSERT_TRUE(Merge({.mode = Mode::kCompare, .counts_surplus = true}).IsSettled());
+  const std::uint64_t streamed = s_.streamed_bytes;
+  EXPECT_EQ(Check().unindexed, 0U);
+  EXPECT_EQ(s_.streamed_bytes, streamed);
+}
+
+TEST_F(IndexCheckTest, AMissingCopyIsNoFinding) {
+  EXPECT_EQ(copies_->CheckIndex("s", shard_, IndexMode::kRepair, progress_, {}).outcome,
+            Outcome::kSourceUnlisted);
+}
+
+}  // namespace
+}  // namespace almanac::server::copies
