@@ -27,6 +27,8 @@ struct PlannerCase {
   std::size_t replica_n;  ///< Every shard starts with two replicas.
   std::size_t policies = 1;
   bool has_capacities = false;  ///< Of 4 and 8 TiB in turn.
+  bool is_together = false;     ///< Each policy is a database that is kept together.
+  bool is_gathered = false;     ///< Those databases start on their homes.
 };
 
 /// Sizes from 1 MiB to 2 GiB, evenly spread over the powers of two. One shard in 20 is current.
@@ -45,7 +47,16 @@ placement::Layout PlannerLayout(const PlannerCase& shape) {
     const std::size_t second = (first + 1 + random.Below(shape.old_nodes - 1)) % shape.old_nodes;
     layout.shards.push_back(
         {ShardId(i + 1), shape.replica_n, {{first, bytes}, {second, bytes}}, i % 20 != 0});
-    layout.shards.back().policy = i * shape.policies / kPlannedShards;
+    placement::Shard& shard = layout.shards.back();
+    shard.policy = i * shape.policies / kPlannedShards;
+    if (!shape.is_together) continue;
+    shard.database = shard.policy;
+    if (shard.database == layout.databases.size()) {
+      layout.databases.push_back({"db" + std::to_string(shard.database), {}, {shape.replica_n}});
+      if (shape.is_gathered) layout.databases.back().homes = {first, second};
+    }
+    const std::vector<placement::NodeIndex>& homes = layout.databases.back().homes;
+    if (shape.is_gathered) shard.owners = {{homes[0], bytes}, {homes[1], bytes}};
   }
   return layout;
 }
@@ -79,7 +90,10 @@ int RunPlannerBench(const RunOptions& /*options*/) {
         PlannerCase{"50 new nodes, 4 new zones", 50, 4, 2},
         PlannerCase{"a third replica, 4 new zones", 100, 4, 3},
         PlannerCase{"50 new nodes, 100 policies, 2 capacities", 50, 0, 2, 100, true},
-        PlannerCase{"10 new nodes, 5,000 policies", 90, 0, 2, 5000}}) {
+        PlannerCase{"10 new nodes, 5,000 policies", 90, 0, 2, 5000},
+        PlannerCase{"gathering 5,000 databases, 4 new zones", 90, 4, 2, 5000, false, true},
+        PlannerCase{"50 new nodes, 5,000 databases together, 2 capacities", 50, 0, 2, 5000, true,
+                    true, true}}) {
     MeasurePlan(shape, &report);
   }
   return report.Finish();

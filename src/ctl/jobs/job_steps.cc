@@ -17,6 +17,9 @@ constexpr std::size_t kScreenful = 20;
 
 void ShowJobPlan(Invocation& invocation, const boost::json::object& plan) {
   PrintJobPlan(plan, invocation.out());
+  for (const std::string& note : http::JsonTexts(plan, "notes")) {
+    PrintWrapped("Note: " + note, invocation.out());
+  }
   invocation.out().flush();
   for (const std::string& warning : http::JsonTexts(plan, "warnings")) {
     PrintWrapped("warning: " + warning, invocation.err());

@@ -1,10 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_planner
-  SOURCES balance.cc board.cc board_moves.cc planner.cc policy_counts.cc rebalance.cc room.cc self_heal.cc spread.cc
+  SOURCES balance.cc balance_databases.cc board.cc board_moves.cc homes.cc planner.cc policy_counts.cc rebalance.cc room.cc self_heal.cc spread.cc
   DEPS almanac_base)
 
-almanac_library(server_placement SOURCES capacity.cc layout_of.cc recent_rebalances.cc
+almanac_library(server_placement SOURCES capacity.cc layout_of.cc plan_notes.cc recent_rebalances.cc
   DEPS almanac_server_planner almanac_server_census)
 
-almanac_test(planner_test SOURCES planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_server_placement)
+almanac_test(planner_test SOURCES homes_test.cc planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_server_placement)

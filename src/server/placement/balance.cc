@@ -14,14 +14,8 @@
 namespace almanac::server::placement {
 namespace {
 
-/// Balancing starts when two nodes differ by more than kStartGap of the mean load, and continues
-/// down to kStopGap. The margin keeps a little growth or compaction from causing new moves.
-constexpr double kStartGap = 0.10;
-constexpr double kStopGap = 0.025;
 /// A move may take a node past the mean by this fraction of it, which saves many small moves.
 constexpr double kOvershoot = 0.01;
-/// Shards below this fraction of the mean size never move. They hold at most 1 % of the bytes.
-constexpr double kTinyShard = 0.01;
 /// An exchange costs two moves, so the shards must differ by this fraction of the larger one.
 constexpr double kExchangeGainMin = 0.25;
 /// Bounds the search for an exchange: the large shards tried, and the partners tried for each.

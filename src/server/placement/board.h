@@ -29,7 +29,7 @@ struct Mass {
 };
 
 /// Why a replica moves although no rule requires it.
-enum class Motive : std::uint8_t { kNone, kSpread, kBytes, kExchange };
+enum class Motive : std::uint8_t { kNone, kSpread, kBytes, kExchange, kGather, kDatabase };
 
 /// Thread-compatible. The layout outlives it.
 class Board {
@@ -77,6 +77,7 @@ class Board {
   void Add(ShardIndex shard, NodeIndex node);
   void Remove(ShardIndex shard, NodeIndex node);
   void Transfer(ShardIndex shard, NodeIndex from, NodeIndex to, Motive motive);
+  void SetMotive(ShardIndex shard, Motive motive) { motives_[shard] = motive; }
 
   /// Appends the moves that lead from the layout to this board, and sets the usage.
   void WriteTo(Plan* plan) const;

@@ -38,6 +38,7 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
     Move move{action, layout_.shards[shard].id, source, to, replaced};
     move.bytes = static_cast<std::uint64_t>(sizes_[shard]);
     move.reason = Explain(shard, move);
+    move.database = layout_.shards[shard].database;
     moves->push_back(std::move(move));
   };
   for (const NodeIndex to : owners_[shard]) {
@@ -105,6 +106,8 @@ std::string Board::ExplainMotive(ShardIndex shard, const Move& move) const {
     return layout_.shards[shard].is_over ? "spreads each retention policy over the nodes"
                                          : "spreads current writes over the nodes";
   }
+  if (motives_[shard] == Motive::kGather) return "gathers its database on its home nodes";
+  if (motives_[shard] == Motive::kDatabase) return "evens out bytes by moving its whole database";
   if (motives_[shard] == Motive::kExchange) {
     return "trades places with a larger shard of its retention policy";
   }

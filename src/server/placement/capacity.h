@@ -11,14 +11,13 @@
 #include <string>
 #include <string_view>
 
+#include "model/capacity.h"
 #include "model/cluster.h"
 
 namespace almanac::server::placement {
 
-inline constexpr std::string_view kCapacityLabel = "capacity";
-
-/// "2TiB", "1.5 TB", "500Gi" or "1024". Nothing for anything else, and for 0.
-[[nodiscard]] std::optional<std::uint64_t> ParseCapacity(std::string_view text);
+using model::kCapacityLabel;
+using model::ParseCapacity;
 
 /// Nothing without the label, or if its value is no size.
 [[nodiscard]] std::optional<std::uint64_t> CapacityOf(const model::Cluster& cluster, NodeId node);

@@ -17,6 +17,14 @@
 
 namespace almanac::server::placement {
 
+/// Balancing starts when two nodes differ by more than kStartGap of the mean load, and continues
+/// down to kStopGap. The margin keeps a little growth or compaction from causing new moves.
+inline constexpr double kStartGap = 0.10;
+inline constexpr double kStopGap = 0.025;
+/// Shards and databases below this fraction of the mean size never move. They hold at most 1 % of
+/// the bytes.
+inline constexpr double kTinyShard = 0.01;
+
 /// Gives each node its share of each policy's current replicas, and then of all its replicas. Sizes
 /// decide which shards move, but not whether any does, except at a node's capacity.
 bool SpreadPolicies(const std::vector<ShardIndex>& movable, Board* board);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,10 @@ namespace almanac::server::placement {
 /// A position in Layout::nodes.
 using NodeIndex = std::size_t;
 inline constexpr NodeIndex kNoNode = std::numeric_limits<NodeIndex>::max();
+
+/// A position in Layout::databases.
+using DatabaseIndex = std::size_t;
+inline constexpr DatabaseIndex kSpreadDatabase = std::numeric_limits<DatabaseIndex>::max();
 
 struct Node {
   NodeId id;
@@ -56,12 +61,23 @@ struct Shard {
   bool is_uncompared = false;         ///< `heal` could not compare its replicas in time.
   bool is_excluded = false;           ///< A rebalance counts it, but does not change it.
   std::size_t policy = 0;             ///< Numbers the retention policies, without large gaps.
+  DatabaseIndex database = kSpreadDatabase;
+};
+
+/// A database that is kept together: each shard belongs on its first `replica_n` homes.
+struct Database {
+  std::string name;
+  std::vector<NodeIndex> homes = {};   ///< No node twice. There may be too few.
+  std::set<std::size_t> factors = {};  ///< The replication factors of its policies.
+  bool is_chosen = false;              ///< An operator chose the homes, so balancing keeps them.
+  bool is_excluded = false;            ///< As Shard::is_excluded.
 };
 
 struct Layout {
   std::vector<Node> nodes;
   std::vector<Shard> shards;
   std::uint64_t capacity_percent = 100;  ///< How far a plan may fill a node.
+  std::vector<Database> databases = {};
 };
 
 /// In the order of urgency, which is also the order of one shard's moves.
@@ -81,6 +97,12 @@ struct Move {
   NodeIndex replaced = kNoNode;
   std::uint64_t bytes = 0;
   std::string reason = {};
+  DatabaseIndex database = kSpreadDatabase;
+};
+
+struct NewHomes {
+  DatabaseIndex database = 0;
+  std::vector<NodeIndex> homes;
 };
 
 /// A shard that needs a change which the planner cannot make.
@@ -100,6 +122,7 @@ struct Plan {
   std::vector<std::string> warnings;
   std::vector<Usage> before;  ///< By NodeIndex.
   std::vector<Usage> after;
+  std::vector<NewHomes> homes = {};  ///< To be stored before the moves start.
 };
 
 }  // namespace almanac::server::placement

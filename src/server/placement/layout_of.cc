@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "model/homes.h"
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
@@ -49,6 +50,28 @@ class LayoutBuilder {
     }
   }
 
+  /// A plan for one shard has its destination already, and needs no homes.
+  void BeginDatabase(const model::PlacementRules& rules, const model::Database& database) {
+    database_ = kSpreadDatabase;
+    if (scope_.only_shard || !rules.IsTogether(database.name)) return;
+    database_ = layout_.databases.size();
+    Database& added = layout_.databases.emplace_back(Database{database.name});
+    added.is_excluded = !scope_.database.empty() && database.name != scope_.database;
+    if (const model::DatabaseHomes* stored = rules.Find(database.name)) {
+      added.is_chosen = stored->is_chosen;
+      for (const NodeId home : stored->homes) {
+        const auto at = positions_.find(home);
+        if (at != positions_.end()) added.homes.push_back(at->second);
+      }
+    }
+    // A policy without shards gets its homes with its first group.
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      if (policy.shard_groups.summary().live_count == 0 && policy.replica_n > added.homes.size())
+        return;
+      added.factors.insert(std::max<std::size_t>(policy.replica_n, 1));
+    });
+  }
+
   void AddGroup(const model::Database& database, const model::RetentionPolicy& policy,
                 const model::ShardGroup& group) {
     if (!group.is_live()) return;
@@ -59,6 +82,7 @@ class LayoutBuilder {
       planned.is_expendable = database.name == kMonitorDatabaseName;
       planned.is_excluded = !scope_.database.empty() && database.name != scope_.database;
       planned.policy = policy_;
+      planned.database = database_;
       const auto busy = busy_.find(shard.id);
       if (busy != busy_.end() && busy->second != scope_.ignored_job) {
         SetJob(busy->second, &planned);
@@ -160,6 +184,7 @@ class LayoutBuilder {
   std::map<NodeId, NodeIndex> positions_;
   std::vector<const DataNodeReport*> reports_;  ///< By NodeIndex; null for a node just added.
   std::size_t policy_ = 0;                      ///< The number of the policy that is being added.
+  DatabaseIndex database_ = kSpreadDatabase;
   Layout layout_;
 };
 
@@ -169,6 +194,7 @@ Layout LayoutOf(const model::Cluster& cluster, const CensusReport& census, WallT
                 const LayoutScope& scope) {
   LayoutBuilder builder(cluster, census, now, scope);
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    builder.BeginDatabase(model::RulesOf(cluster), database);
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
         builder.AddGroup(database, policy, *group);

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "server/placement/planning.h"
 
 namespace almanac::server::placement {
@@ -23,10 +24,11 @@ bool EvictAll(const Shard& planned, ShardIndex shard, std::span<const NodeIndex>
 }
 
 Plan PlanEviction(const Layout& layout, std::span<const NodeIndex> nodes) {
-  Planning planning(layout);
+  Planning planning(layout, nodes);
   for (const ShardIndex shard : planning.BySize()) {
     EvictAll(layout.shards[shard], shard, nodes, &planning);
   }
+  planning.homes().ReplaceLeaving();
   return std::move(planning).Finish();
 }
 
@@ -69,15 +71,29 @@ enum class Merging : std::uint8_t { kCompares, kWrites };
 
 Plan PlanMerges(const Layout& layout, Merging merging) {
   Planning planning(layout);
+  std::uint64_t unchecked = 0;
   for (ShardIndex shard = 0; shard < layout.shards.size(); ++shard) {
-    const std::size_t owners = layout.shards[shard].owners.size();
-    if (owners < 2 || !planning.Admit(shard)) continue;
+    const Shard& planned = layout.shards[shard];
+    const std::size_t owners = planned.owners.size();
+    const bool is_single = owners == 1 && !planned.is_expendable && !planned.is_excluded &&
+                           planned.owners.front().bytes.has_value();
+    // Scripts take a refusal for replicas that were not compared, so these get only a warning.
+    if (is_single && (planned.job != 0 || planning.DownOwner(shard) != kNoNode)) {
+      ++unchecked;
+      continue;
+    }
+    if ((owners < 2 && !is_single) || !planning.Admit(shard)) continue;
     if (const NodeIndex down = planning.DownOwner(shard); down != kNoNode) {
       planning.Refuse(shard,
                       "owner " + layout.nodes[down].address + " is down; start it, or run `heal`");
     } else if (merging == Merging::kCompares || planning.ReserveForRepair(shard)) {
-      planning.Repair(shard, "merges its " + std::to_string(owners) + " replicas");
+      planning.Repair(shard, is_single ? "repairs the index of its only replica"
+                                       : "merges its " + std::to_string(owners) + " replicas");
     }
+  }
+  if (unchecked > 0) {
+    planning.Warn("the plan leaves out the index of " + FormatCount(unchecked, "shard") +
+                  " with one replica, whose owner is down or on which a job is working");
   }
   return std::move(planning).Finish();
 }
@@ -87,18 +103,25 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
   if (const NodeIndex empty = EmptyOwner(layout, shard); empty != kNoNode) {
     return layout.nodes[empty].address + " owns it, but has no copy";
   }
-  std::string nodes;
+  std::vector<std::string> nodes;
   for (const Replica& replica : shard.owners) {
-    if (replica.is_incomplete)
-      nodes += (nodes.empty() ? "" : " and on ") + layout.nodes[replica.node].address;
+    if (replica.is_incomplete) nodes.push_back(layout.nodes[replica.node].address);
   }
-  if (!nodes.empty()) return "the replica on " + nodes + " is incomplete";
+  if (nodes.size() == 1) return "the replica on " + nodes.front() + " is incomplete";
+  if (!nodes.empty()) {
+    return "the replicas on " + FormatList(std::span(nodes).first(nodes.size() - 1)) + " and " +
+           nodes.back() + " are incomplete";
+  }
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
 }
 
 }  // namespace
 
-Plan PlanDrain(const Layout& layout, NodeIndex node) { return PlanEviction(layout, {&node, 1}); }
+Plan PlanDrain(const Layout& layout, NodeIndex node) {
+  Plan plan = PlanEviction(layout, {&node, 1});
+  GroupMovesByDatabase(&plan);
+  return plan;
+}
 
 Plan PlanHeal(const Layout& layout, std::span<const NodeIndex> lost) {
   return PlanEviction(layout, lost);
@@ -109,7 +132,7 @@ Plan PlanHeal(const Layout& layout) {
   for (NodeIndex node = 0; node < layout.nodes.size(); ++node) {
     if (!layout.nodes[node].is_up) lost.push_back(node);
   }
-  Planning planning(layout);
+  Planning planning(layout, lost);
   for (const ShardIndex shard : planning.BySize()) {
     const Shard& planned = layout.shards[shard];
     if (!EvictAll(planned, shard, lost, &planning)) continue;
@@ -121,6 +144,7 @@ Plan PlanHeal(const Layout& layout) {
       planning.Repair(shard, std::move(flaw));
     }
   }
+  planning.homes().ReplaceLeaving();
   planning.WarnOfTooFewNodes();
   return std::move(planning).Finish();
 }

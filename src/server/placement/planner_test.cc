@@ -188,15 +188,20 @@ TEST(SingleMove, IsRefusedWithItsReason) {
   EXPECT_THAT(why(4, 0, 5), HasSubstr("expired"));
 }
 
-TEST(Repair, CoversReplicatedShardsWhoseOwnersAreUp) {
+TEST(Repair, CoversShardsWhoseOwnersAreUp) {
   Layout layout = NodesIn("---");
   layout.nodes[2].is_up = false;
   AddShard(&layout, {0});
   AddShard(&layout, {0, 1});
   AddShard(&layout, {0, 2});
+  AddShard(&layout, {0}).is_expendable = true;
+  AddShard(&layout, {0}).owners[0].bytes.reset();
+  AddShard(&layout, {2});
   const Plan plan = PlanRepair(layout);
-  ASSERT_THAT(plan.moves, SizeIs(1));
-  EXPECT_EQ(plan.moves[0].shard, ShardId(2));
+  ASSERT_THAT(plan.moves, SizeIs(2));
+  EXPECT_EQ(plan.moves[0].shard, ShardId(1));
+  EXPECT_EQ(plan.moves[1].shard, ShardId(2));
+  EXPECT_THAT(plan.warnings.at(0), HasSubstr("the index of 1 shard with one replica"));
   ASSERT_THAT(plan.refusals, SizeIs(1));
   EXPECT_EQ(plan.refusals[0].shard, ShardId(3));
 }

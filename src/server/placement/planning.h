@@ -9,12 +9,14 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
+#include <span>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "base/text/quantities.h"
 #include "server/placement/board.h"
+#include "server/placement/homes.h"
 
 namespace almanac::server::placement {
 
@@ -31,14 +33,33 @@ inline std::string BusyReason(const Layout& layout, const Shard& shard) {
 /// The rules that the plans share, each applied to one shard.
 class Planning {
  public:
-  explicit Planning(const Layout& layout) : layout_(layout), board_(layout) {}
+  /// The plan replaces the homes that are draining or in `lost`.
+  explicit Planning(const Layout& layout, std::span<const NodeIndex> lost = {})
+      : layout_(layout), board_(layout), homes_(&board_, lost) {}
+  Planning(const Planning&) = delete;
+  Planning& operator=(const Planning&) = delete;
 
   [[nodiscard]] Board& board() { return board_; }
+  [[nodiscard]] Homes& homes() { return homes_; }
 
-  /// Large shards first: the small ones then fill the gaps.
+  /// The shards of the databases that are kept together, database by database, and then the rest.
   [[nodiscard]] std::vector<ShardIndex> BySize() const {
+    std::vector<ShardIndex> order;
+    for (const DatabaseIndex database : homes_.BySize()) {
+      order.insert(order.end(), homes_.shards(database).begin(), homes_.shards(database).end());
+    }
+    const std::vector<ShardIndex> spread = SpreadBySize();
+    order.insert(order.end(), spread.begin(), spread.end());
+    return order;
+  }
+
+  /// The shards of spread databases. Large shards first: the small ones then fill the gaps.
+  [[nodiscard]] std::vector<ShardIndex> SpreadBySize() const {
     std::vector<ShardIndex> order(layout_.shards.size());
     std::iota(order.begin(), order.end(), ShardIndex{0});
+    std::erase_if(order, [this](ShardIndex shard) {
+      return layout_.shards[shard].database != kSpreadDatabase;
+    });
     std::ranges::stable_sort(order, std::greater(),
                              [this](ShardIndex shard) { return board_.size(shard); });
     return order;
@@ -95,7 +116,7 @@ class Planning {
       return layout_.nodes[owner].takes_shards();
     });
     if (static_cast<std::size_t>(staying) < layout_.shards[shard].replica_n) {
-      const NodeIndex to = board_.BestDestination(shard, node);
+      const NodeIndex to = Destination(shard, node);
       if (to == kNoNode) return Refuse(shard, NoDestination(shard));
       board_.Add(shard, to);
     }
@@ -104,7 +125,7 @@ class Planning {
 
   void Fill(ShardIndex shard) {
     while (board_.owners(shard).size() < Wanted(shard)) {
-      const NodeIndex to = board_.BestDestination(shard);
+      const NodeIndex to = Destination(shard, kNoNode);
       if (to == kNoNode) return Refuse(shard, NoDestination(shard));
       board_.Add(shard, to);
     }
@@ -170,6 +191,7 @@ class Planning {
 
   [[nodiscard]] Plan Finish() && {
     board_.WriteTo(&plan_);
+    homes_.WriteTo(&plan_);
     board_.room().AppendWarnings(&plan_.warnings);
     std::ranges::sort(plan_.refusals, {}, &Refusal::shard);
     const bool deletes = std::ranges::any_of(plan_.moves, [this](const Move& move) {
@@ -185,6 +207,12 @@ class Planning {
   }
 
  private:
+  /// A home if one can take the shard, and else any node: a replica matters more than the rule.
+  [[nodiscard]] NodeIndex Destination(ShardIndex shard, NodeIndex leaving) {
+    const NodeIndex home = homes_.Destination(shard, leaving);
+    return home != kNoNode ? home : board_.BestDestination(shard, leaving);
+  }
+
   /// The owner in the most crowded zone; among those, one without a copy, else the fullest.
   [[nodiscard]] NodeIndex MostExpendable(ShardIndex shard) const {
     return *std::ranges::max_element(board_.owners(shard), {}, [&](NodeIndex node) {
@@ -209,6 +237,7 @@ class Planning {
 
   const Layout& layout_;
   Board board_;
+  Homes homes_;
   Plan plan_;
 };
 

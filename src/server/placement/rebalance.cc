@@ -3,6 +3,8 @@
 //
 // The phases of a rebalance: the rules, then the spread of the policies and the bytes.
 #include <algorithm>
+#include <limits>
+#include <set>
 #include <utility>
 
 #include "server/placement/evening.h"
@@ -14,6 +16,16 @@ namespace {
 
 /// Evening out bytes rarely lets a policy spread further; this bounds how often the two alternate.
 constexpr int kEveningRoundsMax = 8;
+
+constexpr const char* kUnsettledSizesText =
+    "the listed bytes are uneven, but sizes keep changing for hours after a rebalance, while the "
+    "nodes flush and compact; repeat the command 6 hours after the last one";
+
+void RefuseForDownOwner(const Layout& layout, ShardIndex shard, NodeIndex down,
+                        Planning* planning) {
+  planning->Refuse(shard,
+                   "owner " + layout.nodes[down].address + " is down; start it, or run `heal`");
+}
 
 /// Applies the rules on drains, replica count and zones. Returns whether balancing may move it.
 bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
@@ -27,8 +39,7 @@ bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
   if (conforms) return planned.job == 0;
   if (!planning->Admit(shard)) return false;
   if (down != kNoNode) {
-    planning->Refuse(shard,
-                     "owner " + layout.nodes[down].address + " is down; start it, or run `heal`");
+    RefuseForDownOwner(layout, shard, down, planning);
     return false;
   }
   for (const Replica& replica : planned.owners) {
@@ -41,29 +52,77 @@ bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
   return true;
 }
 
+/// Sends the database's shards to its homes. Returns whether balancing may move it.
+bool Gather(const Layout& layout, DatabaseIndex database, Planning* planning) {
+  if (layout.databases[database].is_excluded) return false;
+  Homes& homes = planning->homes();
+  if (!homes.PrepareToGather(database)) {
+    for (const ShardIndex shard : homes.shards(database)) Conform(layout, shard, planning);
+    return false;
+  }
+  bool is_movable = !layout.databases[database].is_chosen;
+  for (const ShardIndex shard : homes.shards(database)) {
+    is_movable = is_movable && layout.shards[shard].job == 0;
+    if (homes.IsAtHome(shard)) continue;
+    if (!planning->Admit(shard)) {
+      is_movable = false;
+    } else if (const NodeIndex down = planning->DownOwner(shard); down != kNoNode) {
+      RefuseForDownOwner(layout, shard, down, planning);
+      is_movable = false;
+    } else {
+      homes.SendHome(shard, Motive::kGather);
+    }
+  }
+  return is_movable;
+}
+
+/// Gathers and balances the databases that are kept together. Returns whether a repeated rebalance
+/// leaves them uneven.
+bool PlaceDatabases(const Layout& layout, const RebalanceOptions& options, Planning* planning) {
+  std::vector<DatabaseIndex> movable;
+  for (const DatabaseIndex database : planning->homes().BySize()) {
+    if (Gather(layout, database, planning)) movable.push_back(database);
+  }
+  // A limited job ends between two databases, so its length does not show that it was complete.
+  if (options.is_repeat && options.moves_max == std::numeric_limits<std::size_t>::max()) {
+    return AreDatabasesUneven(movable, &planning->homes(), &planning->board());
+  }
+  BalanceDatabases(movable, &planning->homes(), &planning->board());
+  return false;
+}
+
 /// Alternates spreading and balancing. Spreading comes last, because it does not depend on sizes.
-void EvenOut(const std::vector<ShardIndex>& movable, bool is_repeat, Planning* planning) {
+/// Returns whether a repeated rebalance leaves the bytes uneven.
+bool EvenOut(const std::vector<ShardIndex>& movable, bool is_repeat, Planning* planning) {
   Board& board = planning->board();
   bool is_under_way = SpreadPolicies(movable, &board);
   if (is_repeat) {
-    if (Board trial = board; BalanceBytes(movable, false, &trial)) {
-      planning->Warn(
-          "the listed bytes are uneven, but sizes keep changing for hours after a rebalance, while "
-          "the nodes flush and compact; repeat the command 6 hours after the last one");
-    }
-    return;
+    Board trial = board;
+    return BalanceBytes(movable, false, &trial);
   }
   for (int round = 0; round < kEveningRoundsMax; ++round) {
     const bool has_balanced = BalanceBytes(movable, is_under_way, &board);
     const bool has_spread = SpreadPolicies(movable, &board);
-    if (!has_balanced && !has_spread) return;
+    if (!has_balanced && !has_spread) break;
     is_under_way = true;
   }
+  return false;
 }
 
 /// Keeps only the first moves. They remain valid, because no move relies on room that one frees.
 void LimitMoves(std::size_t moves_max, Plan* plan) {
   if (plan->moves.size() <= moves_max) return;
+  if (const DatabaseIndex cut = plan->moves[moves_max].database; cut != kSpreadDatabase) {
+    const auto first = std::ranges::find(plan->moves, cut, &Move::database) - plan->moves.begin();
+    if (first > 0) moves_max = static_cast<std::size_t>(first);
+  }
+  std::set<DatabaseIndex> postponed;
+  for (std::size_t i = moves_max; i < plan->moves.size(); ++i) {
+    postponed.insert(plan->moves[i].database);
+  }
+  if (moves_max > 0) postponed.erase(plan->moves.front().database);
+  std::erase_if(plan->homes,
+                [&](const NewHomes& each) { return postponed.contains(each.database); });
   plan->warnings.push_back("the limit leaves out " +
                            FormatCount(plan->moves.size() - moves_max, "move") +
                            "; repeat the command when the job has ended");
@@ -85,19 +144,23 @@ void LimitMoves(std::size_t moves_max, Plan* plan) {
 
 Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
   Planning planning(layout);
+  const bool are_databases_uneven = PlaceDatabases(layout, options, &planning);
   std::vector<ShardIndex> movable;
-  for (const ShardIndex shard : planning.BySize()) {
+  for (const ShardIndex shard : planning.SpreadBySize()) {
     if (Conform(layout, shard, &planning) && planning.board().mass(shard).most > 0) {
       movable.push_back(shard);
     }
   }
   std::ranges::sort(movable);
-  EvenOut(movable, options.is_repeat, &planning);
+  if (EvenOut(movable, options.is_repeat, &planning) || are_databases_uneven) {
+    planning.Warn(kUnsettledSizesText);
+  }
   for (const NodeIndex node : planning.board().active()) {
     if (layout.nodes[node].is_full) planning.board().room().NoteShortage(node);
   }
   planning.WarnOfTooFewNodes();
   Plan plan = std::move(planning).Finish();
+  GroupMovesByDatabase(&plan);
   LimitMoves(options.moves_max, &plan);
   return plan;
 }

@@ -58,12 +58,13 @@ Room::Room(const Layout& layout) : layout_(layout), nodes_(layout.nodes.size()) 
   }
 }
 
-bool Room::Has(NodeIndex node, std::int64_t bytes) const {
+bool Room::Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const {
   const Node& of = layout_.nodes[node];
   const auto size = static_cast<std::uint64_t>(bytes);
   return !of.is_full &&
-         (!of.capacity || FitsCapacity(*of.capacity, layout_.capacity_percent, nodes_[node].held,
-                                       size, std::max(size, nodes_[node].largest)));
+         (!of.capacity ||
+          FitsCapacity(*of.capacity, layout_.capacity_percent, nodes_[node].held, size,
+                       std::max(static_cast<std::uint64_t>(largest), nodes_[node].largest)));
 }
 
 std::string Room::WhyNot(NodeIndex node, std::int64_t bytes) const {

@@ -33,7 +33,11 @@ class Room {
  public:
   explicit Room(const Layout& layout);
 
-  [[nodiscard]] bool Has(NodeIndex node, std::int64_t bytes) const;
+  [[nodiscard]] bool Has(NodeIndex node, std::int64_t bytes) const {
+    return Has(node, bytes, bytes);
+  }
+  /// For several shards of `bytes` in total, the largest of which has `largest` bytes.
+  [[nodiscard]] bool Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const;
   /// The message for a node on which Has() is false.
   [[nodiscard]] std::string WhyNot(NodeIndex node, std::int64_t bytes) const;
   /// A negative size returns a reservation.

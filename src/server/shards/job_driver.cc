@@ -9,6 +9,7 @@
 #include "base/text/quantities.h"
 #include "model/barrier_database.h"
 #include "model/copy_records.h"
+#include "model/homes.h"
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "server/shards/sweep.h"
@@ -46,6 +47,30 @@ unsigned CircumstancesOf(const TaskInCluster& at) {
   }
   return bits;
 }
+
+/// Lets a rebalance move one database that is kept together at a time, because queries on such a
+/// database can lose their results while only a part of it has moved.
+class DatabaseTurn {
+ public:
+  DatabaseTurn(const model::Cluster& cluster, const model::ShardJob& job)
+      : cluster_(cluster),
+        applies_(job.kind == model::JobKind::kRebalance && cluster.private_state().rules) {}
+
+  /// Call it for the unfinished tasks in order. The first that has yet to change owners has the
+  /// turn.
+  [[nodiscard]] bool Admits(const model::ShardTask& task) {
+    if (!applies_ || task.step >= model::TaskStep::kRetire) return true;
+    const model::ShardView shard = model::FindShard(cluster_, task.shard);
+    if (!shard || !model::RulesOf(cluster_).IsTogether(shard.database->name)) return true;
+    if (moving_ == nullptr) moving_ = shard.database;
+    return moving_ == shard.database;
+  }
+
+ private:
+  const model::Cluster& cluster_;
+  const bool applies_;
+  const model::Database* moving_ = nullptr;
+};
 
 }  // namespace
 
@@ -115,16 +140,18 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
   std::set<ShardId> shards;
   std::map<NodeId, unsigned> filling;
   std::size_t considered = 0;
+  DatabaseTurn database_turn(cluster, job);
   job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
     const TaskInCluster at{cluster, job, position};
     const bool is_first_of_shard = shards.insert(task.shard).second;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
+    const bool is_its_turn = database_turn.Admits(task);
     auto run = runs_.find({job.id, position});
     if (run == runs_.end() && task.step == model::TaskStep::kQueued) {
       if (has_down_nodes && AwaitsDownNode(task)) return false;
       const bool has_slot = slots < config_.concurrent_shards &&
                             (!fills || filling[task.destination] < kFillingTasksMax);
-      if (job.state != model::JobState::kRunning || !is_first_of_shard ||
+      if (job.state != model::JobState::kRunning || !is_first_of_shard || !is_its_turn ||
           !(has_slot || IsDisowning(task))) {
         return ++considered == kTaskLookahead;
       }

@@ -175,6 +175,7 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
   out["moves"] = std::move(moves);
   out["refusals"] = std::move(refusals);
   out["warnings"] = boost::json::array(planned.plan.warnings.begin(), planned.plan.warnings.end());
+  out["notes"] = boost::json::array(planned.notes.begin(), planned.notes.end());
   // Only a plan over all shards knows the nodes' usage.
   out["nodes"] = order.shard || order.is_for_strays() ? boost::json::array() : UsageJson(planned);
   return out;

@@ -17,6 +17,7 @@
 #include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
+#include "server/placement/plan_notes.h"
 #include "server/placement/planner.h"
 #include "server/placement/recent_rebalances.h"
 #include "server/shards/job_driver.h"
@@ -124,6 +125,8 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
     return Fail(ErrorCode::kPrecondition,
                 "shard " + std::to_string(order.shard->value()) + " has expired or was deleted");
   }
+  // An order that lists shards compares only replicas, so it omits those with one owner.
+  for (placement::Shard& shard : layout->shards) shard.is_excluded = !order.compared.empty();
   placement::Plan plan = order.kind == OrderKind::kCompare ? placement::PlanComparison(*layout)
                                                            : placement::PlanRepair(*layout);
   const auto is_left_out = [&order](const auto& item) {
@@ -162,6 +165,20 @@ model::ShardTask TaskOf(const placement::Move& move, const std::vector<placement
           .replaced = id(move.replaced),
           .bytes = move.bytes,
           .reason = compares ? "compares its replicas" : move.reason};
+}
+
+model::SetHomes HomesOf(const PlannedJob& planned,
+                        const std::vector<placement::Database>& databases) {
+  model::SetHomes command;
+  command.databases.reserve(planned.plan.homes.size());
+  for (const placement::NewHomes& each : planned.plan.homes) {
+    std::vector<NodeId> homes;
+    homes.reserve(each.homes.size());
+    for (const placement::NodeIndex home : each.homes) homes.push_back(planned.nodes[home].id);
+    command.databases.push_back(
+        {.database = databases[each.database].name, .homes = std::move(homes)});
+  }
+  return command;
 }
 
 /// A job that replaces lost replicas must not wait for any node that is down.
@@ -340,6 +357,11 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   auto planned = earlier == nullptr && order.kind == OrderKind::kHeal
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
+  if (planned && !planned->homes.databases.empty() && !order.is_dry_run) {
+    // The homes come first, so that new shard groups go where the job takes the others.
+    const auto set = store::ExecuteAndWait(env_.store, env_.clock, planned->homes, order.origin);
+    if (!set) return tl::unexpected(set.error());
+  }
   if (planned && planned->tasks.empty() && order.kind == OrderKind::kDrain) {
     // A repeated drain that finds nothing new to move returns the node's running drain job.
     for (const auto& job : model::JobsOf(*cluster).jobs) {
@@ -430,6 +452,8 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
   }
   if (order.kind == OrderKind::kCompare) return planned;
+  planned.homes = HomesOf(planned, layout.databases);
+  planned.notes = placement::NotesOn(*planned.cluster, planned.tasks);
   WarnOfMerges(layout.shards, &planned);
   WarnOfLosses(**census, &planned);
   return planned;

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/thread.h"
+#include "model/homes.h"
 #include "model/origin.h"
 #include "model/shard_jobs.h"
 #include "server/placement/layout.h"
@@ -73,6 +74,8 @@ struct PlannedJob {
   std::size_t omitted = 0;               ///< Moves beyond the limit of one job.
   std::optional<model::JobId> job = {};  ///< Nothing: no task, or a dry run of a new job.
   bool was_started_earlier = false;      ///< `job` is that of an earlier request.
+  model::SetHomes homes = {};            ///< Stored before the job starts.
+  std::vector<std::string> notes = {};
 };
 
 /// Whether `job` is a drain of `node` that has not ended.
