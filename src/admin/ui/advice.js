@@ -8,6 +8,7 @@ import { commandLine, linkTo, name, state, toneOf } from './parts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {{verdict: string, code: string, text: string}} Finding */
+/** @typedef {{code: string, text: string, advice?: string, commands?: string[]}} Note */
 /** @typedef {{command: string, loss: string}} Dangerous */
 /** @typedef {Finding & {advice?: string, do?: string, commands?: string[], dangerous?: Dangerous[], effects?: Finding[]}} Cause */
 
@@ -42,6 +43,10 @@ const lastResort = (dangerous) => {
 
 /** @type {(finding: Finding) => Child} */
 const mapLink = ({ code }) => /^(shards-|replicas-incomplete)/.test(code) && [' · ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')];
+
+/** @type {(note: Note) => HTMLElement} A note has no verdict, so it takes no colour. */
+export const noteItem = ({ text, advice = '', commands = [] }) =>
+  h('li.reason.idle', {}, h('p', {}, 'Note: ', name(text)), h('p.advice', {}, name(sentence(advice))), commands.map(commandLine));
 
 /** @type {(cause: Cause) => HTMLElement} */
 export const causeItem = (cause) => {

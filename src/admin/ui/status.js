@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The cluster's status as the server states it: the verdict, its reasons, and the key figures.
-import { causeItem } from './advice.js';
+import { causeItem, noteItem } from './advice.js';
 import { use } from './data.js';
 import { h } from './dom.js';
 import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
@@ -25,6 +25,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /**
  * @typedef {{verdict: string, reasons: Cause[], causes?: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
  *            shards: Shards, verification: string, survives: {servers: number, data_nodes: number},
+ *            notes?: import('./advice.js').Note[],
  *            statistics?: string, unchecked?: string[], verification_backlog?: Backlog, last_backup?: {age_seconds: number}}} Status
  */
 /** @typedef {NodeStatus & {tcpAddr: string, httpAddr: string, zone: string, 'last-contact': string | null}} DataNode */
@@ -79,6 +80,7 @@ const figures = (status) => {
 export const statusReport = (status) => [
   h('ul.reasons', {}, status.reasons.length > 0 ? (status.causes || status.reasons).map(causeItem) :
     h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem.'))),
+  status.notes && status.notes.length > 0 && h('ul.reasons', { 'aria-label': 'Notes' }, status.notes.map(noteItem)),
   status.unchecked && status.unchecked.length > 0 &&
     h('p.muted', {}, `Not checked: ${status.unchecked.join(', ')}. See [shards] node-statistics.`),
   figures(status),

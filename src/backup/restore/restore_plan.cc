@@ -16,6 +16,16 @@ Id CounterAbove(Id live, Id backup, std::uint64_t gap) {
   return Id(has_room ? highest + gap : highest);
 }
 
+/// The shards keep their present owners, so the databases keep their present homes.
+void KeepPresentHomes(const model::PlacementRules& live, model::PlacementRules* saved) {
+  for (model::DatabaseHomes& each : saved->databases) {
+    const model::DatabaseHomes* present = live.Find(each.database);
+    if (present == nullptr || present->homes.empty() || each.homes.empty()) continue;
+    each.homes = present->homes;
+    each.is_chosen = present->is_chosen;
+  }
+}
+
 }  // namespace
 
 model::PublicState RestoredState(const model::PublicState& live, const model::PublicState& backup) {
@@ -40,7 +50,12 @@ std::vector<model::Command> RestoredExtras(std::vector<model::Command> saved,
   };
   for (model::Command& command : saved) {
     auto* labels = std::get_if<model::RestoreNodeLabels>(&command);
+    auto* placement = std::get_if<model::RestorePlacement>(&command);
     for (const model::Command& present : live) {
+      const auto* present_placement = std::get_if<model::RestorePlacement>(&present);
+      if (placement != nullptr && present_placement != nullptr) {
+        KeepPresentHomes(present_placement->rules, &placement->rules);
+      }
       const auto* present_labels = std::get_if<model::RestoreNodeLabels>(&present);
       if (labels == nullptr || present_labels == nullptr) continue;
       for (const model::NodeMarks& marks : present_labels->nodes) {

@@ -55,6 +55,27 @@ bool HasAccess(std::string_view extras) {
          });
 }
 
+/// The encoded extras, divided into the parts that a restore reports separately.
+struct ComparedExtras {
+  std::string labels_and_roles;
+  model::PlacementRules rules;  ///< Without the homes.
+};
+
+ComparedExtras ForComparison(const std::string& extras) {
+  auto commands = wire::DecodeBackupExtras(extras);
+  if (!commands) return {extras, {}};
+  model::PlacementRules rules;
+  for (model::Command& command : *commands) {
+    auto* placement = std::get_if<model::RestorePlacement>(&command);
+    if (placement != nullptr) rules = std::exchange(placement->rules, {});
+  }
+  for (model::DatabaseHomes& each : rules.databases) each = {each.database, each.rule};
+  std::erase_if(rules.databases, [](const model::DatabaseHomes& each) {
+    return each.rule == model::PlacementRule::kUnset;
+  });
+  return {wire::EncodeBackupExtras(*commands), std::move(rules)};
+}
+
 /// One run of the command, from the first read of the cluster on.
 class RestoreRun {
  public:
@@ -173,7 +194,13 @@ class RestoreRun {
   [[nodiscard]] bool ListNewLosses() {
     const std::set<std::string> listed(losses_.begin(), losses_.end());
     std::vector<RestoreLoss> losses = RestoreLosses(live_.state, kept_.state);
-    if (!live_extras_.empty() && live_extras_ != extras_) {
+    const ComparedExtras live = ForComparison(live_extras_);
+    const ComparedExtras saved = ForComparison(extras_);
+    if (live.rules != model::PlacementRules() && live.rules != saved.rules) {
+      losses.push_back(
+          {"placement rules replaced", "replace the placement rules with those of the backup"});
+    }
+    if (!live.labels_and_roles.empty() && live.labels_and_roles != saved.labels_and_roles) {
       losses.push_back({"node labels and roles replaced",
                         "replace the node labels and roles with those of the backup"});
     }

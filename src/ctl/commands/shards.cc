@@ -75,8 +75,12 @@ CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
 CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
                              const Arguments& /*arguments*/) {
   const std::string delay = FormatGoDuration(flags.delay);
-  const auto truncated =
-      invocation.Post(invocation.flags().bind, "/truncate-shards", {{"delay", delay}}, 204);
+  const auto truncated = invocation.Ask({.method = "POST",
+                                         .address = invocation.flags().bind,
+                                         .path = "/truncate-shards",
+                                         .form = {{"delay", delay}},
+                                         .expected = 204,
+                                         .always_warns = true});
   if (!truncated) return Failed(invocation, truncated.error());
   invocation.Report("Truncated shards.", JsonObject().Text("delay", delay));
   return {};

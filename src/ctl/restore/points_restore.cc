@@ -15,6 +15,7 @@
 #include "ctl/output/table.h"
 #include "ctl/progress_report.h"
 #include "ctl/restore/abandon.h"
+#include "ctl/restore/homes.h"
 #include "ctl/restore/merge.h"
 #include "ctl/restore/omission_text.h"
 #include "ctl/restore/restore_client.h"
@@ -55,7 +56,8 @@ class PointsRestoreRun {
         saved_(saved),
         selection_(selection),
         options_{*invocation.environment().files, ScratchDirectory(invocation.environment())},
-        meta_(invocation, NewRestoreRunner()) {}
+        meta_(invocation, NewRestoreRunner()),
+        homes_(invocation) {}
 
   CommandResult Run(const CommandFlags& flags) {
     skips_errors_ = flags.skip_errors;
@@ -109,6 +111,7 @@ class PointsRestoreRun {
     if (!extras) return tl::unexpected(extras.error());
     for (model::Command& extra : wire::DecodeBackupExtras(*extras).value_or(ExtraCommands())) {
       if (auto* access = std::get_if<model::RestoreAccess>(&extra)) target_.roles = access->roles;
+      if (auto* homes = std::get_if<model::RestorePlacement>(&extra)) target_.rules = homes->rules;
     }
     target_.state = std::move(live->state);
     target_.merge_command = [this, &flags](const std::string& database) {
@@ -121,7 +124,7 @@ class PointsRestoreRun {
     }
     left_out_ = OmissionTexts(invocation_, review_.omissions);
     for (const std::string& text : left_out_) review_.would.push_back("leave out " + text);
-    return {};
+    return homes_.Choose(saved_, selection_, target_, &review_);
   }
 
   std::vector<CommandError> CheckArchives(std::size_t problems_max) {
@@ -178,7 +181,9 @@ class PointsRestoreRun {
     for (const auto& [id, node] : target_.nodes) {
       if (!node.shards) command.absent.push_back(id);
     }
-    CommandResult begun = meta_.Begin(std::move(command));
+    CommandResult begun = homes_.Store();
+    if (begun) begun = meta_.Begin(std::move(command));
+    homes_.Release(begun.has_value());
     if (!begun && begun.error().status / 100 == 4) return NothingRestored(begun.error());
     return begun;
   }
@@ -419,6 +424,7 @@ class PointsRestoreRun {
   const backup::RestoreSelection& selection_;
   const backup::ShardFileOptions options_;
   RestoreClient meta_;
+  RestoredHomes homes_;
   RestoreTarget target_;
   RestoreReview review_;
   std::vector<backup::SavedGrant> grants_;  ///< With -grants.

@@ -17,6 +17,7 @@
 #include "backup/restore/target_nodes.h"
 #include "ctl/errors.h"
 #include "ctl/restore/restore_client.h"
+#include "model/homes.h"
 
 namespace almanac::ctl {
 
@@ -25,6 +26,7 @@ struct RestoreTarget {
   std::function<std::string(const std::string& database)> merge_command;
   model::PublicState state;  ///< Read after `nodes`, so it has assigned every id that they list.
   std::vector<model::Grantee> roles;
+  model::PlacementRules rules;
   backup::TargetNodes nodes;
   std::vector<ShownRestore> open;
 };

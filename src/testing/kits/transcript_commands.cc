@@ -258,6 +258,39 @@ void Read(Line& l, RecordMerge& c) {
        l.NumberOr("values", 0),
        l.NumberOr("rejected", 0)};
 }
+void Read(Line& l, SetPlacementRule& c) {
+  c = {l.MaybeText("db").value_or(""), ParseEnum<PlacementRule>(l.Text("rule")),
+       ReadNodes(l, "home"), l.Flag("if-new")};
+}
+void Read(Line& l, SetHomes& c) {
+  c.databases.push_back({.database = l.Text("db"), .homes = ReadNodes(l, "home")});
+}
+/// Each db=NAME has the homes, and no rule of its own.
+void Read(Line& l, RestorePlacement& c) {
+  c.rules.fallback = ParseEnum<PlacementRule>(l.Text("rule"));
+  const std::vector<NodeId> homes = ReadNodes(l, "home");
+  for (const std::string& name : l.Texts("db")) {
+    c.rules.databases.push_back({.database = name, .homes = homes});
+  }
+}
+void Read(Line& l, SetMaintenance& c) {
+  c = {NodeId(l.Number("node")), static_cast<std::int64_t>(l.NumberOr("until", 0)),
+       ReadNodes(l, "other")};
+}
+void Read(Line& l, RecordDisk& c) {
+  c = {NodeId(l.Number("node")), l.NumberOr("previous", 0), l.Number("epoch"),
+       ParseEnum<DiskKind>(l.Text("kind")), l.NumberOr("shown", 0)};
+}
+/// Each sound=ID and outdated=ID is a shard on the node. With kind=, the line describes a job too.
+void Read(Line& l, SettleCopies& c) {
+  if (l.MaybeText("kind")) Read(l, c.job);
+  const NodeId node(l.NumberOr("node", 0));
+  for (const std::string& id : l.Texts("sound"))
+    c.sound.push_back({ShardId(ParseNumber(id)), node});
+  for (const std::string& id : l.Texts("outdated")) {
+    c.outdated.push_back({ShardId(ParseNumber(id)), node});
+  }
+}
 void Read(Line& l, SetBarrier& c) { c = {l.Number("token")}; }
 
 void Read(Line& l, RegisterMember& c) {

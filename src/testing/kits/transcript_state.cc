@@ -9,6 +9,7 @@
 #include "testing/kits/transcript_text.h"
 
 #include "model/copy_records.h"
+#include "model/homes.h"
 #include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
@@ -209,7 +210,19 @@ class StateParser {
   std::vector<ShardGroup> groups_;
 };
 
+void DumpRules(const PlacementRules& rules, std::vector<std::string>& lines) {
+  if (rules.fallback != PlacementRule::kUnset) {
+    lines.push_back("placement" + Shown("rule", Name(rules.fallback)));
+  }
+  for (const DatabaseHomes& each : rules.databases) {
+    std::string line = "homes" + Shown("of", each.database) + Shown("rule", Name(each.rule));
+    for (const NodeId home : each.homes) line += Shown("node", home.value());
+    lines.push_back(line + (each.is_chosen ? " chosen=true" : ""));
+  }
+}
+
 void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
+  DumpRules(RulesOf(cluster), lines);
   const Placement& placement = PlacementOf(cluster);
   if (!placement.zone_label.empty()) lines.push_back("zone" + Shown("key", placement.zone_label));
   for (const NodeMarks& marks : placement.nodes) {

@@ -6,6 +6,7 @@
 // Layer: server/api.
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include "model/backup_extras.h"
 #include "server/api/on_worker.h"
@@ -28,6 +29,12 @@ Result<store::Executed> RestoreWithExtras(const Call& call) {
     return tl::unexpected(fits.error());
   }
   auto& [state, extras] = *backup;
+  // A cluster below the level of placement rules has none to clear.
+  std::erase_if(extras, [&store](const model::Command& command) {
+    const auto* placement = std::get_if<model::RestorePlacement>(&command);
+    return placement != nullptr && placement->rules == model::PlacementRules() &&
+           !store.CheckFeature(model::RestorePlacement::kLevel);
+  });
   for (const model::Command& command : extras) {
     const Status open = store.CheckFeature(model::RequiredLevel(command));
     if (!open) return tl::unexpected(open.error());

@@ -1,0 +1,151 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// influxd-ctl placement: shows and sets whether databases are spread or kept together.
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "base/text/lists.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/jobs/job_client.h"
+#include "ctl/jobs/job_steps.h"
+#include "ctl/jobs/job_text.h"
+#include "ctl/output/table.h"
+#include "ctl/own_flags.h"
+#include "http/url.h"
+
+namespace almanac::ctl {
+namespace {
+
+constexpr std::size_t kAdvisedDatabasesMax = 5;
+
+struct PlacementFlags {
+  std::string database;
+  std::string homes;
+  bool only_if_new = false;
+  bool is_dry_run = false;
+};
+
+std::string ListOrDash(const boost::json::object& object, std::string_view key) {
+  const std::vector<std::string> items = http::JsonTexts(object, key);
+  return items.empty() ? "-" : FormatList(items, ",");
+}
+
+/// Names the databases that need a command, and that command.
+void PrintPlacementNotes(Invocation& invocation, const boost::json::object& reply) {
+  std::vector<std::string> misplaced;
+  std::vector<std::string> spread;
+  for (const boost::json::object& database : http::JsonObjects(reply, "databases")) {
+    if (http::JsonFlag(database, "needs-rebalance")) {
+      misplaced.push_back(http::JsonText(database, "name"));
+    } else if (http::JsonFlag(database, "split")) {
+      spread.push_back(http::JsonText(database, "name"));
+    }
+  }
+  if (!misplaced.empty()) {
+    PrintWrapped("Note: to gather the shards of " +
+                     NameList("database", misplaced, kAdvisedDatabasesMax) + ", run `rebalance`",
+                 invocation.out());
+  }
+  if (!spread.empty()) {
+    PrintWrapped("Note: some queries on the split " +
+                     NameList("database", spread, kAdvisedDatabasesMax) +
+                     " return nothing at random; to avoid that, run `placement together -db NAME`, "
+                     "then `rebalance`",
+                 invocation.out());
+  }
+}
+
+CommandResult ListPlacement(JobClient& client, const PlacementFlags& flags) {
+  const JsonReply reply = client.Get(
+      flags.database.empty() ? "/placement" : "/placement?db=" + http::Escape(flags.database));
+  if (!reply) return tl::unexpected(reply.error());
+  Invocation& invocation = client.invocation();
+  invocation.SetAnswer(boost::json::serialize(*reply));
+  std::vector<TableRow> rows = {{"Database", "Rule", "Split", "Homes", "Nodes"}};
+  for (const boost::json::object& database : http::JsonObjects(*reply, "databases")) {
+    rows.push_back(
+        {http::JsonText(database, "name"),
+         http::JsonText(database, "rule") + (http::JsonFlag(database, "exception") ? " (own)" : ""),
+         http::JsonFlag(database, "split") ? "yes" : "no",
+         ListOrDash(database, "homes") + (http::JsonFlag(database, "chosen") ? " (chosen)" : ""),
+         ListOrDash(database, "nodes")});
+  }
+  invocation.out() << "Placement\n==========\n";
+  PrintSpaceTable(rows, invocation.out());
+  invocation.out() << "\n";
+  PrintWrapped("Default rule: " + http::JsonText(*reply, "default"), invocation.out());
+  PrintPlacementNotes(invocation, *reply);
+  return {};
+}
+
+CommandResult SetPlacement(JobClient& client, const PlacementFlags& flags,
+                           const std::string& rule) {
+  FormFields form = {{"rule", rule}};
+  if (!flags.database.empty()) form.emplace_back("db", flags.database);
+  if (!flags.homes.empty()) form.emplace_back("on", flags.homes);
+  if (flags.only_if_new) form.emplace_back("if-new", "true");
+  if (flags.is_dry_run) form.emplace_back("dry-run", "true");
+  const JsonReply reply = client.Post("/placement", std::move(form));
+  if (!reply) return tl::unexpected(reply.error());
+  Invocation& invocation = client.invocation();
+  invocation.SetAnswer(boost::json::serialize(*reply));
+  if (!http::JsonFlag(*reply, "stored")) {
+    invocation.out() << "Nothing was changed: the cluster already has a rule or a database\n";
+    return {};
+  }
+  std::string subject = "The default rule";
+  std::string value = http::JsonText(*reply, "default");
+  const std::vector<boost::json::object> databases = http::JsonObjects(*reply, "databases");
+  if (!flags.database.empty() && !databases.empty()) {
+    subject = "The rule of database " + flags.database;
+    value = http::JsonText(databases.front(), "rule");
+    if (!flags.homes.empty()) value += ", on " + ListOrDash(databases.front(), "homes");
+  }
+  PrintWrapped(subject + (flags.is_dry_run ? " would be " : " is ") + value, invocation.out());
+  PrintPlacementNotes(invocation, *reply);
+  if (flags.is_dry_run) invocation.out() << "Dry run: nothing was changed\n";
+  return {};
+}
+
+CommandResult RunPlacement(Invocation& invocation, const CommandFlags& all_flags,
+                           const Arguments& arguments) {
+  const auto& flags = OwnFlags<PlacementFlags>(all_flags);
+  for (const std::string& word : arguments) {
+    if (word.starts_with('-'))
+      return JobUsageError("unknown flag, or one without a value: " + word);
+  }
+  const std::string rule = arguments.empty() ? "" : arguments.front();
+  if (arguments.size() > 1 ||
+      (!arguments.empty() && rule != "together" && rule != "spread" && rule != "default")) {
+    return JobUsageError("expected one of together, spread and default, or no argument");
+  }
+  if (!flags.homes.empty() && (rule != "together" || flags.database.empty())) {
+    return JobUsageError("-on needs the rule together, and -db");
+  }
+  if (flags.only_if_new && (rule.empty() || !flags.database.empty())) {
+    return JobUsageError("-if-new needs a rule, and excludes -db");
+  }
+  JobClient client(invocation);
+  return rule.empty() ? ListPlacement(client, flags) : SetPlacement(client, flags, rule);
+}
+
+}  // namespace
+
+Command PlacementCommand() {
+  return {.name = "placement",
+          .arguments = "[together|spread|default]",
+          .summary = "show or set whether databases are kept together",
+          .flags = {{"db", "name", "only this database, instead of the cluster's default",
+                     OwnFlag<&PlacementFlags::database>},
+                    {"dry-run", "", "change nothing", OwnFlag<&PlacementFlags::is_dry_run>},
+                    {"if-new", "", "only in a cluster without rules and databases",
+                     OwnFlag<&PlacementFlags::only_if_new>},
+                    {"on", "nodes", "the homes: TCP addresses or ids, between commas",
+                     OwnFlag<&PlacementFlags::homes>}},
+          .run = RunPlacement,
+          .is_ours = true,
+          .refuses_empty_values = true};
+}
+
+}  // namespace almanac::ctl

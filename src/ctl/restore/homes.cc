@@ -1,0 +1,159 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/homes.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <span>
+#include <tuple>
+#include <utility>
+
+#include "base/text/lists.h"
+#include "base/text/quantities.h"
+#include "ctl/jobs/job_client.h"
+#include "model/restores.h"
+
+namespace almanac::ctl {
+namespace {
+
+struct PossibleHome {
+  NodeId id;
+  std::string zone;
+  std::uint64_t free_bytes = std::numeric_limits<std::uint64_t>::max();
+};
+
+struct SizedDatabase {
+  std::string name;
+  std::size_t replicas = 1;  ///< The largest replication factor.
+  std::uint64_t bytes = 0;
+};
+
+/// The nodes of a response to GET /placement that have listed their shards.
+std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
+                                            const backup::TargetNodes& nodes) {
+  std::vector<PossibleHome> homes;
+  for (const boost::json::object& each : http::JsonObjects(reply, "possible-homes")) {
+    PossibleHome home{NodeId(http::JsonNumber(each, "id")), http::JsonText(each, "zone")};
+    const auto node = nodes.find(home.id);
+    if (node == nodes.end()) continue;
+    const auto& listing = node->second.shards;
+    if (!listing) continue;
+    if (each.contains("bytes-max")) home.free_bytes = http::JsonNumber(each, "bytes-max");
+    for (const auto& [shard, held] : *listing) {
+      home.free_bytes -= std::min<std::uint64_t>(home.free_bytes, held.size_bytes);
+    }
+    homes.push_back(std::move(home));
+  }
+  return homes;
+}
+
+/// The selected databases that are kept together and have points, the largest first.
+std::vector<SizedDatabase> SizeTogetherDatabases(const backup::SavedBackup& saved,
+                                                 const backup::RestoreSelection& selection,
+                                                 const model::PlacementRules& rules) {
+  std::vector<SizedDatabase> sized;
+  for (const model::RestoredDatabase& database : selection.databases) {
+    if (!rules.IsTogether(database.name)) continue;
+    SizedDatabase next{database.name};
+    const std::span one(&database, 1);
+    model::ForEachRestoredShard(one, [&](auto&, auto& policy, const model::RestoredShard& shard) {
+      next.replicas = std::max<std::size_t>(next.replicas, policy.replica_n);
+      const auto found = saved.archives.find(shard.source);
+      if (found != saved.archives.end()) next.bytes += backup::TarBytesOf(found->second);
+    });
+    if (next.bytes > 0) sized.push_back(std::move(next));
+  }
+  std::ranges::stable_sort(sized, std::greater(), &SizedDatabase::bytes);
+  return sized;
+}
+
+/// Reserves room on the emptiest nodes of different zones. Empty if too few nodes have room.
+std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<PossibleHome>& nodes) {
+  const std::size_t replicas = std::min(database.replicas, nodes.size());
+  std::vector<PossibleHome*> fitting;
+  for (PossibleHome& node : nodes) {
+    if (node.free_bytes >= database.bytes) fitting.push_back(&node);
+  }
+  if (fitting.size() < replicas) {
+    const std::uint64_t share = database.bytes / nodes.size() * replicas;
+    for (PossibleHome& node : nodes) node.free_bytes -= std::min(node.free_bytes, share);
+    return {};
+  }
+  std::vector<NodeId> homes;
+  std::vector<std::string> zones;
+  while (homes.size() < replicas) {
+    const auto best = std::ranges::max_element(fitting, {}, [&](const PossibleHome* node) {
+      return std::tuple(node->zone.empty() ? 0 : -std::ranges::count(zones, node->zone),
+                        node->free_bytes);
+    });
+    (*best)->free_bytes -= database.bytes;
+    homes.push_back((*best)->id);
+    zones.push_back((*best)->zone);
+    fitting.erase(best);
+  }
+  return homes;
+}
+
+}  // namespace
+
+CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
+                                    const backup::RestoreSelection& selection,
+                                    const RestoreTarget& target, RestoreReview* review) {
+  // A repeated restore has its owners already.
+  if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
+  const std::vector<SizedDatabase> databases =
+      SizeTogetherDatabases(saved, selection, target.rules);
+  if (databases.empty()) return {};
+  const JsonReply reply = JobClient(invocation_).Get("/placement");
+  if (!reply) return tl::unexpected(reply.error());
+  std::vector<PossibleHome> nodes = ReadPossibleHomes(*reply, target.nodes);
+  // If no choice can overfill a node, the cluster chooses as for any new database.
+  const auto has_room = [&](const PossibleHome& node) { return node.free_bytes >= review->bytes; };
+  if (std::ranges::all_of(nodes, has_room)) return {};
+  for (const SizedDatabase& database : databases) {
+    const model::DatabaseHomes* stored = target.rules.Find(database.name);
+    choices_.push_back({database.name,
+                        stored == nullptr ? model::PlacementRule::kUnset : stored->rule,
+                        ReserveHomes(database, nodes)});
+    if (!choices_.back().homes.empty()) continue;
+    review->warnings.push_back(
+        "too few data nodes have room for all of database " + database.name + " (" +
+        FormatBytes(database.bytes) +
+        "), so it gets the rule spread and is split, and some queries return nothing at random; "
+        "when there is room, run `placement together -db NAME`, then `rebalance`");
+  }
+  return {};
+}
+
+CommandResult RestoredHomes::Store() {
+  for (const Choice& choice : choices_) {
+    const auto rule =
+        choice.homes.empty() ? model::PlacementRule::kSpread : model::PlacementRule::kTogether;
+    if (CommandResult stored = Post(choice.database, rule, choice.homes); !stored) return stored;
+  }
+  return {};
+}
+
+void RestoredHomes::Release(bool has_begun) {
+  for (const Choice& choice : choices_) {
+    if (has_begun && choice.homes.empty()) continue;
+    if (const CommandResult reset = Post(choice.database, choice.earlier, {}); !reset) {
+      return invocation_.Warn("database " + choice.database +
+                              " may keep a placement rule of its own: " + reset.error().message);
+    }
+  }
+}
+
+CommandResult RestoredHomes::Post(const std::string& database, model::PlacementRule rule,
+                                  const std::vector<NodeId>& homes) {
+  FormFields form = {
+      {"db", database}, {"in-advance", "true"}, {"rule", std::string(model::Name(rule))}};
+  if (!homes.empty()) form.emplace_back("on", FormatList(homes, ","));
+  const JsonReply reply = JobClient(invocation_).Post("/placement", std::move(form));
+  if (!reply) return tl::unexpected(reply.error());
+  return {};
+}
+
+}  // namespace almanac::ctl

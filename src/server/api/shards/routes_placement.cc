@@ -1,0 +1,210 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Routes on the placement rules: GET and POST /placement.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <boost/json.hpp>
+
+#include "base/numbers.h"
+#include "model/apply/apply.h"
+#include "model/barrier_database.h"
+#include "model/events/event.h"
+#include "model/homes.h"
+#include "model/lookups.h"
+#include "model/placement.h"
+#include "server/api/on_worker.h"
+#include "server/api/routes.h"
+#include "server/api/shards/job_parameters.h"
+#include "server/census/census.h"
+#include "server/placement/capacity.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server::routes {
+namespace {
+
+using TcpAddresses = std::map<NodeId, std::string>;
+
+/// Omits the ids that are no data nodes.
+template <typename Ids>
+boost::json::array TcpAddressesJson(const TcpAddresses& addresses, const Ids& ids) {
+  boost::json::array out;
+  for (const NodeId id : ids) {
+    const auto found = addresses.find(id);
+    if (found != addresses.end()) out.emplace_back(found->second);
+  }
+  return out;
+}
+
+boost::json::object DatabasePlacementJson(const model::PlacementRules& rules,
+                                          const TcpAddresses& addresses,
+                                          const model::Database& database) {
+  const model::DatabaseHomes* stored = rules.Find(database.name);
+  const model::DatabaseHomes entry = stored == nullptr ? model::DatabaseHomes() : *stored;
+  const bool is_split = database.name != model::kInternalDatabase && model::IsSplit(database);
+  std::set<NodeId> owners;
+  bool is_away = false;
+  database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    const auto first = entry.homes.begin();
+    const auto end = first + std::min<std::ptrdiff_t>(std::ssize(entry.homes), policy.replica_n);
+    policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+      if (!group->is_live()) return;
+      for (const model::Shard& shard : group->shards) {
+        for (const model::ShardOwner& owner : shard.owners) {
+          owners.insert(owner.node_id);
+          is_away = is_away || (first != end && std::find(first, end, owner.node_id) == end);
+        }
+      }
+    });
+  });
+  const bool is_together = rules.IsTogether(database.name);
+  return {{"name", database.name},
+          {"rule", is_together ? "together" : "spread"},
+          {"exception", entry.rule != model::PlacementRule::kUnset},
+          {"homes", TcpAddressesJson(addresses, entry.homes)},
+          {"chosen", entry.is_chosen},
+          {"nodes", TcpAddressesJson(addresses, owners)},
+          {"split", is_split},
+          {"needs-rebalance", is_together && (is_split || is_away)}};
+}
+
+/// All databases if `only` is empty. A pass over their groups.
+boost::json::object PlacementJson(const model::Cluster& cluster, const std::string& only) {
+  const model::PlacementRules& rules = model::RulesOf(cluster);
+  TcpAddresses addresses;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    addresses.emplace(node.id, node.tcp_address);
+  }
+  boost::json::array databases;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    if (model::IsBarrier(database) || (!only.empty() && database.name != only)) return;
+    databases.push_back(DatabasePlacementJson(rules, addresses, database));
+  });
+  return {{"default", rules.fallback == model::PlacementRule::kTogether ? "together" : "spread"},
+          {"databases", std::move(databases)}};
+}
+
+/// The nodes that take new shards, with the bytes that a plan may fill them to.
+boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_t percent) {
+  const model::Placement& marks = model::PlacementOf(cluster);
+  boost::json::array out;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    if (marks.MarksOf(node.id).is_draining || placement::IsMarkedFull(cluster, node.id)) continue;
+    boost::json::object home{
+        {"id", node.id.value()}, {"tcpAddr", node.tcp_address}, {"zone", marks.ZoneOf(node.id)}};
+    if (const auto capacity = placement::CapacityOf(cluster, node.id)) {
+      home["bytes-max"] = *capacity / 100 * percent;
+    }
+    out.push_back(std::move(home));
+  }
+  return out;
+}
+
+/// `list` has TCP addresses or ids between commas.
+std::vector<NodeId> ReadHomes(const model::Cluster& cluster, const std::string& list,
+                              JobParameters* parameters) {
+  const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
+  std::vector<NodeId> homes;
+  for (std::size_t begin = 0; begin <= list.size();) {
+    const std::size_t end = std::min(list.find(',', begin), list.size());
+    const std::string text = list.substr(begin, end - begin);
+    const auto id = ParseUnsigned(text);
+    const auto node = id ? std::ranges::find(nodes, NodeId(*id), &model::Node::id)
+                         : std::ranges::find(nodes, text, &model::Node::tcp_address);
+    if (node == nodes.end()) {
+      parameters->Reject("no data node has the TCP address or id \"" + model::EventText(text) +
+                         "\"; see `show`");
+      break;
+    }
+    if (std::ranges::count(homes, node->id) > 0) {
+      parameters->Reject("'on' names " + node->tcp_address + " twice");
+      break;
+    }
+    if (model::PlacementOf(cluster).MarksOf(node->id).is_draining) {
+      parameters->Reject(node->tcp_address + " is draining, and takes no shards");
+    }
+    homes.push_back(node->id);
+    begin = end + 1;
+  }
+  return homes;
+}
+
+/// The value of "db", or "" without it.
+std::string ReadPlacedDatabase(const CallPtr& call, bool must_exist, JobParameters* parameters) {
+  std::string database = call->Parameter("db");
+  const auto cluster = call->context().store.view()->cluster;
+  if (parameters->Has("db") &&
+      (database.empty() || (must_exist && model::FindDatabase(*cluster, database) == nullptr))) {
+    parameters->Reject("database \"" + model::EventText(database) + "\" does not exist");
+  }
+  return database;
+}
+
+/// Blocks.
+void StorePlacementRule(const CallPtr& call, const model::SetPlacementRule& command,
+                        bool is_dry_run) {
+  const ApiContext& context = call->context();
+  if (const Status open = context.store.CheckFeature(model::SetPlacementRule::kLevel); !open) {
+    return FailJobRequest(call, open.error());
+  }
+  model::Applied applied;
+  if (is_dry_run) {
+    applied = model::Apply(context.store.view()->cluster, command, {});
+  } else {
+    const auto done = store::ExecuteAndWait(context.store, context.clock, command, call->origin());
+    if (!done) return FailJobRequest(call, done.error());
+    applied = {context.store.view()->cluster, done->outcome, done->index};
+  }
+  if (!applied.outcome.ok()) return call->Fail(409, applied.outcome.error);
+  boost::json::object out = PlacementJson(*applied.next, command.database);
+  out["dry-run"] = is_dry_run;
+  out["stored"] = applied.outcome.value != 0;
+  call->Json(boost::json::serialize(out));
+}
+
+}  // namespace
+
+void ShowPlacement(const CallPtr& call) {
+  JobParameters parameters(call);
+  std::string database = ReadPlacedDatabase(call, /*must_exist=*/true, &parameters);
+  if (!parameters.Accept()) return;
+  OnBulkWorker(call, [call, database = std::move(database)] {
+    const auto cluster = call->context().store.view()->cluster;
+    boost::json::object out = PlacementJson(*cluster, database);
+    out["possible-homes"] =
+        PossibleHomesJson(*cluster, call->context().observed.health.capacity_percent);
+    call->Json(boost::json::serialize(out));
+  });
+}
+
+void ChangePlacement(const CallPtr& call) {
+  JobParameters parameters(call);
+  model::SetPlacementRule command;
+  const std::string rule = call->Parameter("rule");
+  for (const auto each : {model::PlacementRule::kSpread, model::PlacementRule::kTogether}) {
+    if (rule == model::Name(each)) command.rule = each;
+  }
+  if (rule != model::Name(command.rule)) {
+    parameters.Reject("'rule' must be together, spread or default");
+  }
+  command.database = ReadPlacedDatabase(call, !parameters.Flag("in-advance"), &parameters);
+  command.only_if_new = parameters.Flag("if-new");
+  if (parameters.Has("on")) {
+    if (command.database.empty() || command.rule != model::PlacementRule::kTogether) {
+      parameters.Reject("'on' needs 'db' and the rule together");
+    }
+    command.homes =
+        ReadHomes(*call->context().store.view()->cluster, call->Parameter("on"), &parameters);
+  }
+  const bool is_dry_run = parameters.Flag("dry-run");
+  if (!parameters.Accept()) return;
+  OnDataWorker(call, [call, command = std::move(command), is_dry_run] {
+    StorePlacementRule(call, command, is_dry_run);
+  });
+}
+
+}  // namespace almanac::server::routes
