@@ -10,7 +10,7 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
-          restore/merge.cc restore/merge_client.cc restore/merge_review.cc
+          restore/homes.cc restore/merge.cc restore/merge_client.cc restore/merge_review.cc
           restore/abandon.cc restore/omission_text.cc restore/review.cc restore/skipped_copies.cc
           help.cc status/advice.cc status/workload.cc
           commands/access.cc new_password.cc output/access_tables.cc
@@ -25,5 +25,5 @@ almanac_library(ctl
 almanac_test(ctl_test
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           shard_reader_test.cc progress_report_test.cc status/command_test.cc
-          jobs/job_commands_test.cc mistakes_test.cc tls_advice_test.cc
+          jobs/job_commands_test.cc commands/maintenance_test.cc mistakes_test.cc tls_advice_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)

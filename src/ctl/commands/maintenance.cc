@@ -1,0 +1,259 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// influxd-ctl maintenance start|end: takes a node out of service for a reboot, and back into it.
+// The leader decides each step of POST /maintenance; this repeats the steps and keeps the time.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/go/go_duration.h"
+#include "base/os/await.h"
+#include "base/os/waiting.h"
+#include "base/text/lists.h"
+#include "base/text/shell_word.h"
+#include "ctl/commands/definitions.h"
+#include "ctl/dry_run/plans.h"
+#include "ctl/jobs/job_client.h"
+#include "ctl/output/table.h"
+#include "ctl/own_flags.h"
+#include "ctl/progress_report.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// Each step reads the statistics of every data node, which must not happen more often than this.
+constexpr std::chrono::seconds kMaintenanceStepPause{1};
+/// Enough for several elections.
+constexpr std::chrono::seconds kMaintenanceLeaderPatience{15};
+
+struct MaintenanceFlags {
+  Duration wait = std::chrono::minutes(10);
+  Duration lifetime = std::chrono::hours(1);
+  Duration delay = std::chrono::seconds(10);
+  bool force = false;
+  bool dry_run = false;
+};
+
+bool MayStepPass(const Refusal& refusal) {
+  return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503 ||
+         refusal.is_outcome_unknown();
+}
+
+/// The texts of the obstacles or the outages in a response.
+std::vector<std::string> TextsIn(const boost::json::object& step, std::string_view key) {
+  const std::vector<boost::json::object> items = http::JsonObjects(step, key);
+  std::vector<std::string> texts;
+  texts.reserve(items.size());
+  for (const boost::json::object& item : items) texts.push_back(http::JsonText(item, "text"));
+  return texts;
+}
+
+bool HasObstacleWith(const boost::json::object& step, std::string_view flag) {
+  return std::ranges::any_of(http::JsonObjects(step, "obstacles"),
+                             [flag](const auto& each) { return http::JsonFlag(each, flag); });
+}
+
+bool IsDataNodeStep(const boost::json::object& step) {
+  return http::JsonText(step, "type") == "data";
+}
+
+std::string MaintainedName(const boost::json::object& step) {
+  return (IsDataNodeStep(step) ? "data node " : "meta node ") + http::JsonText(step, "address");
+}
+
+class MaintenanceRun {
+ public:
+  MaintenanceRun(Invocation& invocation, const MaintenanceFlags& flags, std::string node)
+      : invocation_(invocation),
+        clock_(invocation.environment().clock),
+        flags_(flags),
+        node_(std::move(node)),
+        leader_(invocation, {.patience = kMaintenanceLeaderPatience, .may_pass = MayStepPass}) {}
+
+  CommandResult Start() {
+    const JsonReply before = Send("start", /*is_dry_run=*/true);
+    if (!before) return tl::unexpected(before.error());
+    if (flags_.dry_run) return PrintStartPlan(*before);
+    JsonReply step = Await("start");
+    const bool may_be_marked = step || !is_refused_;
+    if (step) {
+      Delay(*step, "load balancers to take it out");
+      step = Await("confirm");
+    }
+    if (!step) {
+      // A mark that an earlier run has set may protect a node that is down now.
+      if (may_be_marked && !before->contains("until")) RemoveMark(&step.error());
+      return tl::unexpected(step.error());
+    }
+    const std::vector<std::string> outages = TextsIn(*step, "outages");
+    for (const std::string& outage : outages) {
+      invocation_.out() << "OUTAGE: " << PrintableText(outage) << "\n";
+    }
+    const std::string until = http::JsonText(*step, "until");
+    invocation_.Report("You may stop " + MaintainedName(*step) + "; it is in maintenance until " +
+                           until.substr(0, until.find_first_of(".Z")) + "Z",
+                       FieldsOf(*step).Text("until", until).Texts("outages", outages));
+    return {};
+  }
+
+  CommandResult End() {
+    const JsonReply step = flags_.dry_run ? Send("end", /*is_dry_run=*/true) : Await("end");
+    if (!step) return tl::unexpected(step.error());
+    if (flags_.dry_run) {
+      return PrintPlan(invocation_, "maintenance",
+                       {{"end the maintenance of " + PrintableText(MaintainedName(*step))},
+                        TextsIn(*step, "obstacles")});
+    }
+    Delay(*step, "load balancers to take it back");
+    invocation_.Report("Maintenance has ended: " + MaintainedName(*step) + " is ready",
+                       FieldsOf(*step));
+    return {};
+  }
+
+ private:
+  static JsonObject FieldsOf(const boost::json::object& step) {
+    return JsonObject()
+        .Number("id", http::JsonNumber(step, "id"))
+        .Text("type", http::JsonText(step, "type"))
+        .Text("address", http::JsonText(step, "address"));
+  }
+
+  JsonReply Send(const std::string& action, bool is_dry_run = false) {
+    const Answer answer = leader_.Ask({.method = "POST",
+                                       .address = "",
+                                       .path = "/maintenance",
+                                       .form = {{"action", action},
+                                                {"node", node_},
+                                                {"for", FormatGoDuration(flags_.lifetime)},
+                                                {"force", flags_.force ? "true" : "false"},
+                                                {"dry-run", is_dry_run ? "true" : "false"}}});
+    is_leaderless_ = !answer && MayStepPass(answer.error());
+    if (!answer) {
+      const Refusal& refusal = answer.error();
+      if (refusal.status == 400 || refusal.status == 409) {
+        return tl::unexpected(ExplainedError(refusal));
+      }
+      return Failed(invocation_, refusal,
+                    refusal.status == 404 ? "this server is too old; upgrade every meta node" : "");
+    }
+    boost::json::error_code error;
+    boost::json::value value = boost::json::parse(*answer, error);
+    // A response without the list must not pass for one without obstacles.
+    if (!value.is_object() || !value.get_object().contains("obstacles")) {
+      return OperationError("the response is not that of POST /maintenance");
+    }
+    return std::move(value.get_object());
+  }
+
+  /// Repeats the step until it has no obstacle, or until -wait has passed.
+  JsonReply Await(const std::string& action) {
+    ProgressReport report(invocation_, {.first_line_after = {}, .may_draw_bar = false});
+    JsonReply step;
+    std::string obstacles;
+    const auto is_over = [&] {
+      step = Send(action);
+      obstacles = step ? FormatList(TextsIn(*step, "obstacles"), "; ") : step.error().message;
+      if (step ? obstacles.empty() || HasObstacleWith(*step, "permanent") : !is_leaderless_) {
+        return true;
+      }
+      if (flags_.wait > Duration()) report.Show({.text = "Waiting: " + obstacles});
+      return false;
+    };
+    const Instant now = clock_.Now();
+    const bool is_in_time = PollUntil(clock_, now + std::min(flags_.wait, Instant::max() - now),
+                                      kMaintenanceStepPause, is_over);
+    is_refused_ = step && !obstacles.empty() && !step->contains("until");
+    if (!step || obstacles.empty()) return step;
+    CommandError error{false, action == "end" ? "" : MaintainedName(*step) + " must not stop: ",
+                       "see: " + invocation_.RunHere("status")};
+    error.message += obstacles;
+    if (!is_in_time && flags_.wait > Duration()) {
+      error.message += " (waited " + FormatGoDuration(flags_.wait) + ")";
+    }
+    if (HasObstacleWith(*step, "needs-force")) error.next = "to accept the outage, add -force";
+    return tl::unexpected(std::move(error));
+  }
+
+  /// Only data nodes stand behind load balancers.
+  void Delay(const boost::json::object& step, std::string_view purpose) {
+    if (!IsDataNodeStep(step) || flags_.delay == Duration()) return;
+    invocation_.out() << "Waiting " << FormatGoDuration(flags_.delay) << " for " << purpose
+                      << std::endl;
+    SleepFor(clock_, flags_.delay);
+  }
+
+  void RemoveMark(CommandError* error) {
+    if (Send("end")) return;
+    error->next = "the node may remain in maintenance; run: " +
+                  invocation_.RunHere("maintenance end " + ShellWord(node_));
+  }
+
+  CommandResult PrintStartPlan(const boost::json::object& step) {
+    Plan plan{{"put " + PrintableText(MaintainedName(step)) + " in maintenance for " +
+               FormatGoDuration(flags_.lifetime)},
+              TextsIn(step, "obstacles")};
+    for (std::string& problem : plan.against) problem = PrintableText(problem);
+    for (const std::string& outage : TextsIn(step, "outages")) {
+      plan.would.push_back("accept that " + PrintableText(outage));
+    }
+    return PrintPlan(invocation_, "maintenance", plan);
+  }
+
+  Invocation& invocation_;
+  const Clock& clock_;
+  const MaintenanceFlags& flags_;
+  const std::string node_;
+  LeaderClient leader_;
+  bool is_leaderless_ = false;  ///< The last request failed for lack of a leader.
+  bool is_refused_ = false;     ///< The last wait ended with obstacles, and the node has no mark.
+};
+
+CommandResult CheckMaintenanceUsage(const MaintenanceFlags& flags, const Arguments& arguments) {
+  if (arguments.size() != 2 || (arguments[0] != "start" && arguments[0] != "end")) {
+    return UsageError(
+        "expected start or end, and the TCP address of a data node, the HTTP address of a meta "
+        "node, or an id");
+  }
+  if (flags.wait < Duration() || flags.delay < Duration()) {
+    return UsageError("-wait and -delay must not be negative");
+  }
+  if (flags.lifetime <= flags.delay) return UsageError("-for must be longer than -delay");
+  if (flags.force && arguments[0] == "end") return UsageError("-force is only for start");
+  return {};
+}
+
+CommandResult RunMaintenance(Invocation& invocation, const CommandFlags& flags,
+                             const Arguments& arguments) {
+  const auto& own = OwnFlags<MaintenanceFlags>(flags);
+  const CommandResult done = CheckMaintenanceUsage(own, arguments).and_then([&] {
+    MaintenanceRun run(invocation, own, arguments[1]);
+    return arguments[0] == "start" ? run.Start() : run.End();
+  });
+  return done ? done : CommandResult(NewError(done.error()));
+}
+
+}  // namespace
+
+Command MaintenanceCommand() {
+  return {
+      .name = "maintenance",
+      .arguments = "start|end <node>",
+      .summary = "wait until a node may stop, or until it is back in service",
+      .flags = {{"wait", "duration", "give up a wait after this time (default 10m)",
+                 OwnFlag<&MaintenanceFlags::wait>},
+                {"for", "duration", "the maintenance expires after this time (default 1h)",
+                 OwnFlag<&MaintenanceFlags::lifetime>},
+                {"delay", "duration", "the time that load balancers need (default 10s)",
+                 OwnFlag<&MaintenanceFlags::delay>},
+                {"force", "", "accept an outage of unreplicated shards, or of the quorum",
+                 OwnFlag<&MaintenanceFlags::force>},
+                {"dry-run", "", "show the plan and change nothing; exit 1 if there are problems",
+                 OwnFlag<&MaintenanceFlags::dry_run>}},
+      .run = RunMaintenance,
+      .is_ours = true};
+}
+
+}  // namespace almanac::ctl
