@@ -99,6 +99,15 @@ class Settings(WithProfiles):
             self.assertEqual((found["user"][0], found["pwd"][0], found["bind-tls"][0]), ("", "not set", "false"))
         self.assertEqual(self.settings("-bind", "127.0.0.1:4", ADMIN="127.0.0.1:5")["admin"], ("", "default"))
 
+    def test_the_default_profile_stays_for_its_own_servers_only(self):
+        self.file.write_text('default = "prod"\n' + PROFILES, encoding="utf-8")
+        for found in (self.settings("-bind", "127.0.0.1:2"), self.settings(BIND="127.0.0.1:2,127.0.0.1:1")):
+            self.assertEqual((found["user"][0], found["bind-tls"][0]), ("ann", "true"))
+        self.assertEqual(self.settings("-bind", "127.0.0.1:2")["bind"], ("127.0.0.1:2", "flag"))
+        self.assertEqual(self.settings("-bind", "127.0.0.1:2,127.0.0.1:3")["pwd"][0], "not set")
+        self.file.write_text("default = ", encoding="utf-8")
+        self.assertEqual(self.settings("-bind", "127.0.0.1:2")["pwd"][0], "not set")
+
     def test_the_file_passes_in_every_form_and_below_home(self):
         expected = self.settings(PROFILE="prod")
         for form, content in saved_forms(PROFILES):

@@ -200,7 +200,10 @@ class Backups(unittest.TestCase):
                 pc.wait_for("the second node knows the admin", lambda: second.databases() == [])
                 cluster.create_database("db")
                 first.write("db", metrics(days=1), consistency="all")
-                self.refused(cluster, 1, "add -data-tls", "backup", os.path.join(cluster.root, "plain"))
+                detected = cluster.ctl("backup", os.path.join(cluster.root, "detected"))
+                self.assertEqual(detected.returncode, 0, detected.stderr)
+                self.assertIn("add -data-user and -data-pwd-file", detected.stderr)
+                self.assertNotIn("debug-user", detected.stdout + detected.stderr)
                 self.assertEqual(len(back_up(cluster, "-data-tls").answer["unseen-queues"]), 2)
                 password = os.path.join(cluster.root, "password")
                 with open(password, "w", encoding="utf-8") as file:

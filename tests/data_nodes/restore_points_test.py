@@ -177,12 +177,10 @@ class Restore(unittest.TestCase):
                 node.write("db", data_node.points(8, START))
                 node.query("CREATE USER root WITH PASSWORD 'word' WITH ALL PRIVILEGES")
                 node.query("CREATE USER plain WITH PASSWORD 'word'")
-                words = ["restore", "-y", "-data-tls", "-db", "db", "-newdb", "copy", kit.back_up(cluster, "-data-tls")]
+                words = ["restore", "-y", "-db", "db", "-newdb", "copy", kit.back_up(cluster, "-data-tls")]
                 with mock.patch.object(pc, "CTL_FLAGS", [*tls, "-user", "plain", "-pwd", "word"]):
                     self.assertIn("admin", cluster.ctl(*words).stderr)
                 with mock.patch.object(pc, "CTL_FLAGS", [*tls, "-user", "root", "-pwd", "word"]):
-                    plain = cluster.ctl(*(word for word in words if word != "-data-tls"))
-                    self.assertIn("uses TLS; nothing was restored\nadd -data-tls", plain.stderr)
                     cluster.must(*words)
             self.assertEqual(node.count("copy"), 8)
 

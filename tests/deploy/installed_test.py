@@ -120,7 +120,7 @@ class Chart(release.Case):
         self.assertEqual(self.back_up(), {"db"})
         self.shrink_at_the_second_attempt()
         restore, = steps("Back up and restore")
-        self.follow(restore.replace('"restore", ', '"restore", "-data-tls", ').replace('"metrics"', '"db"'))
+        self.follow(restore.replace('"metrics"', '"db"'))
         self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/restore")
         self.assertEqual(self.client(1).count("restored..m"), 100)
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,7 @@
 namespace almanac::ctl {
 
 [[nodiscard]] inline FlagSpec<CommandFlags> DataTlsFlag() {
-  return {"data-tls", "", "use TLS on the data nodes' TCP port, as data-use-tls does",
+  return {"data-tls", "", "require TLS on the data nodes' TCP port (default: if they use it)",
           &CommandFlags::data_tls};
 }
 
@@ -43,22 +44,44 @@ namespace almanac::ctl {
   return options;
 }
 
+struct DataPort {
+  std::string address;
+  bool uses_tls = false;
+};
+
+/// The TCP port of the first node that responds. Nothing if none of the first few does.
+template <typename Nodes>
+[[nodiscard]] std::optional<DataPort> IdentifyDataPort(const Invocation& invocation,
+                                                       const Nodes& nodes) {
+  constexpr std::size_t kAskedMax = 3;
+  for (std::size_t i = 0; i < std::min(nodes.size(), kAskedMax); ++i) {
+    const std::string& address = nodes[i].tcp_address;
+    const http::Listener found = http::Identify(invocation.environment().clock, address);
+    if (found.service == http::Service::kDataTcp) return DataPort{address, found.uses_tls};
+  }
+  return std::nullopt;
+}
+
+/// Turns -data-tls on if the nodes use TLS. It never turns it off, so the flag rules out plain TCP.
+template <typename Nodes>
+[[nodiscard]] CommandFlags WithDetectedDataTls(const Invocation& invocation, CommandFlags flags,
+                                               const Nodes& nodes) {
+  if (flags.data_tls) return flags;
+  const std::optional<DataPort> port = IdentifyDataPort(invocation, nodes);
+  flags.data_tls = port && port->uses_tls;
+  return flags;
+}
+
 /// Fails if the first node that responds contradicts -data-tls. A TLS port would otherwise leave a
 /// short request unanswered until its timeout.
 [[nodiscard]] inline CommandResult CheckDataTls(const Invocation& invocation,
                                                 const CommandFlags& flags,
                                                 const std::vector<model::Node>& nodes) {
-  constexpr std::size_t kAskedMax = 3;
-  for (std::size_t i = 0; i < std::min(nodes.size(), kAskedMax); ++i) {
-    const std::string& address = nodes[i].tcp_address;
-    const http::Listener found = http::Identify(invocation.environment().clock, address);
-    if (found.service != http::Service::kDataTcp) continue;
-    if (found.uses_tls == flags.data_tls) break;
-    return tl::unexpected(CommandError{
-        false, "data node " + address + (found.uses_tls ? " uses TLS" : " does not use TLS"),
-        found.uses_tls ? "add -data-tls" : "leave out -data-tls"});
-  }
-  return {};
+  const std::optional<DataPort> port = IdentifyDataPort(invocation, nodes);
+  if (!port || port->uses_tls == flags.data_tls) return {};
+  return tl::unexpected(CommandError{
+      false, "data node " + port->address + (port->uses_tls ? " uses TLS" : " does not use TLS"),
+      port->uses_tls ? "add -data-tls" : "leave out -data-tls"});
 }
 
 }  // namespace almanac::ctl

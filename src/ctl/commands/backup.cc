@@ -105,11 +105,13 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
           invocation.RunHere(words + " " + ShellWord(own))});
 }
 
-CommandResult SavePoints(Invocation& invocation, const CommandFlags& flags, BackupOptions options) {
+CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, BackupOptions options) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   auto metadata = FetchForPoints(invocation, options.selection);
   if (!metadata) return tl::unexpected(metadata.error());
+  const CommandFlags flags =
+      WithDetectedDataTls(invocation, given, metadata->state.data_nodes->nodes);
   if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
     return fits;
   const auto preferred = FindPreferredNode(flags.backup_from, metadata->state.data_nodes->nodes);

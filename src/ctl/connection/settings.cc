@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/connection/settings.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/check.h"
 #include "credentials/saved_credential.h"
 #include "ctl/connection/layers.h"
+#include "ctl/connection/server_choice.h"
 
 namespace almanac::ctl {
 namespace {
@@ -67,10 +69,21 @@ void ChooseMethod(Layers& layers) {
   if (user_rank != kFromNowhere) layers[user_rank]["auth-type"] = by_user;
 }
 
+/// Whether the profile lists every server of the comma-separated `servers`.
+bool HasAllServers(const Layer& profile, const std::string& servers) {
+  const auto bind = profile.find("bind");
+  if (bind == profile.end()) return false;
+  const std::vector<std::string> own = SplitServers(bind->second.text);
+  return std::ranges::all_of(SplitServers(servers), [&own](const std::string& server) {
+    return std::ranges::find(own, server) != own.end();
+  });
+}
+
 std::vector<std::string> ProfileWarnings(const Layers& layers, const Environment& environment) {
   std::vector<std::string> warnings;
   const Layer& profile = layers[kFromProfile];
-  if (RankOf(layers, "bind") == kFromEnvironment && profile.contains("bind")) {
+  if (RankOf(layers, "bind") == kFromEnvironment && profile.contains("bind") &&
+      !HasAllServers(profile, GivenText(layers, "bind"))) {
     warnings.push_back("INFLUXD_CTL_BIND overrides the servers of profile " +
                        GivenText(layers, "profile"));
   }
@@ -90,10 +103,15 @@ Result<Layers> GatherLayers(const Environment& environment, const GlobalFlags& p
   Layers layers = {CommandLineLayer(parsed), std::move(*variables), Layer()};
   const std::string name = GivenText(layers, "profile");
   const bool takes_default = RankOf(layers, "profile") == kFromNowhere &&
-                             RankOf(layers, "bind") == kFromNowhere &&
                              RankOf(layers, "admin") == kFromNowhere && parsed.admin.empty();
   if (name.empty() && !takes_default) return layers;
   auto profile = ProfileLayer(environment, name);
+  // The default profile's credentials are only for its own servers. A command line that names
+  // others must also work while the file is broken.
+  if (name.empty() && RankOf(layers, "bind") != kFromNowhere &&
+      !(profile && HasAllServers(*profile, GivenText(layers, "bind")))) {
+    return layers;
+  }
   if (!profile) return tl::unexpected(profile.error());
   layers[kFromProfile] = std::move(*profile);
   return layers;
@@ -122,8 +140,8 @@ Result<std::vector<std::string>> ApplySettings(const Environment& environment, G
       if (!set) return Annotate(set.error(), value.source);
     }
   }
-  // Suggested commands repeat -profile: they may name a server, which turns the default profile
-  // off.
+  // Suggested commands repeat -profile: they may name a server that the profile does not list,
+  // which turns the default profile off.
   if (layers[kFromProfile].contains("profile")) flags->named.emplace_back("profile");
   return warnings;
 }

@@ -16,6 +16,7 @@
 #include "ctl/restore/abandon.h"
 #include "ctl/restore/merge.h"
 #include "ctl/restore/points_restore.h"
+#include "ctl/survey.h"
 #include "model/directory_name.h"
 
 namespace almanac::ctl {
@@ -178,21 +179,31 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   return RestoreSelected(invocation, flags, client, *saved, *selection);
 }
 
-CommandResult RestorePoints(Invocation& invocation, const CommandFlags& flags,
+/// A server that cannot list the data nodes leaves the flags as they are; the restore reports why.
+CommandFlags WithRestoreTls(Invocation& invocation, const CommandFlags& flags) {
+  if (flags.list || flags.data_tls) return flags;
+  const auto cluster = invocation.Ask(ProbeQuestion(invocation.flags().bind, "/show-cluster"))
+                           .map_error(ErrorOf)
+                           .and_then([](const std::string& body) { return ParseCluster(body); });
+  return cluster ? WithDetectedDataTls(invocation, flags, cluster->data) : flags;
+}
+
+CommandResult RestorePoints(Invocation& invocation, const CommandFlags& given,
                             const Arguments& arguments) {
   CHECK(invocation.environment().files != nullptr);
+  const auto id = ParseUnsigned(given.abort_id);
+  if (given.abort_id.empty()) {
+    CommandResult taken = TakeArguments(arguments, {"the backup directory is required"});
+    if (!taken) return taken;
+  } else if (!id || !arguments.empty() || SelectsForRestore(given) || given.list || given.dry_run) {
+    return UsageError("-abort takes only the number of the restore, which health shows");
+  }
+  const CommandFlags flags = WithRestoreTls(invocation, given);
   const Clock& clock = invocation.environment().clock;
   datanode::TcpDialer dialer(clock, DataStreamOptions(invocation, flags));
   const datanode::Client client(clock, dialer);
-  if (flags.abort_id.empty()) {
-    const CommandResult taken = TakeArguments(arguments, {"the backup directory is required"});
-    return taken ? RestoreFrom(invocation, flags, client, arguments[0]) : taken;
-  }
-  const auto id = ParseUnsigned(flags.abort_id);
-  if (!id || !arguments.empty() || SelectsForRestore(flags) || flags.list || flags.dry_run) {
-    return UsageError("-abort takes only the number of the restore, which health shows");
-  }
-  return AbandonRestore(invocation, flags, client, *id);
+  return id ? AbandonRestore(invocation, flags, client, *id)
+            : RestoreFrom(invocation, flags, client, arguments[0]);
 }
 
 CommandResult Restore(Invocation& invocation, const CommandFlags& flags,

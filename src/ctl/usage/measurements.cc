@@ -111,7 +111,7 @@ CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
 
 }  // namespace
 
-CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& flags,
+CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given,
                                const BackupOptions& options) {
   const auto metadata = ReadCurrentMetadata(invocation);
   if (!metadata) return tl::unexpected(metadata.error());
@@ -120,6 +120,7 @@ CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& flags
         CommandError{false, known.error().message, "see " + invocation.RunHere("usage")});
   }
   const std::vector<model::Node>& nodes = metadata->state.data_nodes->nodes;
+  const CommandFlags flags = WithDetectedDataTls(invocation, given, nodes);
   if (CommandResult fits = CheckDataTls(invocation, flags, nodes); !fits) return fits;
   auto access = OpenStatisticsAccess(invocation, flags);
   if (!access) return OperationError(access.error().message);

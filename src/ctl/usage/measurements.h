@@ -14,7 +14,7 @@ namespace almanac::ctl {
 
 // Each prints its report even if a shard cannot be read, and then fails.
 
-[[nodiscard]] CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& flags,
+[[nodiscard]] CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given,
                                              const BackupOptions& options);
 [[nodiscard]] CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
                                             const BackupOptions& options,
