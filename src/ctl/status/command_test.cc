@@ -75,7 +75,7 @@ Data nodes   1 of 1 up; 2.0 KiB
 Shards       12 of 12 healthy
 Verified     75%, 3 of 4 replicated shards
 Survives     the failure of 0 more servers and 1 more data node
-Jobs         job 7 is running: 35%, 3 of 257 shards, 120 under way (rebalance)
+Jobs         job 7 is running: 35% of its steps; 3 of 257 shards done, 120 under way (rebalance)
 Last backup  3 hours ago, at 2026-12-26T02:07:12Z
 Restores     restore 1 of a.manifest was left open: x, y
 )");
@@ -156,8 +156,29 @@ TEST_F(CtlStatus, ShowsTheBacklogOfVerification) {
       boost::json::parse(R"({"shards":3,"bytes":4096,"seconds":600,"busy_shards":2,
       "shards_at_rest":10,"verified_at_rest_percent":70})");
   Serve();
-  EXPECT_THAT(Ask().out, HasSubstr("  70% of the 10 at rest, 3 to compare (4.0 KiB, about 10 "
-                                   "minutes), 2 recently written\n"));
+  EXPECT_THAT(Ask().out,
+              HasSubstr("Verified     70% of the 10 shards at rest\n             3 to compare "
+                        "(4.0 KiB, about 10 minutes), 2 recently written\n"));
+}
+
+TEST_F(CtlStatus, OmitsEmptyLinesAndPrintsNotesWithoutAWarning) {
+  status_.erase("jobs");
+  status_.erase("open_restores");
+  status_["notes"] = boost::json::parse(R"([{"code":"split","text":"db is split",
+      "advice":"gather it","commands":["gather"]},{"code":"idle","text":"no lease",
+      "advice":"check enabled","commands":[]}])");
+  Serve();
+  const Ran ran = Ask();
+  EXPECT_EQ(ran.status, 0);
+  EXPECT_THAT(ran.out, ::testing::EndsWith(R"(1 more data node
+Last backup  3 hours ago, at 2026-12-26T02:07:12Z
+
+Note: db is split [split]
+      gather
+Note: no lease [idle]
+  check enabled
+)"));
+  EXPECT_THAT(Ask({"-v"}).out, HasSubstr("[split]\n  gather it\n      gather\n"));
 }
 
 TEST_F(CtlStatus, SaysWhatItDidNotCheckWithoutAWarning) {

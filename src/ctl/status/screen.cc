@@ -34,6 +34,8 @@ constexpr std::size_t kEffectsMax = 4;
 constexpr std::size_t kNodesListedWhole = 6;
 constexpr std::size_t kFaultyNodesMax = 4;
 constexpr std::size_t kActivitiesMax = 2;
+constexpr std::size_t kNotesMax = 3;
+constexpr std::size_t kCommandsPerNoteMax = 2;
 
 constexpr std::size_t kLabelColumns = 13;
 
@@ -105,13 +107,25 @@ std::string CountIfAny(const boost::json::object& object, std::string_view key,
   return count == 0 ? "" : ", " + std::to_string(count) + " " + std::string(words);
 }
 
-/// Empty without replicated shards.
+/// The shards at rest lead, because only their share should reach 100%. A server of release 0.2.0
+/// reports no backlog.
+std::string VerifiedShareText(const boost::json::object& shards,
+                              const boost::json::object* backlog) {
+  const std::uint64_t replicated = JsonNumber(shards, "replicated");
+  if (replicated == 0) return "no shard has several replicas";
+  if (backlog == nullptr) {
+    return NumberText(shards, "verified_percent") + "%, " + NumberText(shards, "verified") +
+           " of " + FormatCount(replicated, "replicated shard");
+  }
+  const std::uint64_t at_rest = JsonNumber(*backlog, "shards_at_rest");
+  if (at_rest == 0) return "no replicated shard is at rest";
+  return NumberText(*backlog, "verified_at_rest_percent") + "% of the " +
+         FormatCount(at_rest, "shard") + " at rest";
+}
+
+/// Empty if every replicated shard is verified.
 std::string BacklogText(const boost::json::object& backlog) {
   std::vector<std::string> parts;
-  if (JsonNumber(backlog, "shards_at_rest") > 0) {
-    parts.push_back(NumberText(backlog, "verified_at_rest_percent") + "% of the " +
-                    NumberText(backlog, "shards_at_rest") + " at rest");
-  }
   if (const std::uint64_t shards = JsonNumber(backlog, "shards"); shards > 0) {
     const std::uint64_t seconds = JsonNumber(backlog, "seconds");
     parts.push_back(std::to_string(shards) + " to compare (" +
@@ -124,11 +138,12 @@ std::string BacklogText(const boost::json::object& backlog) {
   return FormatList(parts);
 }
 
+/// The percentage includes the steps of unfinished shards, so it can be high while none is done.
 std::string StatusJobText(const boost::json::object& job) {
   return "job " + NumberText(job, "id") + " is " + JsonText(job, "state") + ": " +
-         (job.contains("percent") ? NumberText(job, "percent") + "%, " : "") +
+         (job.contains("percent") ? NumberText(job, "percent") + "% of its steps; " : "") +
          NumberText(job, "shards_done") + " of " +
-         FormatCount(JsonNumber(job, "shards_total"), "shard") +
+         FormatCount(JsonNumber(job, "shards_total"), "shard") + " done" +
          CountIfAny(job, "shards_running", "under way") + " (" + JsonText(job, "name") + ")";
 }
 
@@ -172,14 +187,14 @@ class StatusScreen {
                            FormatCount(JsonNumber(*survives, "servers"), "more server") + " and " +
                            FormatCount(JsonNumber(*survives, "data_nodes"), "more data node"));
     }
-    PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText, "none running");
+    PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText);
     const boost::json::object* backup = http::FindJsonObject(status_, "last_backup");
     Line("Last backup", backup == nullptr
                             ? "none recorded"
                             : AgeText(JsonNumber(*backup, "age_seconds")) + " ago, at " +
                                   WithoutFraction(JsonText(*backup, "finished_at")));
-    PrintActivities("Restores", JsonObjects(status_, "open_restores"), OpenRestoreText,
-                    "none open");
+    PrintActivities("Restores", JsonObjects(status_, "open_restores"), OpenRestoreText);
+    PrintNotes(JsonObjects(status_, "notes"));
   }
 
  private:
@@ -284,25 +299,35 @@ class StatusScreen {
                        " healthy" + CountIfAny(shards, "under_replicated", "under-replicated") +
                        CountIfAny(shards, "unavailable", "unavailable") +
                        CountIfAny(shards, "ownerless", "ownerless"));
-    const std::uint64_t replicated = JsonNumber(shards, "replicated");
-    const std::string share = NumberText(shards, "verified_percent") + "%, " +
-                              NumberText(shards, "verified") + " of " +
-                              FormatCount(replicated, "replicated shard") +
-                              CountIfAny(shards, "incomplete", "incomplete") +
-                              CountIfAny(shards, "conflicting", "in conflict");
+    const boost::json::object* backlog = http::FindJsonObject(status_, "verification_backlog");
     Line("Verified",
-         (replicated == 0 ? "no shard has several replicas" : share) +
+         VerifiedShareText(shards, backlog) + CountIfAny(shards, "incomplete", "incomplete") +
+             CountIfAny(shards, "conflicting", "in conflict") +
              (JsonText(status_, "verification") == "off" ? "; verification is off" : ""));
-    if (const boost::json::object* backlog =
-            http::FindJsonObject(status_, "verification_backlog")) {
-      if (const std::string text = BacklogText(*backlog); !text.empty()) Line("", text);
+    if (backlog == nullptr) return;
+    if (const std::string text = BacklogText(*backlog); !text.empty()) Line("", text);
+  }
+
+  /// Notes come last, because they change no verdict. Without -v, commands replace the advice.
+  void PrintNotes(const StatusItems& notes) {
+    if (!notes.empty()) out_ << "\n";
+    const std::size_t shown = Limit(notes.size(), kNotesMax);
+    for (std::size_t i = 0; i < shown; ++i) {
+      const boost::json::object& note = notes[i];
+      PrintWrapped("Note: " + Fit(JsonText(note, "text"), kReasonColumnsMax) + " [" +
+                       JsonText(note, "code") + "]",
+                   out_);
+      if (options_.lists_all || http::JsonTexts(note, "commands").empty()) {
+        PrintWrapped(Fit(AdviceOf(note), kReasonColumnsMax), out_, 2);
+      }
+      PrintCommands(note, options_.adapt_command,
+                    Limit(std::numeric_limits<std::size_t>::max(), kCommandsPerNoteMax), out_);
     }
+    if (shown < notes.size()) out_ << MoreText(notes.size() - shown) << "\n";
   }
 
   void PrintActivities(const std::string& label, const StatusItems& items,
-                       std::string (*text_of)(const boost::json::object&),
-                       const std::string& if_none) {
-    if (items.empty()) return Line(label, if_none);
+                       std::string (*text_of)(const boost::json::object&)) {
     const std::size_t shown = Limit(items.size(), kActivitiesMax);
     for (std::size_t i = 0; i < shown; ++i) Line(i == 0 ? label : "", text_of(items[i]));
     if (shown < items.size()) Line("", MoreText(items.size() - shown));
