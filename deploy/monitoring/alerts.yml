@@ -20,6 +20,10 @@ groups:
         expr: >-
           min by (job, id, address) (almanac_data_node_hung and on (job, instance) almanac_raft_role{role="leader"} == 1)
           or on (job) min by (job, id, address) (almanac_data_node_hung)
+      - record: job:almanac_data_node_maintenance
+        expr: >-
+          max by (job, id, address) (almanac_data_node_maintenance and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) max by (job, id, address) (almanac_data_node_maintenance)
       - record: job:almanac_shards
         expr: >-
           min by (job, health) (almanac_shards and on (job, instance) almanac_raft_role{role="leader"} == 1)
@@ -129,7 +133,7 @@ groups:
           command: "influxd-ctl -bind {{ $labels.instance }} health"
 
       - alert: AlmanacDataNodeDown
-        expr: job:almanac_data_node_up == 0
+        expr: job:almanac_data_node_up == 0 unless job:almanac_data_node_maintenance == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -258,3 +262,19 @@ groups:
             | query | sortByLabel "instance" }} {{ .Labels.instance }}{{ end }}
           description: Replace the files of https-certificate and https-private-key, then run the command on each server.
           command: systemctl reload influxd-meta
+
+      # The window bridges a change of leader. A server that has not seen a renewal yet reports the earlier time.
+      - alert: AlmanacDataNodeCertificateExpiring
+        expr: >-
+          max by (job, id, address) (last_over_time(almanac_data_node_certificate_expiry_time_seconds[5m]))
+          - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The certificate of data node {{ $labels.address }}
+            {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
+          description: >-
+            Replace the node's certificate and key. The node reads them only at its start, so restart it between
+            influxd-ctl maintenance start and end.
+          command: influxd-ctl status

@@ -88,7 +88,8 @@ class Live(unittest.TestCase):
                                                 CTL_FLAGS=["-bind-tls", "-k", "-auth-type", "jwt", "-secret", SECRET]))
         for node in cluster.nodes:
             node.settings = {"https-enabled": True, "https-certificate": served, "https-private-key": key,
-                             "https-ca-certificate": trusted, "auth-enabled": True, "internal-shared-secret": SECRET}
+                             "https-ca-certificate": trusted, "auth-enabled": True, "internal-shared-secret": SECRET,
+                             "data-use-tls": True}
             node.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = "1h"
             node.start(wait=False)
         for node in cluster.nodes:
@@ -96,14 +97,14 @@ class Live(unittest.TestCase):
             cluster.add_meta(node)
         for user in (["admin", "-as-admin"], ["prometheus"]):
             cluster.must("user", "create", *user, "-new-pwd-file", os.fspath(root / "password"))
-        self.start_a_job()
+        self.start_a_job((renewed, key))
         self.prometheus = stack.enter_context(Prometheus(cluster.root, manual_configuration(cluster, trusted)))
         self.expect("scrapes", lambda: [target["lastError"] or target["health"]
                                         for target in self.prometheus.get("targets")["activeTargets"]], ["up"] * 3)
 
-    def start_a_job(self):
+    def start_a_job(self, certificate):
         """Two nodes share a shard of `double` and own one of `single` each. A move then waits for its grace."""
-        settings = data_node.Settings(meta_tls=True, meta_secret=SECRET)
+        settings = data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=certificate)
         first, _ = self.cluster.join_data(2, settings)
         for database, copies in (("double", 2), ("single", 1)):
             self.cluster.create_database(database, copies)

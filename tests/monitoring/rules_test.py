@@ -24,6 +24,7 @@ INCOMPLETE = 'result="incomplete"'
 VERDICT = "almanac_cluster_verdict"
 FAILED_WRITES, HANDOFF = "almanac_data_node_failed_writes_per_second", "almanac_data_node_handoff_bytes"
 NODE_BYTES, SERIES = "almanac_data_node_bytes", "almanac_database_series"
+MAINTENANCE, NODE_CERTIFICATE = "almanac_data_node_maintenance", "almanac_data_node_certificate_expiry_time_seconds"
 DATABASE = "database=\"it's\""
 DAY = 86400
 LAST_BACKUP = "almanac_last_complete_backup_timestamp_seconds"
@@ -61,6 +62,7 @@ def healthy():
                 ("almanac_raft_role", LEADER, int(server == A)), ("almanac_raft_term", "", 2),
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
                 ("almanac_data_node_hung", NODE, 0), (NODE_BYTES, NODE, 10**9),
+                (MAINTENANCE, NODE, 0), (NODE_CERTIFICATE, NODE, 90 * DAY),
                 ("almanac_data_node_capacity_bytes", NODE, 10**10),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
@@ -108,6 +110,11 @@ def server_down(server):
 
 def expiring(text):
     return Alert("AlmanacCertificateExpiring", {}, "A certificate " + text, "systemctl reload influxd-meta")
+
+
+def node_expiring(text):
+    return Alert("AlmanacDataNodeCertificateExpiring", {"id": "4", "address": "d:8088"},
+                 "The certificate of data node d:8088 " + text, "influxd-ctl status")
 
 
 def unavailable(count):
@@ -170,6 +177,14 @@ FIRING = {
     "data node down": Case(NODE_FAILS, 1, [NODE_DOWN]),
     "data node down through a change of leader": Case(NODE_FAILS | B_TAKES_OVER, 1, [NODE_DOWN]),
     "data node down for the leader alone": Case(fault("almanac_data_node_up", 0, [A], NODE), 1, [NODE_DOWN]),
+    "data node down after its maintenance has expired": Case(
+        {(metric, server, NODE): values for server in SERVERS
+         for metric, values in (("almanac_data_node_up", always(0)), (MAINTENANCE, turns(1, 0)))}, 1, [NODE_DOWN]),
+    "data node down, and in maintenance only for a follower": Case(
+        NODE_FAILS | fault(MAINTENANCE, 1, [C], NODE), 1, [NODE_DOWN]),
+    "data node's certificate expiring": Case(fault(NODE_CERTIFICATE, 13 * DAY + 600, labels=NODE), 4,
+                                             [node_expiring("expires in 13d 0h 0m 0s")]),
+    "data node's certificate expired": Case(fault(NODE_CERTIFICATE, 1, labels=NODE), 4, [node_expiring("has expired")]),
     "hung data node": Case(fault("almanac_data_node_hung", 1, labels=NODE), 0,
                            [of_node("AlmanacDataNodeHung", "hangs")]),
     "failing writes": Case(fault(FAILED_WRITES, 0.03, [A], NODE), 2, [WRITES_FAIL]),
@@ -208,6 +223,8 @@ SILENT = {
     "rolling restart": elections(3)
     | {("up", server, ""): f"1+0x{BEFORE + 3 * n} 0 0 1+0x{AFTER}" for n, server in enumerate(SERVERS)},
     "data node restart": blip("almanac_data_node_up", 3, NODE),
+    "data node down in maintenance": NODE_FAILS | fault(MAINTENANCE, 1, labels=NODE),
+    "only a follower has a data node's old certificate": fault(NODE_CERTIFICATE, 1, [C], NODE),
     "one sample with failed writes": {(FAILED_WRITES, A, NODE): f"0+0x{BEFORE} 5 0+0x{AFTER}"},
     "failed writes that end with a change of leader": {(FAILED_WRITES, A, NODE): f"0+0x{BEFORE} 5 stale",
                                                        (FAILED_WRITES, B, NODE): f"_x{BEFORE + 3} 0+0x{AFTER}"},
@@ -223,7 +240,8 @@ SILENT = {
     "idle disk": syncs(B, 0, 0),
     "a follower lists a removed node": {("almanac_data_node_up", C, 'id="5",address="e:8088"'): always(0)},
     "just within every limit": syncs(B, 995, 5) | fault("almanac_raft_peer_lag_entries", 100, [A], peer(C))
-    | fault("almanac_job_stalled_seconds", 3600) | fault("almanac_certificate_expiry_time_seconds", 14 * DAY + 3600),
+    | fault("almanac_job_stalled_seconds", 3600) | fault("almanac_certificate_expiry_time_seconds", 14 * DAY + 3600)
+    | fault(NODE_CERTIFICATE, 14 * DAY + 3600, labels=NODE),
 }
 
 
