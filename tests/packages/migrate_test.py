@@ -31,6 +31,7 @@ import shell_blocks  # noqa: E402
 import wire  # noqa: E402
 
 ACTIONS_MAX = 12
+SSH_LINE = re.compile(r"^ssh (meta\d) (.*) &&$", re.MULTILINE)
 SECRET = "a secret of the whole cluster"
 
 
@@ -184,7 +185,10 @@ class Migration(unittest.TestCase):
         for block in shell_blocks.extract((shell_blocks.ROOT / "docs/migrate.md").read_text(), heading):
             where = re.fullmatch(r"# on (.*)", block.commands.splitlines()[0])
             self.assertTrue(where, block.commands)
-            outputs += [hosts[name].run(block.commands, addresses, variables, self.packages)
+            # The lines that run on another host come first in their block.
+            for name, command in SSH_LINE.findall(block.commands):
+                outputs.append(hosts[name].run(command, addresses, variables, self.packages))
+            outputs += [hosts[name].run(SSH_LINE.sub("", block.commands), addresses, variables, self.packages)
                         for name in where[1].split(", ")]
         print(f"\n{heading}: {len(outputs)} actions\n{''.join(outputs)}", file=sys.stderr)
         self.assertLessEqual(len(outputs), ACTIONS_MAX)
