@@ -10,6 +10,8 @@
 #   join            adds the data node NODE_ADDRESS, whose volume is mounted here, and then idles
 #   joined          succeeds while that data node is in the cluster, unless READY_URL responds with 409
 #   all ADDRESS...  for Compose: creates the first admin, adds the data nodes, and then idles
+#
+# `release` and `all` first choose the placement "together", if the cluster is new.
 set -euo pipefail
 
 volume=/var/lib/influxdb
@@ -29,6 +31,18 @@ is_refused() {
   local response
   response=$(curl --silent --max-time 3 --write-out ' %{http_code}' "$READY_URL") || return
   [[ $response == *' 409' ]] && echo "$response"
+}
+
+# A new cluster needs a few seconds to reach the feature level for this command. A cluster that is being upgraded
+# reaches it only after its last server has restarted, so one that has an admin gets a single attempt.
+choose_placement() {
+  local attempts=30
+  retry influxd-ctl user list >/dev/null
+  ! has_admin || attempts=1
+  until influxd-ctl placement together -if-new; do
+    ((--attempts > 0)) || { echo "The placement is unchanged; see: influxd-ctl placement"; return; }
+    sleep 2
+  done
 }
 
 create_admin() {
@@ -90,6 +104,7 @@ read_zone() {
 
 case ${1:-} in
   release)
+    choose_placement
     retry create_admin
     [ -z "${METRICS_USER:-}" ] || retry create_metrics_user
     grow
@@ -98,6 +113,7 @@ case ${1:-} in
   join) join ;;
   joined) [ -f $added ] && is_attached && { [ -z "${READY_URL:-}" ] || ! is_refused; } ;;
   all)
+    choose_placement
     retry create_admin
     for address in "${@:2}"; do retry influxd-ctl add-data "$address"; done
     touch /tmp/done
