@@ -88,6 +88,7 @@ class DataNodeParts {
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;
+  datanode::RestartWatch links_;
   server::Adopter adopter_;
   server::Census census_;
   server::copies::FileCopies verified_files_;

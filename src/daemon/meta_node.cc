@@ -194,7 +194,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return upgrade.blockers(); },
           data_nodes.census(),
           [this] { return OwnAnnouncement(options, environment); },
-          config.shards.capacity_percent};
+          config.shards.capacity_percent,
+          [this] { return leases.querier_silence(); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {
@@ -281,6 +282,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->data_nodes.jobs().Tick();
   parts_->data_nodes.verifier().Tick();
   parts_->data_nodes.losses().Tick();
+  parts_->leases.Tick();
   parts_->healer.Tick();
   parts_->observer.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());

@@ -6,6 +6,7 @@
 
 #include "datanode/diagnosis.h"
 #include "http/json.h"
+#include "http/json_fields.h"
 
 namespace almanac::datanode {
 namespace {
@@ -23,10 +24,14 @@ Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& a
   return http::Fetch(client_, std::move(request));
 }
 
-Status HttpDataNodeProbe::Ping(const std::string& address) {
-  if (Status parsed = CheckDataNodeAddress(address); !parsed) return parsed;
+Result<Pong> HttpDataNodeProbe::Ping(const std::string& address) {
+  if (Status parsed = CheckDataNodeAddress(address); !parsed) return tl::unexpected(parsed.error());
   const auto answer = FetchStatus(address);
-  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+  if (!answer) return tl::unexpected(answer.error());
+  // A node that is being added is also "disjoined" for a moment, but already has its servers.
+  const json::object fields = http::ParseJsonObject(answer->body);
+  return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
+              http::JsonTexts(fields, "metaAddrs").empty()};
 }
 
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {

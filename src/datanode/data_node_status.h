@@ -20,6 +20,11 @@ struct DataNodeStatus {
   std::string tcp_address;
 };
 
+/// The response to a ping.
+struct Pong {
+  bool is_detached = false;  ///< A data node that knows no meta server has responded.
+};
+
 /// Thread-safe.
 class DataNodeProbe {
  public:
@@ -35,7 +40,7 @@ class HttpDataNodeProbe final : public DataNodeProbe {
       : client_(client), scheme_(std::move(scheme)), clock_(clock) {}
   [[nodiscard]] Result<DataNodeStatus> GetStatus(const std::string& address) override;
   /// Whether anything responds to that request. Unlike GetStatus(), it investigates no failure.
-  [[nodiscard]] Status Ping(const std::string& address);
+  [[nodiscard]] Result<Pong> Ping(const std::string& address);
 
  private:
   [[nodiscard]] Result<http::ClientResponse> FetchStatus(const std::string& address);

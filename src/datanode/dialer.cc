@@ -21,6 +21,9 @@ class TcpConnection final : public Connection {
     if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
     return stream_->ReadSome(into, clock_.Now() + patience);
   }
+  [[nodiscard]] std::optional<WallTime> certificate_expiry() const override {
+    return stream_->CertificateExpiry();
+  }
 
  private:
   const Clock& clock_;

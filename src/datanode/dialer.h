@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -28,6 +29,8 @@ class Connection {
   [[nodiscard]] virtual Status Write(std::string_view bytes, Duration patience) = 0;
   /// At least one byte, or 0 once the node has closed the connection.
   [[nodiscard]] virtual Result<std::size_t> ReadSome(std::span<char> into, Duration patience) = 0;
+  /// The earliest expiry among the certificates that the node has shown; nothing without TLS.
+  [[nodiscard]] virtual std::optional<WallTime> certificate_expiry() const { return std::nullopt; }
 };
 
 /// Thread-safe.

@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -23,16 +24,19 @@ class RestartWatch {
  public:
   explicit RestartWatch(Client client) : client_(std::move(client)) {}
 
-  /// Forgets the nodes that are not in `nodes`, and connects to those that map to true. Blocks
-  /// while it connects; call it from one thread.
-  void Watch(const std::map<std::string, bool>& nodes);
-  /// When the node's connection was last found closed. Never blocks.
-  [[nodiscard]] std::optional<Instant> EndedAt(const std::string& address);
+  /// Opens a link, which replaces an earlier one. Blocks. False if the node was not reached.
+  [[nodiscard]] bool Connect(const std::string& address);
+  // The others never block.
+  /// Whether the node has closed its link.
+  [[nodiscard]] bool IsBroken(const std::string& address);
+  /// Of the certificates that the node showed for its link. It loads them only when it starts.
+  [[nodiscard]] std::optional<WallTime> CertificateExpiry(const std::string& address);
+  void KeepOnly(const std::set<std::string>& addresses);
 
  private:
   struct Link {
-    std::unique_ptr<Connection> connection;
-    std::optional<Instant> ended_at;
+    std::unique_ptr<Connection> connection;  ///< Null once it is broken.
+    std::optional<WallTime> certificate_expiry;
   };
 
   const Client client_;

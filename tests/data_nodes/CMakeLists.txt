@@ -85,6 +85,19 @@ almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(stuck_nodes_test 900 long)
 almanac_data_node_test(long_transfers_test 900 long)
 almanac_data_node_test(emptied_nodes_test 900 long)
+almanac_data_node_test(disks_test 1500 long)
+almanac_data_node_test(disk_seeds_test 1800 long)
+almanac_data_node_test(catching_up_test 900 long)
+almanac_data_node_test(placement_test 900 long)
+almanac_data_node_test(index_test 900 long)
+almanac_data_node_test(maintenance_test 900 long)
+# The fake computes no query results, and has no TLS.
+foreach(name answers_test reboot_test)
+  add_test(NAME real_nodes_${name}
+           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --nodes real
+                   --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
+  set_tests_properties(real_nodes_${name} PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 77 LABELS "real-nodes;long")
+endforeach()
 almanac_data_node_test(telegraf_test 400 long)
 almanac_data_node_test(upgrade_test 900 long)
 # The faults are injected into a real node's system calls.

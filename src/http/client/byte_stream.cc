@@ -14,6 +14,7 @@
 
 #include "http/client/tls.h"
 #include "http/client/transfer.h"
+#include "tls/expiry.h"
 
 namespace almanac::http {
 namespace {
@@ -79,6 +80,17 @@ Status ByteStream::State::Await(short events, Deadline deadline) {
 
 ByteStream::ByteStream(std::unique_ptr<State> state) : state_(std::move(state)) {}
 ByteStream::~ByteStream() = default;
+
+std::optional<WallTime> ByteStream::CertificateExpiry() const {
+  curl_tlssessioninfo* session = nullptr;
+  curl_easy_getinfo(state_->easy.get(), CURLINFO_TLS_SSL_PTR, &session);
+  if (session == nullptr || session->backend != CURLSSLBACKEND_OPENSSL) return std::nullopt;
+  const auto expiry = tls::EarliestPeerExpiry(static_cast<const ssl_st*>(session->internals));
+  if (!expiry) return std::nullopt;
+  // Certificates can outlast the year 2262, and WallTime cannot.
+  const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
+  return WallTime{Duration(std::clamp(expiry->time_since_epoch(), -last, last)).count()};
+}
 
 Result<std::unique_ptr<ByteStream>> ByteStream::Connect(const Clock& clock,
                                                         const std::string& address,

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -46,6 +47,8 @@ class ByteStream {
   [[nodiscard]] Result<std::string> Read(std::size_t bytes, Deadline deadline);
   /// At least one byte, or 0 once the other side has closed the connection. `into` is not empty.
   [[nodiscard]] Result<std::size_t> ReadSome(std::span<char> into, Deadline deadline);
+  /// The earliest expiry among the certificates that the other side has shown; nothing without TLS.
+  [[nodiscard]] std::optional<WallTime> CertificateExpiry() const;
 
  private:
   struct State;

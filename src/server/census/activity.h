@@ -54,6 +54,7 @@ struct WriteFault {
   WriteFailure cause = WriteFailure::kLog;
   std::uint64_t failures = 0;
   Duration span{};  ///< The time over which they were counted. Zero: since the node started.
+  std::vector<ShardId> shards{};  ///< Those whose writes fail, if the cause lies in shards.
 };
 
 /// Immutable once published.

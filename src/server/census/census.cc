@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "model/lookups.h"
+#include "model/maintenance.h"
 #include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
@@ -19,6 +20,9 @@ using std::chrono::seconds;
 
 /// Short enough that two rounds find an ownerless shard and its files well within 10 s.
 constexpr seconds kBetweenRounds{3};
+/// Replaces it while a node is kept from clients until it is listed or has caught up.
+constexpr seconds kBetweenUrgentRounds{1};
+constexpr std::chrono::milliseconds kBetweenLinkChecks{200};
 /// The pause between rounds is at least this multiple of the time that classifying shards took.
 constexpr int kPausePerPass = 10;
 /// How long a round waits for slow nodes.
@@ -54,10 +58,13 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
            x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
-           x.unowned == y.unowned;
+           x.unowned == y.unowned && x.is_starting == y.is_starting &&
+           x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
+           x.is_in_maintenance == y.is_in_maintenance;
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
+         a.cluster->private_state().disks == b.cluster->private_state().disks &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
 }
 
@@ -72,7 +79,7 @@ bool IsRestoreRunning(const model::Cluster& cluster, WallTime now) {
 bool NeedsNewActivity(const CensusReport& report) {
   const auto has_fault = [](const DataNodeReport& node) {
     return node.state != DataNodeState::kDown &&
-           (!node.activity_problem.empty() ||
+           (!node.activity_problem.empty() || node.is_catching_up ||
             (node.activity && (node.activity->write_fault || !node.activity->stalled.empty())));
   };
   const ShardTally& tally = *report.shards;
@@ -138,6 +145,31 @@ Census::ReportResult Census::RefreshActivity(Instant not_before) {
   return Outcome();
 }
 
+bool Census::FindBrokenLinks() {
+  if (env_.links == nullptr || env_.clock.Now() < links_due_) return false;
+  links_due_ = env_.clock.Now() + kBetweenLinkChecks;
+  bool is_any_new = false;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [id, contact] : contacts_) {
+    if (contact->is_link_broken || !env_.links->IsBroken(contact->node.tcp_address)) continue;
+    contact->is_link_broken = is_any_new = true;
+  }
+  return is_any_new;
+}
+
+bool Census::IsNewerProcess(const Contact& contact, const ShardListing* listing) const {
+  if (listing == nullptr) return false;
+  return contact.is_link_broken || contact.returned_at > listing->asked_at ||
+         (env_.links != nullptr && env_.links->IsBroken(contact.node.tcp_address));
+}
+
+bool Census::HasRestartedSince(const DataNodeReport& node) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = contacts_.find(node.node.id);
+  return found == contacts_.end() || found->second->node.tcp_address != node.node.tcp_address ||
+         IsNewerProcess(*found->second, node.listing.get());
+}
+
 void Census::Tick() {
   Instant due = next_round_.load();
   if (due == Instant::max()) return;
@@ -146,14 +178,20 @@ void Census::Tick() {
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
-  const bool has_changed = std::exchange(circumstances_, now) != now;
+  const bool has_restart = FindBrokenLinks();
+  const bool has_changed = std::exchange(circumstances_, now) != now || has_restart;
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
   const bool is_submitted = rounds_.Submit([this, has_changed] {
     if (has_changed) Publish();
     BackgroundRound();
+    const auto ended = report();
+    const bool is_urgent = std::ranges::any_of(ended->nodes, [&](const DataNodeReport& node) {
+      return node.is_starting || IsHeldForCatchUp(node, ended->taken_at);
+    });
     next_round_ =
-        env_.clock.Now() + std::max<Duration>(kBetweenRounds, tally_took_.load() * kPausePerPass);
+        env_.clock.Now() + std::max<Duration>(is_urgent ? kBetweenUrgentRounds : kBetweenRounds,
+                                              tally_took_.load() * kPausePerPass);
   });
   if (!is_submitted) next_round_ = env_.clock.Now() + kBetweenRounds;
 }
@@ -200,8 +238,12 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     if (now - blocked >= kBusyAfter) out.state = DataNodeState::kBusy;
     out.is_hung = now - std::max(blocked, contact.uploaded_at.value_or(blocked)) >= kHungAfter;
     out.problem = out.is_hung ? "does not list its shards" : contact.listing_problem;
+    out.is_starting = !out.is_hung && IsNewerProcess(contact, contact.listing.get());
+    out.is_detached = contact.is_detached;
     contact.down_since.reset();
   }
+  out.is_linked = contact.is_linked;
+  if (contact.is_linked) out.certificate_expiry = env_.links->CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.returned_at = contact.returned_at;
@@ -223,6 +265,8 @@ void Census::Publish() {
     const bool is_receiving = is_restoring || (env_.is_uploading && env_.is_uploading(node.id));
     const std::lock_guard lock(mutex_);
     next.nodes.push_back(Describe(node, is_receiving));
+    next.nodes.back().is_in_maintenance =
+        model::IsInMaintenance(*next.cluster, node.id, env_.clock.WallNow());
     if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
   }
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
@@ -232,6 +276,7 @@ void Census::Publish() {
     }
   }
   if (current_role == CensusRole::kLeader) watch_.Fill(&next);
+  if (current_role == CensusRole::kLeader && env_.watches_activity) catch_up_.Fill(&next);
   ClassifyShards(&next);
   const auto published = std::make_shared<const CensusReport>(std::move(next));
   {

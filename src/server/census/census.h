@@ -24,8 +24,11 @@
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "datanode/data_node_rpc.h"
+#include "datanode/data_node_status.h"
+#include "datanode/restart_watch.h"
 #include "server/announcements/announcement_table.h"
 #include "server/census/activity_watch.h"
+#include "server/census/catch_up_watch.h"
 #include "server/census/census_report.h"
 #include "store/store.h"
 
@@ -43,7 +46,7 @@ struct CensusEnvironment {
   const AnnouncementTable& announcements;
   datanode::DataNodeRpc& rpc;
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
-  std::function<Status(const std::string&)> ping;
+  std::function<Result<datanode::Pong>(const std::string&)> ping;
   const Clock& clock;
   /// Called with the report of each round, on the round's thread. Must not block.
   std::function<void(const CensusReport&)> on_round = nullptr;
@@ -54,7 +57,8 @@ struct CensusEnvironment {
   std::function<bool(NodeId)> is_uploading = nullptr;
   /// Reads /debug/vars at this HTTP address. Blocks until its own deadline at most.
   std::function<datanode::NodeStatistics(const std::string&)> read_statistics = nullptr;
-  bool watches_activity = false;  ///< The leader calls `read_statistics` periodically.
+  bool watches_activity = false;            ///< The leader calls `read_statistics` periodically.
+  datanode::RestartWatch* links = nullptr;  ///< Without it, a quick restart goes unnoticed.
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
@@ -72,6 +76,10 @@ class Census {
   /// The result of the last round. Never blocks, and is never null.
   [[nodiscard]] std::shared_ptr<const CensusReport> report() const;
   [[nodiscard]] bool watches_activity() const { return env_.watches_activity; }
+
+  /// Whether the node's process has ended since the listing in `node`. It looks at the connection
+  /// now, so it also knows what no report has yet. Never blocks.
+  [[nodiscard]] bool HasRestartedSince(const DataNodeReport& node) const;
 
   // These three block, so call them on a worker. Simultaneous callers share their calls to the
   // nodes. kClosed after Stop().
@@ -109,6 +117,9 @@ class Census {
     Instant read_until = Instant::min();  ///< When the last read of the statistics ended.
     bool is_unreadable = false;           ///< That read got no response.
     bool needs_listing = false;
+    bool is_detached = false;
+    bool is_linked = false;
+    bool is_link_broken = false;  ///< Until the next process has responded.
     std::string ping_problem;
     std::string listing_problem;
     std::optional<WallTime> last_contact;
@@ -132,7 +143,10 @@ class Census {
   void Publish();
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft);
-  /// Needs mutex_.
+  /// Whether a node's process has ended since the last call.
+  [[nodiscard]] bool FindBrokenLinks();
+  /// These two need mutex_.
+  [[nodiscard]] bool IsNewerProcess(const Contact& contact, const ShardListing* listing) const;
   [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
 
   // census_calls.cc
@@ -149,6 +163,11 @@ class Census {
   /// On threads of calls_ and reads_.
   void Ask(const ContactPtr& contact, Instant stale_before);
   void Read(const ContactPtr& contact);
+  /// Connects to the node unless a link is open. Returns whether that link replaces a broken one.
+  [[nodiscard]] bool RenewLink(Contact& contact);
+  /// Releases `lock` during the call.
+  void List(Contact& contact, std::shared_ptr<ShardListing> listing,
+            std::unique_lock<std::mutex>& lock);
 
   const CensusEnvironment env_;
   std::atomic<bool> is_stopped_{false};
@@ -157,8 +176,11 @@ class Census {
   std::atomic<Instant> next_round_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards watch_. Never held while waiting for a node.
+  Instant links_due_ = Instant::min();  ///< Confined to Tick().
+
+  WaitableMutex publishing_;  ///< Guards both watches. Never held while waiting for a node.
   ActivityWatch watch_;
+  CatchUpWatch catch_up_;
   std::atomic<Duration> tally_took_{};
 
   mutable std::mutex mutex_;  ///< Guards the next two, and the fields of each Contact but `node`.

@@ -20,6 +20,16 @@ constexpr std::chrono::seconds kSuspectActivityInterval{9};
 constexpr std::chrono::seconds kRoundLead{2};
 /// The least time between two reads: a node lists its queues without a lock, which is risky.
 constexpr std::chrono::seconds kBetweenReads{1};
+/// While a node catches up, the others spend at most about a tenth of their time on these reads.
+constexpr int kPausePerRead = 9;
+
+/// The other node whose id the listing has; 0 if there is none. A node without metadata has id 0.
+NodeId StrangerIn(const std::map<ShardId, datanode::HeldShard>& listed, NodeId expected) {
+  for (const auto& [shard, held] : listed) {
+    if (held.node != expected && held.node != NodeId()) return held.node;
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -35,6 +45,10 @@ void Census::UpdateContacts() {
     }
   }
   contacts_ = std::move(current);
+  if (env_.links == nullptr) return;
+  std::set<std::string> addresses;
+  for (const auto& [id, contact] : contacts_) addresses.insert(contact->node.tcp_address);
+  env_.links->KeepOnly(addresses);
 }
 
 bool Census::IsKnown(const Contact& contact) const {
@@ -71,10 +85,53 @@ void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadli
   }));
 }
 
+bool Census::RenewLink(Contact& contact) {
+  const std::string& address = contact.node.tcp_address;
+  // Only a node that has announced itself is known to be a data node that keeps idle connections.
+  if (env_.links == nullptr || (!env_.announcements.Find(address) &&
+                                RecordedEpoch(*env_.store.view()->cluster, contact.node.id) == 0)) {
+    return false;
+  }
+  std::unique_lock lock(mutex_);
+  contact.is_link_broken = contact.is_link_broken || env_.links->IsBroken(address);
+  if (contact.is_linked && !contact.is_link_broken) return false;
+  lock.unlock();
+  if (!env_.links->Connect(address)) return false;
+  lock.lock();
+  // A listing from before the first link may be that of an earlier process.
+  contact.needs_listing = contact.is_linked = true;
+  return contact.is_link_broken;
+}
+
+void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
+                  std::unique_lock<std::mutex>& lock) {
+  const auto previous = contact.listing;
+  contact.listing_since = listing->asked_at;
+  contact.needs_listing = false;
+  contact.blocked_since = contact.blocked_since.value_or(listing->asked_at);
+  lock.unlock();
+  auto listed = env_.rpc.ListShards(contact.node.tcp_address);
+  if (const NodeId stranger = listed ? StrangerIn(*listed, contact.node.id) : NodeId();
+      stranger != NodeId()) {
+    listed = Fail(ErrorCode::kRejected,
+                  "its address leads to data node " + std::to_string(stranger.value()));
+  }
+  if (listed) listing->Fill(contact.node.id, *listed, previous.get(), env_.clock.Now());
+  lock.lock();
+  contact.listing_since.reset();
+  contact.listed_at = listing->asked_at;
+  if (listed || listed.error().code != ErrorCode::kTimeout) {
+    contact.blocked_since.reset();
+    contact.listing_problem = listed ? "" : "cannot list its shards: " + listed.error().message;
+  }
+  if (listed) contact.listing = std::move(listing);
+}
+
 void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   if (is_stopped_) return;
   const Instant began = env_.clock.Now();
-  const Status pinged = env_.ping(contact->node.tcp_address);
+  const Result<datanode::Pong> pinged = env_.ping(contact->node.tcp_address);
+  const bool has_restarted = pinged && RenewLink(*contact);
   auto listing = std::make_shared<ShardListing>();
   listing->cluster = env_.store.view()->cluster;
   listing->asked_at = env_.clock.Now();
@@ -88,32 +145,20 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->has_ping_timed_out = !pinged && pinged.error().code == ErrorCode::kTimeout;
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
-  if (pinged && was_down) {
+  contact->is_detached = pinged && pinged->is_detached;
+  if (has_restarted) contact->is_link_broken = false;
+  if (pinged && (was_down || has_restarted)) {
     contact->returned_at = listing->asked_at;
     contact->listing_problem.clear();
     contact->blocked_since = listing->asked_at;
   }
   // A move or a restore changes which copies a node should have.
-  const bool is_stale = !previous || previous->asked_at <= stale_before ||
-                        previous->cluster->index() != listing->cluster->index() ||
-                        contact->blocked_since || !contact->listing_problem.empty() ||
-                        contact->needs_listing;
-  if (pinged && is_stale && !contact->listing_since) {
-    contact->listing_since = listing->asked_at;
-    contact->needs_listing = false;
-    contact->blocked_since = contact->blocked_since.value_or(listing->asked_at);
-    lock.unlock();
-    const auto listed = env_.rpc.ListShards(contact->node.tcp_address);
-    if (listed) listing->Fill(contact->node.id, *listed, previous.get(), env_.clock.Now());
-    lock.lock();
-    contact->listing_since.reset();
-    contact->listed_at = listing->asked_at;
-    if (listed || listed.error().code != ErrorCode::kTimeout) {
-      contact->blocked_since.reset();
-      contact->listing_problem = listed ? "" : "cannot list its shards: " + listed.error().message;
-    }
-    if (listed) contact->listing = std::move(listing);
-  }
+  const bool is_stale =
+      !previous || previous->asked_at <= stale_before ||
+      previous->cluster->index() != listing->cluster->index() ||
+      previous->disk.recorded != RecordedEpoch(*listing->cluster, contact->node.id) ||
+      contact->blocked_since || !contact->listing_problem.empty() || contact->needs_listing;
+  if (pinged && is_stale && !contact->listing_since) List(*contact, std::move(listing), lock);
   lock.unlock();
   answered_.NotifyAll();
 }
@@ -121,7 +166,17 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
 bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
-  if (contact.returned_at > contact.read_at) return true;
+  // Any node may have queued writes for one that has returned.
+  const auto has_returned = [&](const auto& entry) {
+    return entry.second->returned_at > contact.read_at;
+  };
+  if (std::ranges::any_of(contacts_, has_returned)) return true;
+  if (contact.read_at == Instant::min()) return true;
+  const auto is_held = [&](const DataNodeReport& node) { return IsHeldForCatchUp(node, now); };
+  if (std::ranges::any_of(report_->nodes, is_held) &&
+      (contact.read_until - contact.read_at) * kPausePerRead <= now - contact.read_until) {
+    return true;
+  }
   // Retry every round after a quick failure: a refused connection costs the node nothing.
   if (contact.is_unreadable && contact.read_until < contact.read_at + kBetweenReads) return true;
   const bool is_suspect = seen == nullptr || !seen->activity || seen->activity->is_suspect ||

@@ -9,6 +9,8 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "datanode/marker.h"
+#include "model/homes.h"
 #include "model/lookups.h"
 #include "model/observations.h"
 #include "server/census/lost_shards.h"
@@ -64,7 +66,8 @@ std::optional<NodeId> LargestHolder(const CensusReport& report, ShardId shard) {
 /// Applies the last verdict. A finding holds until it is replaced; "verified" only until a change.
 void ApplyVerdict(const CensusReport& report, const model::Shard& shard, bool is_listed,
                   ShardStanding* out) {
-  out->is_replicated = out->replicas.size() + out->down.size() + out->missing.size() > 1;
+  out->is_replicated =
+      out->replicas.size() + out->down.size() + out->missing.size() + out->behind.size() > 1;
   if (!out->is_replicated || !report.cluster) return;
   const model::ShardVerdict* verdict =
       model::ObservationsOf(*report.cluster).verdicts.Find(shard.id);
@@ -73,12 +76,64 @@ void ApplyVerdict(const CensusReport& report, const model::Shard& shard, bool is
     out->is_verified = listings && !is_listed && out->missing.empty();
     return;
   }
-  out->is_verified = verdict->is_clean() && listings == verdict->listings;
+  out->is_verified = verdict->is_clean() && listings == verdict->listings && out->missing.empty();
   out->conflicts = verdict->conflicts;
   out->problem = verdict->problem;
   for (const model::IncompleteCopy& copy : verdict->incomplete) {
-    if (std::erase(out->replicas, copy.node) > 0) out->incomplete.push_back(copy.node);
+    if (std::erase(out->replicas, copy.node) + std::erase(out->behind, copy.node) > 0) {
+      out->incomplete.push_back(copy.node);
+    }
   }
+  for (const model::IncompleteCopy& copy : verdict->unindexed) {
+    if (std::erase(out->replicas, copy.node) > 0) out->unindexed.push_back(copy.node);
+  }
+}
+
+/// Moves the owners on another disk to `missing`, if an owner that is not may have points.
+void ApplyDisks(const CensusReport& report, const model::Shard& shard, ShardStanding* out) {
+  if (!report.cluster || !HasDisplacedOwner(report, shard)) return;
+  std::vector<NodeId> displaced;
+  bool is_held = false;
+  bool is_served = false;
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    if (node == nullptr) continue;
+    const bool is_running = node->state != DataNodeState::kDown;
+    if (IsDisplaced(*report.cluster, *node, shard.id)) {
+      if (is_running) displaced.push_back(owner.node_id);
+      continue;
+    }
+    const bool has_points =
+        report.BytesOf(owner.node_id, shard.id) > datanode::kBytesWithoutAPointMax;
+    is_held = is_held || has_points || HasHadPoints(*report.cluster, shard.id);
+    is_served =
+        is_served || (is_running && (has_points || HasHadPoints(*report.cluster, shard.id)) &&
+                      report.BytesOf(owner.node_id, shard.id));
+  }
+  if (!is_held) return;
+  for (const NodeId node : displaced) {
+    if (std::erase(out->replicas, node) > 0) out->missing.push_back(node);
+  }
+  if (is_served) out->displaced = std::move(displaced);
+}
+
+void ApplyLag(const CensusReport& report, const model::Shard& shard, ShardStanding* out) {
+  if (shard.owners.size() < 2) return;
+  std::erase_if(out->replicas, [&](NodeId id) {
+    const DataNodeReport& node = *report.Find(id);
+    if (!node.is_starting && !node.awaits_queues && !node.behind.contains(shard.id)) return false;
+    out->behind.push_back(id);
+    return true;
+  });
+}
+
+bool IsExplained(const CensusReport& report, const ShardStanding& standing) {
+  return standing.health == ShardHealth::kUnderReplicated && standing.missing.empty() &&
+         standing.replicas.size() + standing.down.size() + standing.incomplete.size() +
+                 standing.behind.size() + standing.unindexed.size() >=
+             standing.wanted &&
+         std::ranges::all_of(standing.down,
+                             [&](NodeId node) { return report.Find(node)->is_in_maintenance; });
 }
 
 void CountStanding(const CensusReport& report, const ShardStanding& standing, ShardTally* tally) {
@@ -87,6 +142,9 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   if (standing.is_replicated) ++tally->replicated;
   if (standing.is_verified) ++tally->verified;
   if (!standing.incomplete.empty()) ++tally->incomplete;
+  if (!standing.unindexed.empty()) ++tally->unindexed;
+  if (IsExplained(report, standing)) ++tally->explained;
+  for (const NodeId node : standing.displaced) ++tally->displaced[node];
   if (standing.conflicts > 0) ++tally->conflicting;
   if (!standing.problem.empty()) ++tally->incomparable;
   if (standing.health == ShardHealth::kUnderReplicated) ++tally->under_replicated;
@@ -100,8 +158,8 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   }
   const std::size_t replicas = responsive - std::min(responsive, doubted);
   tally->fewest_replicas = std::min(tally->fewest_replicas.value_or(replicas), replicas);
-  for (const auto* owners :
-       {&standing.replicas, &standing.down, &standing.missing, &standing.incomplete}) {
+  for (const auto* owners : {&standing.replicas, &standing.down, &standing.missing,
+                             &standing.incomplete, &standing.behind, &standing.unindexed}) {
     for (const NodeId owner : *owners) ++tally->owned[owner];
   }
 }
@@ -115,14 +173,21 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
     const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
     const Digest version =
         DigestBuilder().Add(held.size_bytes).Add(held.last_modified).Add(held.error).Finish();
-    copies.push_back(
-        {shard, held.size_bytes, !held.error.empty(), before == nullptr ? now : before->seen_since,
-         version.value, held.state != "cold",
-         ParseGoTime(held.last_modified).value_or(std::nullopt).value_or(WallTime()).unix_nanos});
+    const bool is_marker = datanode::IsMarker(shard) && !model::FindShard(*cluster, shard);
+    (is_marker ? markers : copies)
+        .push_back({shard, held.size_bytes, !held.error.empty(),
+                    before == nullptr ? now : before->seen_since, version.value,
+                    held.state != "cold",
+                    ParseGoTime(held.last_modified)
+                        .value_or(std::nullopt)
+                        .value_or(WallTime())
+                        .unix_nanos});
+    if (is_marker) continue;
     bytes += held.size_bytes;
     const model::ShardView known = model::FindShard(*cluster, shard);
     if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;
   }
+  disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
   if (previous == nullptr) return;
   const auto check = [&](ShardId shard) {
     if (listed.contains(shard)) return;
@@ -251,12 +316,15 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
     // SetData can name an owner twice.
     if (std::ranges::find(*list, owner.node_id) == list->end()) list->push_back(owner.node_id);
   }
+  ApplyDisks(*this, shard, &out);
+  ApplyLag(*this, shard, &out);
   ApplyVerdict(*this, shard, written_by.has_value(), &out);
-  // Incomplete copies still make a shard available, unless an owner that is down may have the rest.
-  if (out.replicas.empty() && (out.incomplete.empty() || !out.down.empty())) {
+  // Partial copies still make a shard available, unless an owner that is down may have the rest.
+  const bool has_partial = !out.incomplete.empty() || !out.behind.empty() || !out.unindexed.empty();
+  if (out.replicas.empty() && (!has_partial || !out.down.empty())) {
     const bool has_owner = !out.down.empty() || !out.missing.empty();
     out.health = has_owner ? ShardHealth::kUnavailable : ShardHealth::kOwnerless;
-  } else if (out.replicas.size() < out.wanted || !out.incomplete.empty()) {
+  } else if (out.replicas.size() < out.wanted || has_partial || !out.displaced.empty()) {
     out.health = ShardHealth::kUnderReplicated;
   }
   return out;
@@ -308,6 +376,11 @@ ShardTally TallyShards(const CensusReport& report) {
   };
   ForEachKeptShard(*report.cluster, count);
   tally.databases = SizesOfDatabases(report);
+  report.cluster->public_state().databases.ForEach([&](const model::Database& database) {
+    if (database.name != kMonitorDatabaseName && model::IsSplit(database)) {
+      tally.split.push_back(database.name);
+    }
+  });
   for (auto& [health, faults] : by_kind) {
     std::ranges::sort(faults, {}, &ShardFault::shard);
     faults.resize(std::min(faults.size(), ShardTally::kFaultsMax - tally.faults.size()));

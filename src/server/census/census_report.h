@@ -25,6 +25,7 @@
 #include "datanode/fixed_texts.h"
 #include "model/cluster.h"
 #include "server/census/activity.h"
+#include "server/census/disk_identity.h"
 #include "server/census/unowned_copies.h"
 #include "server/census/usage.h"
 
@@ -56,7 +57,9 @@ struct ShardListing {
   std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
   /// Shards that the node owns, listed earlier, and lists no more. By rising id.
   std::vector<ShardId> lost{};
-  std::uint64_t internal_bytes = 0;  ///< The part of `bytes` in `_internal`.
+  std::uint64_t internal_bytes = 0;   ///< The part of `bytes` in `_internal`.
+  std::vector<ListedCopy> markers{};  ///< They are not in `copies`.
+  DiskFinding disk{};                 ///< Compared with the epoch in `cluster`.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
@@ -81,7 +84,7 @@ struct DataNodeReport {
   std::map<std::string, std::string> labels;
   std::optional<WallTime> last_contact;  ///< Nothing: none since this server started.
   std::optional<Instant> down_since;     ///< When this server first found it down; only if kDown.
-  std::optional<Instant> returned_at;    ///< When it last responded after being down.
+  std::optional<Instant> returned_at;    ///< When it last responded after an outage or a restart.
   std::string problem;                   ///< Why it is down, or why its last listing failed.
   std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
   std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
@@ -92,6 +95,17 @@ struct DataNodeReport {
   /// On the leader: the newest; kept while down. Null: none yet.
   std::shared_ptr<const NodeActivity> activity;
   std::string activity_problem;  ///< Why the last call for its statistics failed.
+  bool is_in_maintenance = false;
+  bool is_detached = false;  ///< It has lost its list of meta servers, and rejects all writes.
+  bool is_linked = false;    ///< This server keeps a connection to it, and so notices each restart.
+  bool is_starting = false;  ///< It has restarted since `listing`.
+  /// On the leader: handoff that was queued for it at its return may not have arrived yet.
+  bool is_catching_up = false;
+  bool awaits_queues = false;  ///< The other nodes' queues were not all read since its return.
+  /// On the leader: the shards whose newest points it lacks, because they wait in a queue or its
+  /// writes fail.
+  std::set<ShardId> behind{};
+  std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -132,6 +146,11 @@ struct ShardStanding {
   bool is_verified = false;
   /// An owner's listing lacks the shard, but may predate its first write. A newer listing decides.
   bool is_doubtful = false;
+  /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
+  std::vector<NodeId> behind{};
+  /// Those of `missing` that run on another disk, while a running owner has the shard's points.
+  std::vector<NodeId> displaced{};
+  std::vector<NodeId> unindexed{};  ///< Owners whose index lacks series that their files have.
 };
 
 struct ShardFault {
@@ -163,6 +182,12 @@ struct ShardTally {
   /// By hung node: its shards that have no replica on a node that is not hung.
   std::map<NodeId, std::size_t> stranded;
   std::vector<DatabaseSize> databases;  ///< The largest first, `_internal` included.
+  /// The under-replicated shards that lack only owners which are behind, incomplete, without a full
+  /// index, or down for maintenance.
+  std::size_t explained = 0;
+  std::size_t unindexed = 0;
+  std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
+  std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
 };
 
 /// Immutable once published.

@@ -8,6 +8,7 @@
 
 #include "base/text/lists.h"
 #include "base/text/shell_word.h"
+#include "datanode/marker.h"
 #include "model/copy_records.h"
 #include "model/lookups.h"
 #include "model/restores.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kShardsPerCommand = 200;
 
 bool IsUnowned(const model::Cluster& cluster, ShardId id, NodeId node) {
   const model::ShardView shard = model::FindShard(cluster, id);
-  if (!shard) return !model::IsReservedByRestore(cluster, id);
+  if (!shard) return !datanode::IsMarker(id) && !model::IsReservedByRestore(cluster, id);
   return !shard.owners->Contains(node) && HasRegisteredOwner(cluster, *shard.owners) &&
          IsKept(*shard.database, *shard.group);
 }

@@ -104,6 +104,7 @@ std::optional<WriteFault> WriteWatch::fault() const {
     if (!streak.is_confirmed || (fault && fault->cause != key.first)) continue;
     if (!fault) fault = WriteFault{key.first};
     fault->failures += streak.failures;
+    if (key.second != ShardId()) fault->shards.push_back(key.second);
     fault->span = std::max(fault->span, streak.span);
   }
   return fault;

@@ -56,6 +56,17 @@ boost::json::array StatusReasonsJson(const std::vector<HealthReason>& reasons) {
   return out;
 }
 
+boost::json::array NotesJson(const std::vector<HealthReason>& notes) {
+  boost::json::array out;
+  for (const HealthReason& note : notes) {
+    out.push_back(boost::json::object{{"code", note.code},
+                                      {"text", note.text},
+                                      {"advice", note.advice},
+                                      {"commands", boost::json::value_from(note.commands)}});
+  }
+  return out;
+}
+
 boost::json::array CausesJson(const std::vector<Cause>& causes) {
   boost::json::array out;
   for (const Cause& cause : causes) {

@@ -20,5 +20,6 @@ namespace almanac::server {
 /// The next two are for GET /cluster-status. Here, "do" is the advice without its commands.
 [[nodiscard]] boost::json::array StatusReasonsJson(const std::vector<HealthReason>& reasons);
 [[nodiscard]] boost::json::array CausesJson(const std::vector<Cause>& causes);
+[[nodiscard]] boost::json::array NotesJson(const std::vector<HealthReason>& notes);
 
 }  // namespace almanac::server

@@ -37,8 +37,9 @@ constexpr auto kNodeFaults = std::to_array<NodeFault>({
     {"data-node-full", "have run out of disk space or fail to write files, and get no more copies",
      "free space or enlarge their disks, or remove the I/O errors or the lack of file descriptors "
      "that their logs name; restart them, because writes to a shard that met the "
-     "fault fail until then; then clear the marks"},
+     "fault fail until then; then clear the marks, and restore the points that they have missed"},
     {"data-node-unlisted"},
+    {"data-node-detached"},
     {"writes-failing"},
 });
 constexpr NodeFault kStrayFault = {"stray-copies", "hold stray copies, which no query reads"};
@@ -49,7 +50,8 @@ std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health)
   for (const ShardFault& fault : census.shards->faults) {
     const ShardStanding& shard = fault.standing;
     if (shard.health != health) continue;
-    const std::size_t owners = shard.replicas.size() + shard.down.size() + shard.incomplete.size();
+    const std::size_t owners = shard.replicas.size() + shard.down.size() + shard.incomplete.size() +
+                               shard.behind.size() + shard.unindexed.size();
     const bool lacks_owner = health == ShardHealth::kUnderReplicated && owners < shard.wanted;
     if (!shard.missing.empty() || lacks_owner) return {};
     absent.insert(shard.down.begin(), shard.down.end());
@@ -67,7 +69,8 @@ std::vector<NodeId> NodesOf(const HealthReason& reason, const CensusReport& cens
   if (!wants_refused && reason.code != "data-node-down") return reason.nodes;
   std::vector<NodeId> nodes;
   for (const DataNodeReport& node : census.nodes) {
-    const bool is_down = node.state == DataNodeState::kDown && !node.is_refused;
+    const bool is_down =
+        node.state == DataNodeState::kDown && !node.is_refused && !node.is_in_maintenance;
     if (wants_refused ? node.is_refused : is_down) nodes.push_back(node.node.id);
   }
   return nodes;

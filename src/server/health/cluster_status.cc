@@ -11,8 +11,10 @@
 #include "base/go/go_time.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
+#include "model/maintenance.h"
 #include "server/census/census_report.h"
 #include "server/health/node_reasons.h"
+#include "server/health/notes.h"
 
 namespace almanac::server {
 namespace {
@@ -95,6 +97,30 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
          "replace the files of https-certificate and https-private-key, and reload that server",
          {"systemctl reload influxd-meta"}});
   }
+  std::size_t count = 0;
+  for (const DataNodeReport& node : facts.health.census->nodes) {
+    const std::optional<WallTime> expiry = node.certificate_expiry;
+    if (!expiry || expiry->unix_nanos > facts.now.unix_nanos + kCertificateNotice.count()) continue;
+    if (++count > kNodeReasonsMax) break;
+    const std::string& address = node.node.tcp_address;
+    status->reasons.push_back(
+        {Verdict::kDegraded,
+         "certificate-expiring",
+         "the certificate of data node " + address + " is valid until " + FormatGoTime(*expiry),
+         "replace the files of its https-certificate and https-private-key, and restart it",
+         {"influxd-ctl maintenance start " + ShellWord(address)}});
+  }
+}
+
+/// Takes the servers that are down for maintenance out of the facts. The notes name them.
+void ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
+  if (!health->raft) return;
+  for (const model::Member& member : facts.cluster->private_state().members->members) {
+    if (!model::IsInMaintenance(*facts.cluster, member.node_id, facts.now)) continue;
+    std::erase_if(health->raft->peers, [&](const consensus::PeerProgress& peer) {
+      return peer.id == member.raft_id && !peer.is_active;
+    });
+  }
 }
 
 /// The verified shards, less those with a handoff queue, whose points may be on no replica yet.
@@ -139,6 +165,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (const ServerStatus& server : status.servers) {
     if (!server.is_up) std::erase(health.silent_nodes, server.http_address);
   }
+  ExcuseServers(facts, &health);
   // A server without a leader may have old metadata.
   if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster);
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
@@ -148,6 +175,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   AddCertificates(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());
+  if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);
   status.verified = CountVerified(facts);
   if (census.shards->replicated > 0) {
     status.verified_percent = status.verified * 100 / census.shards->replicated;

@@ -36,6 +36,8 @@ struct ClusterFacts {
   Instant instant{};                                ///< `now`, for the ages of the census's facts.
   bool watches_activity = false;         ///< Otherwise writes and handoff are not checked.
   std::uint64_t capacity_percent = 100;  ///< A data node that is fuller gets a warning.
+  /// For how long continuous queries have existed, and no data node has asked for their lease.
+  Duration querier_silence{};
 };
 
 struct ServerStatus {
@@ -56,6 +58,7 @@ struct ClusterStatus {
   /// How many more may fail without loss of the quorum, or of a shard's last complete replica.
   std::size_t spare_servers = 0;
   std::size_t spare_data_nodes = 0;
+  std::vector<HealthReason> notes{};  ///< Worth knowing, but they do not change the verdict.
 };
 
 /// For the leader, or for a server that knows none and has asked the other members.

@@ -108,6 +108,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   }
   facts.announced[facts.health.self_raft] = sources.own_announcement();
   facts.capacity_percent = sources.capacity_percent;
+  if (sources.querier_silence) facts.querier_silence = sources.querier_silence();
   facts.instant = sources.clock.Now();
   facts.watches_activity = sources.census.watches_activity();
   return facts;

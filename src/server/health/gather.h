@@ -36,6 +36,7 @@ struct HealthSources {
   const Census& census;
   std::function<Announcement()> own_announcement;
   std::uint64_t capacity_percent = 100;
+  std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.
 };
 
 /// Never blocks.

@@ -12,6 +12,7 @@
 
 #include "base/text/quantities.h"
 #include "model/observations.h"
+#include "server/census/catch_up_watch.h"
 #include "server/health/losses.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
@@ -69,7 +70,7 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
   const CensusReport& census = *facts.health.census;
   const NodeId id = node.node.id;
   if (node.state == DataNodeState::kDown) {
-    if (node.is_refused) return;
+    if (node.is_refused || node.is_in_maintenance) return;
     out->Add(id, {.code = "data-node-down",
                   .text = DataNodeName(node) + " is down: " + node.problem,
                   .advice = "start or restart it; only if it is lost permanently, restore its "
@@ -91,6 +92,29 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
   out->Add(id, {.code = "data-node-unproven",
                 .text = DataNodeName(node) + " has not listed its shards to the leader " + lack,
                 .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
+}
+
+void AddReturn(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
+  if (node.is_detached) {
+    out->Add(node.node.id,
+             {.code = "data-node-detached",
+              .text = DataNodeName(node) + " has lost its list of meta servers, and rejects writes",
+              .advice = "add it again; it keeps its id",
+              .commands = {"influxd-ctl add-data " + ShellWord(node.node.tcp_address)}});
+  }
+  if (!node.is_starting && !node.is_catching_up) return;
+  const std::string lack = node.is_starting || node.awaits_queues
+                               ? "the leader has not yet checked what it has missed"
+                               : "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
+                                     " has not arrived yet";
+  const bool is_overdue = node.is_catching_up && !IsHeldForCatchUp(node, facts.instant);
+  out->Add(
+      node.node.id,
+      {.code = "data-node-catching-up",
+       .text = DataNodeName(node) + " has restarted or returned, and " + lack +
+               (is_overdue ? "; it gets clients again nevertheless" : ""),
+       .advice = "wait before you stop another data node; if this lasts, check the log and the "
+                 "disk of this node, and start the nodes that are down"});
 }
 
 void AddFilling(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
@@ -122,12 +146,13 @@ std::string FailureRateText(const WriteFault& fault) {
 std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure cause) {
   constexpr std::string_view kCheckDisk =
       "check its log, and the free space and the permissions of its disk; after a full disk, free "
-      "space and restart it";
+      "space, restart it, and run influxd-ctl heal";
   switch (cause) {
     case WriteFailure::kLog:
       return {"it cannot write its write-ahead log",
               "free space on its disk, or repair the disk; then restart it, because a log that has "
-              "failed once stays broken"};
+              "failed once stays broken; then restore the points that it has missed with "
+              "influxd-ctl heal"};
     case WriteFailure::kCache:
       return {"a shard's cache is full",
               "check its disk and its log for failed flushes; otherwise raise its "
@@ -241,6 +266,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   NodeReasonList list;
   for (const DataNodeReport& node : census.nodes) {
     AddListing(facts, node, is_leader, &list);
+    AddReturn(facts, node, &list);
     AddFilling(facts, node, &list);
     if (node.is_full) {
       list.Add(
@@ -250,8 +276,10 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
                    " has run out of disk space or fails to write files, and gets no more copies",
            .advice = "free space or enlarge its disk, or remove the I/O error or the lack of file "
                      "descriptors that its log names; restart it, because writes to a shard "
-                     "that met the fault fail until then; then clear the mark",
-           .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address)}});
+                     "that met the fault fail until then; then clear the mark, and restore the "
+                     "points that it has missed",
+           .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address),
+                        "influxd-ctl heal"}});
     }
     if (!is_leader || !facts.watches_activity || node.state == DataNodeState::kDown) continue;
     AddWrites(census, node, &list);

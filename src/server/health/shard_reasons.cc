@@ -60,6 +60,14 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   if (const model::JobId job = JobOfUnderReplicated(report); job != model::JobId()) {
     reason->advice = "wait for job " + std::to_string(job.value());
     reason->commands.back() = "influxd-ctl jobs show " + std::to_string(job.value());
+  } else if (!report.shards->displaced.empty()) {
+    std::vector<std::string> nodes;
+    nodes.reserve(report.shards->displaced.size());
+    for (const auto& [id, count] : report.shards->displaced) {
+      nodes.push_back(report.Find(id)->node.tcp_address);
+    }
+    reason->text += "; on a new or old disk: " + AbridgeList(nodes, kDownNodesNamed);
+    reason->advice = "refill those nodes from the other owners; an old disk is never merged";
   } else if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
     reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
   }
@@ -101,7 +109,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       "start the data node that holds the files, and the leader makes it the owner; if no node "
       "has them, restore the points from a backup");
   for (HealthReason& reason : reasons) reason.hides_points = true;
-  const bool is_explained = down.empty() && tally.under_replicated == tally.incomplete;
+  const bool is_explained = tally.under_replicated == tally.explained;
   add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + down,
       !refused.empty() ? fix_tokens
@@ -112,8 +120,12 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
     AdviseOnMissingReplicas(report, &reasons.back());
   }
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
-      "merge the replicas; this also brings back points whose deletion one replica missed",
+      "if a DELETE or DROP has failed, repeat it while all nodes run, because a merge brings back "
+      "the points that one replica has missed deleting; otherwise merge the replicas",
       "influxd-ctl heal");
+  add(tally.unindexed, "index-incomplete",
+      "a replica whose index lacks series, so queries miss them",
+      "repair the index; that changes no value", "influxd-ctl heal");
   add(tally.conflicting, "replicas-conflict", "replicas with different values for the same point",
       "write those points again; or remove one replica with remove-shard, and then run heal");
   add(tally.incomparable, "replicas-incomparable", "replicas that cannot be compared",

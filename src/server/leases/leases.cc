@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/leases/leases.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -49,6 +50,27 @@ Result<LeaseAnswer> FromOutcome(const store::View& view, const model::Outcome& o
 
 }  // namespace
 
+void Leases::Tick() {
+  const Instant now = clock_.Now();
+  if (now < next_tick_) return;
+  next_tick_ = now + std::chrono::seconds(2);
+  const auto consensus = store_.consensus();
+  const auto view = store_.view();
+  const bool expects_requests = consensus != nullptr && consensus->leadership().is_serving &&
+                                view->cluster->public_state().databases.ForEachUntil(
+                                    [](model::Ordinal, const model::Database& each) {
+                                      return !each.continuous_queries.empty();
+                                    });
+  if (!expects_requests || querier_silent_since_.load() == Instant::max()) {
+    querier_silent_since_ = expects_requests ? now : Instant::max();
+  }
+}
+
+Duration Leases::querier_silence() const {
+  const Instant now = clock_.Now();
+  return now - std::min(now, querier_silent_since_.load());
+}
+
 void Leases::Acquire(std::string name, NodeId owner, Done done) {
   // A data node that is no longer listed has node id 0. It cannot write the results of a query.
   if (owner == NodeId() && name == model::kContinuousQuerier) {
@@ -68,6 +90,7 @@ void Leases::Acquire(std::string name, NodeId owner, Done done) {
     return done(Fail(ErrorCode::kInvalid, "node " + std::to_string(owner.value()) +
                                               " was removed from the cluster, and gets no lease"));
   }
+  if (name == model::kContinuousQuerier) querier_silent_since_ = clock_.Now();
   const auto known = FromMemory(*view, store_.ClusterTimeNow(), clock_.WallNow(), name, owner);
   if (!known) return Order(std::move(name), owner, std::move(done));
   if (!known->is_granted) return done(*known);

@@ -8,6 +8,7 @@
 // (contracts 27).
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 
@@ -39,6 +40,12 @@ class Leases {
   /// kExhausted: too many leases are held.
   void Acquire(std::string name, NodeId owner, Done done);
 
+  /// Call it a few times a second, from one thread.
+  void Tick();
+  /// For how long continuous queries have existed under this leader, and no data node has asked for
+  /// their lease. Zero on a follower.
+  [[nodiscard]] Duration querier_silence() const;
+
  private:
   /// By an entry of the log.
   void Order(std::string name, NodeId owner, Done done);
@@ -46,6 +53,9 @@ class Leases {
   store::Store& store_;
   const Duration duration_;
   const Clock& clock_;
+  /// Instant::max() while no request is expected.
+  std::atomic<Instant> querier_silent_since_{Instant::max()};
+  Instant next_tick_ = Instant::min();  ///< Confined to Tick().
 };
 
 }  // namespace almanac::server

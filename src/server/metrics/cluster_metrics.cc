@@ -53,6 +53,14 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   });
   by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
           [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
+  by_node("data_node_maintenance", "1 while the data node is in maintenance.",
+          [](const DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
+  by_node("data_node_certificate_expiry_time_seconds",
+          "Earliest expiry in the certificate chain of the data node's TCP port, in Unix seconds.",
+          [](const DataNodeReport& each) {
+            const std::optional<WallTime> expiry = each.certificate_expiry;
+            return expiry ? std::optional(Seconds(Duration(expiry->unix_nanos))) : std::nullopt;
+          });
   by_node("data_node_shards", "Shards that the data node owns, without _internal.",
           [](const DataNodeReport& each) { return Number(each.shard_count); });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",

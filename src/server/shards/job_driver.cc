@@ -152,7 +152,7 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
       const bool has_slot = slots < config_.concurrent_shards &&
                             (!fills || filling[task.destination] < kFillingTasksMax);
       if (job.state != model::JobState::kRunning || !is_first_of_shard || !is_its_turn ||
-          !(has_slot || IsDisowning(task))) {
+          !has_slot) {
         return ++considered == kTaskLookahead;
       }
     }
@@ -162,7 +162,7 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     }
     if (fills && !run->second->is_waiting) ++filling[task.destination];
     if (IsDue(at, *run->second)) {
-      const bool is_admission = task.step == model::TaskStep::kAdmit || IsDisowning(task);
+      const bool is_admission = task.step == model::TaskStep::kAdmit;
       due.push_back({run->first, run->second, is_admission,
                      is_admission || job.grace > 0 || task.result != model::TaskResult::kNone});
     }
@@ -187,6 +187,11 @@ JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     run->resumes_at = leads_since_ + GraceOf(at.job);
+  } else if (IsRefillOfLostCopy(task)) {
+    // The job's start has disowned the node, and only writes in flight could create a copy since.
+    const Instant landed =
+        first_seen_[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
+    run->freshness.since = std::min(now, std::max(landed, now - kFirstListingAgeMax));
   } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
              at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
     run->freshness.since = std::max(first_seen_[at.job.id], now - kFirstListingAgeMax);

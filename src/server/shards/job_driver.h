@@ -85,7 +85,7 @@ class JobDriver {
   struct DueTask {
     TaskKey key;
     RunPtr run;
-    bool is_admission;  ///< It admits or disowns a copy; until then, queries lack points.
+    bool is_admission;  ///< It admits a copy; until then, queries lack points.
     bool is_urgent;     ///< An admission, a cancelled task, or one that a request waits for.
   };
   /// A periodic chore, on a worker.
@@ -123,10 +123,6 @@ class JobDriver {
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
   /// The step kAdmit runs even in a paused job, because queries lack points until it ends.
   [[nodiscard]] static bool IsPaused(const TaskInCluster& at);
-  /// Whether the next step disowns a lost copy. Queries read that copy, so the step needs no slot.
-  [[nodiscard]] static bool IsDisowning(const model::ShardTask& task) {
-    return IsRefillOfLostCopy(task) && task.step == model::TaskStep::kQueued;
-  }
 
   const ShardsConfig config_;
   const JobEnvironment env_;

@@ -34,6 +34,9 @@ struct JobEnvironment {
   const Clock& clock;
   Random& random;
   std::function<std::shared_ptr<const CensusReport>()> census = nullptr;
+  /// Why the node's files must not be used now: it has restarted, and its disk is not identified
+  /// yet. Empty if they may.
+  std::function<std::string(NodeId)> why_unconfirmed = nullptr;
 };
 
 /// How recent a shared answer must be for a task. The probes advance it.

@@ -149,7 +149,7 @@ ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
   for (const model::Node* node : {request.target, &request.node}) {
     if (node == nullptr || !env_.why_unconfirmed) continue;
     if (std::string why = env_.why_unconfirmed(node->id); !why.empty()) {
-      return DownNode(request, false).value_or(Observed(OperationCode::kFailed, std::move(why)));
+      return DownNode(request, true).value_or(Observed(OperationCode::kFailed, std::move(why)));
     }
   }
   switch (request.operation.kind) {

@@ -109,8 +109,6 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
   }
-  // Yield the worker, so that the node's other lost copies are disowned before any upload begins.
-  if (IsDisowning(at.task())) return Duration::zero();
   return std::nullopt;
 }
 

@@ -113,7 +113,10 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
 struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
       : census({store, announcements, nodes,
-                [this](const std::string& address) { return nodes.Ping(address); }, clock}),
+                [this](const std::string& address) {
+                  return nodes.Ping(address).map([] { return datanode::Pong(); });
+                },
+                clock}),
         moves({store, nodes, census, nodes, clock, {}, Duration::zero(), 100, Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.

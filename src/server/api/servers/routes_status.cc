@@ -67,6 +67,9 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
       one["capacity"] = *capacity;
     }
     AddAnnounced(facts, node.node.tcp_address, &one);
+    if (const auto expiry = node.certificate_expiry) {
+      one["certificate_expires"] = FormatGoTime(*expiry);
+    }
     AddNodeObservations(facts, node, &one);
     out.push_back(std::move(one));
   }
@@ -136,6 +139,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"verdict", std::string(Name(status.verdict))},
       {"reasons", StatusReasonsJson(status.reasons)},
       {"causes", CausesJson(GroupByCause(status.reasons, *facts.health.census))},
+      {"notes", NotesJson(status.notes)},
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},
       {"data_nodes", StatusNodesJson(facts)},

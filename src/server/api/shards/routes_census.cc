@@ -69,6 +69,8 @@ boost::json::object ShardHealthJson(const CensusReport& report) {
                                          {"down", AddressesJson(report, standing.down)},
                                          {"missing", AddressesJson(report, standing.missing)},
                                          {"incomplete", AddressesJson(report, standing.incomplete)},
+                                         {"behind", AddressesJson(report, standing.behind)},
+                                         {"unindexed", AddressesJson(report, standing.unindexed)},
                                          {"conflicts", standing.conflicts},
                                          {"problem", standing.problem}});
   }

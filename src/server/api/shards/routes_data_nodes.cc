@@ -11,6 +11,8 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/orphaned_shards.h"
+#include "server/census/census.h"
+#include "server/census/lost_shards.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -52,6 +54,37 @@ void ExpectAtLeader(const CallPtr& call, const std::string& address) {
                                                 context.clock.Now() + kExpectTimeout);
 }
 
+/// The text may quote a data node.
+void SetWarning(const CallPtr& call, std::string warning) {
+  std::ranges::replace_if(warning, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  if (!warning.empty()) call->SetHeader(kWarningHeader, std::move(warning));
+}
+
+/// Names the shards whose points only the node's earlier machine has. Empty if there are none.
+std::string WarnOfShardsLeftBehind(Census& census, const model::Cluster& cluster,
+                                   const model::Node& node, const std::string& old_address) {
+  std::vector<ShardId> shards;
+  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+    if (shard.owners.size() == 1 && shard.owners.Contains(node.id) &&
+        HasHadPoints(cluster, shard.id)) {
+      shards.push_back(shard.id);
+    }
+  });
+  if (shards.empty()) return "";
+  const auto report = census.Refresh();
+  const DataNodeReport* seen = report ? (*report)->Find(node.id) : nullptr;
+  const bool is_listed = seen != nullptr && seen->listing;
+  std::erase_if(shards, [&](ShardId shard) {
+    return is_listed && seen->listing->Find(shard) != nullptr &&
+           !IsDisplaced(*(*report)->cluster, *seen, shard);
+  });
+  if (shards.empty()) return "";
+  std::ranges::sort(shards);
+  return node.tcp_address + (is_listed ? " lacks" : " may lack") + " the points of " +
+         NameShards(shards) + ", and no other replica has them; to get them back, stop it, " +
+         "replace its dir and wal-dir with those of " + old_address + ", and start it";
+}
+
 void RemoveListed(const CallPtr& call, std::string address) {
   const Force force = ForceOf(call);
   const auto node = call->context().data.nodes.FindByTcpAddress(address);
@@ -83,10 +116,7 @@ Force ForceOf(const CallPtr& call) {
 }
 
 void ReplyCompleted(const CallPtr& call, const Completion& completion) {
-  // The text may quote a data node.
-  std::string warning = completion.warning;
-  std::ranges::replace_if(warning, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
-  if (!warning.empty()) call->SetHeader(kWarningHeader, std::move(warning));
+  SetWarning(call, completion.warning);
   call->Empty(204);
 }
 
@@ -135,6 +165,9 @@ void UpdateData(const CallPtr& call) {
     }
     const auto node = nodes.Update(from, to, call->origin());
     if (!node) return FailOperation(call, node.error());
+    const ApiContext& context = call->context();
+    SetWarning(call, WarnOfShardsLeftBehind(context.data.census, *context.store.view()->cluster,
+                                            *node, from));
     call->Json(DataNodeJson(node->id, node->tcp_address, node->http_address));
   });
 }

@@ -1,5 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(server_losses SOURCES lost_copies.cc readiness.cc refill_plan.cc return_watch.cc
+almanac_library(server_losses SOURCES readiness.cc refill_plan.cc return_watch.cc
   DEPS almanac_server_census almanac_server_shards)
 almanac_test(losses_test SOURCES losses_test.cc DEPS almanac_server_losses almanac_sim_shards LABELS sim)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
+#include "datanode/marker.h"
 #include "server/shards/losses/readiness.h"
 #include "server/shards/losses/refill_plan.h"
 #include "testing/kits/job_test_kit.h"
@@ -9,145 +10,185 @@
 namespace almanac::server::job_test {
 namespace {
 
+using model::DiskKind;
+using Volume = std::map<ShardId, testing::sim::SimCopy>;
+
 /// What ReturnWatch does, with the census of a simulated world.
-class Looks {
+class Leader {
  public:
-  explicit Looks(World& world) : world_(world) { Look(); }
+  explicit Leader(World& world, Refiller refiller = Refiller::kLeader)
+      : world_(world), refiller_(refiller) {
+    for (const NodeId node : {kA, kB, kC}) Mark(node, {});
+    NoteWrittenShards();
+  }
+
+  /// The node comes back with this volume, and the leader records it. Returns what the disk is.
+  DiskKind Restart(NodeId node, Volume volume = {}) {
+    world_.RunFor(std::chrono::milliseconds(50));
+    world_.node(node).copies = std::move(volume);
+    const auto census = world_.TakeCensus();
+    // The simulation has no file times, so only a marker shows that a disk is old.
+    const DiskFinding found = IdentifyDisk(RecordedEpoch(world_.cluster(), node),
+                                           *census->Find(node)->listing, WallTime{});
+    Mark(node, found);
+    return found.kind;
+  }
 
   /// Returns the job that it has started, or 0.
-  JobId Look() {
-    const auto census = world_.TakeCensus();
-    const LossFacts facts{*census->cluster, *census, restarts_, world_.now(),
-                          WallTime{1'700'000'000'000'000'000 + (world_.now() - Instant()).count()}};
-    lost_.Observe(facts);
-    lacking = lost_.CountLacking(facts);
-    world_.Commit(OutdatedRefillRecords(facts));
-    const model::StartJob job = PlanRefills(facts, lost_.suspects());
-    if (job.tasks.empty()) return {};
-    lost_.Settle(job);
-    return JobId(world_.Commit(job).value);
-  }
-  /// The node comes back with these copies.
-  void Restart(NodeId node, std::map<ShardId, testing::sim::SimCopy> copies = {}) {
-    world_.RunFor(std::chrono::milliseconds(50));
-    world_.node(node).copies = std::move(copies);
-    restarts_[node] = world_.now();
+  JobId Refill() {
+    const model::Outcome outcome = world_.Commit(
+        PlanRefills(world_.cluster(), *world_.TakeCensus(), refiller_, world_.wall_now()));
+    EXPECT_EQ(outcome.error, "");
+    return JobId(outcome.value);
   }
 
-  std::map<NodeId, std::size_t> lacking;
+  /// What keeps the node from clients.
+  std::size_t Lacking(NodeId node) {
+    auto displaced = world_.TakeCensus()->shards->displaced;
+    return displaced[node] + CountOpenRefills(world_.cluster())[node];
+  }
 
  private:
+  void Mark(NodeId node, const DiskFinding& found) {
+    const std::uint64_t epoch = NextEpoch(found.recorded, world_.random().Next());
+    Volume& volume = world_.node(node).copies;
+    std::erase_if(volume, [](const auto& copy) { return datanode::IsMarker(copy.first); });
+    volume[datanode::MarkerOf(epoch)].points = {0};
+    EXPECT_EQ(world_.Commit(model::RecordDisk{node, found.recorded, epoch, found.kind, found.shown})
+                  .error,
+              "");
+  }
+
+  void NoteWrittenShards() {
+    model::NoteShards written;
+    const auto census = world_.TakeCensus();
+    for (const DataNodeReport& node : census->nodes) {
+      for (const ListedCopy& copy : node.listing->copies) {
+        written.notes.push_back({.shard = copy.shard, .bytes = copy.bytes});
+      }
+    }
+    world_.Commit(written);
+  }
+
   World& world_;
-  LostCopies lost_;
-  Restarts restarts_;
+  const Refiller refiller_;
 };
 
-TEST(Refill, DisownsEveryLostCopyAtOnceAndKeepsWhatTheNodeHasReceived) {
+TEST(Refill, OneEntryDisownsEveryCopyOfANewDiskAndItsWritesAreKept) {
+  for (const std::size_t count : {30U, 300U}) {
+    InWorld([count](World& world) {
+      std::vector<ShardId> shards(count);
+      for (ShardId& shard : shards) shard = world.AddShard({kA, kB}, 10);
+      Leader leader(world);
+      EXPECT_EQ(leader.Restart(kB, {{shards.back(), {.points = {9999}}}}), DiskKind::kNew);
+      EXPECT_EQ(leader.Lacking(kB), count);
+      const std::uint64_t commits = world.commits;
+      const JobId id = leader.Refill();
+      EXPECT_EQ(world.commits, commits + 1);
+      for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
+      EXPECT_EQ(TaskOf(world, id).shard, shards.back()) << "it takes writes";
+      EXPECT_EQ(leader.Lacking(kB), count);
+      world.RunFor(seconds(400));
+      EXPECT_EQ(JobOf(world, id).state, JobState::kDone);
+      for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
+      EXPECT_EQ(world.MissingPoints(), 0U);
+      for (const NodeId node : {kA, kB})
+        EXPECT_TRUE(world.node(node).copies[shards.back()].points.contains(9999));
+      EXPECT_EQ(world.merged_values, 1U);
+      // The first tasks do not share their listings.
+      EXPECT_LE(world.listings, 12 + count / 10);
+      EXPECT_EQ(leader.Refill(), JobId());
+      EXPECT_EQ(leader.Lacking(kB), 0U);
+    });
+  }
+}
+
+TEST(Refill, TheSameDiskIsNeverMergedOrRefilled) {
   InWorld([](World& world) {
-    std::vector<ShardId> shards(100);
-    for (ShardId& shard : shards) shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    looks.Restart(kB, {{shards[0], {.points = {9999}}}});
-    const JobId id = looks.Look();
-    EXPECT_EQ(looks.lacking[kB], shards.size());
-    AtStep(world, TaskStep::kCopy, [&] { EXPECT_EQ(looks.Look(), JobId()); });
-    world.RunFor(seconds(6));
-    for (std::size_t i = 0; i < shards.size(); ++i)
-      EXPECT_GT(JobOf(world, id).tasks.at(i)->step, TaskStep::kQueued);
-    world.RunFor(seconds(120));
-    EXPECT_EQ(JobOf(world, id).state, JobState::kDone);
-    for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
-    EXPECT_EQ(world.MissingPoints(), 0U);
-    for (const NodeId node : {kA, kB})
-      EXPECT_TRUE(world.node(node).copies[shards[0]].points.contains(9999));
-    EXPECT_EQ(world.merged_values, 1U);
-    EXPECT_EQ(looks.Look(), JobId());
-    EXPECT_TRUE(looks.lacking.empty());
+    const ShardId dropped = world.AddShard({kA, kB}, 10);
+    const ShardId shrunk = world.AddShard({kA, kB}, 1000);
+    Leader leader(world);
+    Volume volume = world.node(kB).copies;
+    volume.erase(dropped);
+    volume[shrunk].points = {11};
+    EXPECT_EQ(leader.Restart(kB, volume), DiskKind::kSame);
+    EXPECT_EQ(leader.Refill(), JobId());
+    EXPECT_EQ(leader.Lacking(kA) + leader.Lacking(kB), 0U);
   });
 }
 
-TEST(Refill, FindsACopyThatAWriteHasCreatedAgain) {
-  InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    looks.Restart(kB, world.node(kB).copies);
-    EXPECT_EQ(looks.Look(), JobId()) << "a clean restart";
-    looks.Restart(kB, {{shard, {.points = {1}}}});
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kDone);
-    EXPECT_EQ(world.uploads, 1U);
-    EXPECT_EQ(world.MissingPoints(), 0U);
-  });
-}
-
-TEST(Refill, LeavesACopyThatProvesComplete) {
-  InWorld([](World& world) {
-    const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    looks.Restart(kB, {{shard, {.points = {1}}}});
-    const JobId id = looks.Look();
-    world.node(kB).copies = world.node(kA).copies;
-    EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
-    EXPECT_EQ(world.uploads, 0U);
-  });
-}
-
-TEST(Refill, NeedsAnotherOwnerThatIsUpAndNotSuspected) {
+TEST(Refill, NeedsAnotherOwnerThatRunsOnItsRecordedDisk) {
   InWorld([](World& world) {
     const ShardId only = world.AddShard({kB}, 10);
     const ShardId both = world.AddShard({kA, kB}, 10);
     const ShardId late = world.AddShard({kB, kC}, 10);
-    Looks looks(world);
+    Leader leader(world);
     world.Crash(kC, seconds(5));
-    looks.Restart(kA, {{both, {.points = {1, 2}}}});
-    looks.Restart(kB);
-    EXPECT_EQ(looks.Look(), JobId()) << "A is suspected too";
+    leader.Restart(kA, {{both, {.points = {1, 2}}}});
+    leader.Restart(kB);
+    EXPECT_EQ(leader.Refill(), JobId());
     world.RunFor(seconds(6));
-    const JobId id = looks.Look();
+    const JobId id = leader.Refill();
     EXPECT_EQ(TaskOf(world, id).shard, late);
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
     EXPECT_THAT(world.Owners(only), ElementsAre(kB));
+    EXPECT_THAT(world.Owners(both), ElementsAre(kA, kB));
+    EXPECT_EQ(leader.Lacking(kB), 0U) << "no other node has what it lacks";
   });
 }
 
-TEST(Refill, NeverDisownsACopyThatFailedToOpen) {
+TEST(Refill, VolumesThatAllNodesHadLeftAreValidWhenTheyReturn) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    world.node(kB).unopened = {shard};
-    looks.Restart(kB);
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kRefused);
-    EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
-    EXPECT_EQ(looks.Look(), JobId());
-    EXPECT_EQ(looks.lacking[kB], 1U);
-    world.node(kB).unopened.clear();
-    looks.Restart(kB);
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kDone);
+    Leader leader(world);
+    const Volume of_a = world.node(kA).copies;
+    const Volume of_b = world.node(kB).copies;
+    leader.Restart(kA);
+    leader.Restart(kB);
+    EXPECT_EQ(leader.Refill(), JobId());
+    EXPECT_EQ(leader.Restart(kA, of_a), DiskKind::kOld);
+    EXPECT_EQ(leader.Restart(kB, of_b), DiskKind::kOld);
+    EXPECT_EQ(leader.Refill(), JobId());
+    EXPECT_FALSE(HasDisplacedOwner(*world.TakeCensus(), {shard, {{{kA, {}}, {kB, {}}}}, {}}));
+    EXPECT_EQ(world.MissingPoints(), 0U);
   });
 }
 
-TEST(Refill, DoesNotUndoADropThatAnOwnerHasMissed) {
+TEST(Refill, WithoutAutoRefillAVolumeThatWasLeftStaysOld) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    world.node(kB).copies.erase(shard);
-    for (int look = 0; look < 3; ++look) {
-      world.RunFor(seconds(15));
-      EXPECT_EQ(looks.Look(), JobId());
-    }
-    EXPECT_EQ(looks.lacking[kB], 1U);
-    looks.Restart(kB);
-    EXPECT_EQ(looks.Look(), JobId()) << "the copy was gone before the restart";
+    Leader leader(world, Refiller::kNobody);
+    const Volume volume = world.node(kB).copies;
+    leader.Restart(kB);
+    EXPECT_EQ(leader.Refill(), JobId());
+    world.node(kA).copies[shard].points.erase(1);
+    leader.Restart(kB, volume);
+    EXPECT_EQ(leader.Lacking(kB), 1U);
+    const model::Outcome move =
+        world.Commit(model::StartJob{.tasks = {{.shard = shard, .source = kA, .destination = kC}}});
+    EXPECT_EQ(ResultOf(world, JobId(move.value)), TaskResult::kNodeFailed);
+
+    model::StartJob heal{.kind = model::JobKind::kHeal,
+                         .tasks = {{.shard = shard, .kind = model::TaskKind::kRepair}}};
+    AddRefills(world.cluster(), *world.TakeCensus(), world.wall_now(), &heal.tasks);
+    EXPECT_EQ(ResultOf(world, JobId(world.Commit(model::SettleCopies{heal}).value)),
+              TaskResult::kRefused);
+    EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
+    EXPECT_FALSE(world.node(kA).copies[shard].points.contains(1));
   });
 }
 
-TEST(Refill, FollowsARestartThatIsNoticedAfterTheListing) {
+TEST(Refill, AnOldCopyWithoutAValueOfItsOwnIsReplaced) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    world.node(kB).copies.erase(shard);
-    EXPECT_EQ(looks.Look(), JobId());
-    looks.Restart(kB, {{shard, {.points = {1}}}});
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kDone);
+    Leader leader(world);
+    const Volume snapshot = world.node(kB).copies;
+    leader.Restart(kB, snapshot);
+    world.Write(shard);
+    world.RunFor(seconds(3));
+    EXPECT_EQ(leader.Restart(kB, snapshot), DiskKind::kOld);
+    EXPECT_EQ(ResultOf(world, leader.Refill()), TaskResult::kDone);
+    EXPECT_EQ(world.MissingPoints(), 0U);
   });
 }
 
@@ -155,29 +196,27 @@ TEST(Refill, StopsAtTheCapacity) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     world.Commit(model::SetNodeLabels{kB, {{"capacity", "15"}}, {}});
-    Looks looks(world);
-    looks.Restart(kB);
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kRefused);
+    Leader leader(world);
+    leader.Restart(kB);
+    EXPECT_EQ(ResultOf(world, leader.Refill()), TaskResult::kRefused);
     EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
-    EXPECT_EQ(looks.Look(), JobId());
+    EXPECT_EQ(leader.Refill(), JobId());
   });
 }
 
 TEST(Refill, DoesNotMergeFilesThatReappear) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    const auto volume = world.node(kB).copies;
-    Looks looks(world);
-    looks.Restart(kB);
-    const JobId id = looks.Look();
-    world.RunFor(seconds(1));
+    Leader leader(world);
+    const Volume volume = world.node(kB).copies;
+    leader.Restart(kB);
+    const JobId id = leader.Refill();
     ASSERT_THAT(world.Owners(shard), ElementsAre(kA));
     world.node(kA).copies[shard].points.erase(1);
-    looks.Restart(kB, volume);
-    looks.Look();
+    leader.Restart(kB, volume);
     EXPECT_EQ(ResultOf(world, id), TaskResult::kRefused);
     world.RunFor(seconds(130));
-    EXPECT_EQ(looks.Look(), JobId());
+    EXPECT_EQ(leader.Refill(), JobId());
     EXPECT_FALSE(world.node(kA).copies[shard].points.contains(1));
     EXPECT_EQ(world.node(kB).copies[shard].points.size(), 10U);
     EXPECT_EQ(model::CopyRecordsOf(world.cluster()).Find(shard, kB), nullptr);
@@ -187,18 +226,17 @@ TEST(Refill, DoesNotMergeFilesThatReappear) {
 TEST(Refill, IsRepeatedAfterTheNodeHasFailed) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Looks looks(world);
-    looks.Restart(kB);
-    const JobId first = looks.Look();
-    world.RunFor(seconds(1));
+    Leader leader(world);
+    leader.Restart(kB);
+    const JobId first = leader.Refill();
     world.Crash(kB, seconds(100));
     world.RunFor(seconds(90));
     EXPECT_EQ(TaskOf(world, first).result, TaskResult::kNodeFailed);
-    EXPECT_EQ(looks.Look(), JobId());
+    EXPECT_EQ(leader.Refill(), JobId());
     world.RunFor(seconds(15));
-    EXPECT_EQ(ResultOf(world, looks.Look()), TaskResult::kDone);
+    EXPECT_EQ(ResultOf(world, leader.Refill()), TaskResult::kDone);
     EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
-    EXPECT_EQ(looks.Look(), JobId());
+    EXPECT_EQ(leader.Refill(), JobId());
   });
 }
 
@@ -208,6 +246,9 @@ TEST(Readiness, NamesWhyANodeIsOut) {
                                        {{.node = kB, .is_draining = true}, kDraining},
                                        {{.node = kB, .is_starting = true}, kStarting},
                                        {{.node = kB, .lacking = 1}, kIncomplete},
+                                       {{.node = kB, .is_catching_up = true}, kCatchingUp},
+                                       {{.node = kB, .is_in_maintenance = true}, kMaintenance},
+                                       {{.node = kB, .fails_writes = true}, kWritesFailing},
                                        {{.node = kB, .is_hung = true}, kHung},
                                        {{.node = kB, .is_down = true}, kDown},
                                        {{.node = kB, .is_detached = true}, kUnknown},
@@ -215,6 +256,14 @@ TEST(Readiness, NamesWhyANodeIsOut) {
     EXPECT_EQ(DecideReadiness({{kA}, node}, kB), expected) << Name(expected);
     EXPECT_EQ(GetsClients(expected), expected == kOk);
   }
+}
+
+TEST(Readiness, FailingWritesOnSeveralNodesAndAtLeastHalfTakeNoneOut) {
+  std::vector<NodeFitness> nodes{
+      {.node = kA, .fails_writes = true}, {.node = kB, .fails_writes = true}, {kC}, {NodeId(4)}};
+  EXPECT_EQ(DecideReadiness(nodes, kA), Readiness::kOk);
+  nodes.push_back({NodeId(5)});
+  EXPECT_EQ(DecideReadiness(nodes, kA), Readiness::kWritesFailing);
 }
 
 TEST(Readiness, KeepsTheBestRunningNodeIn) {

@@ -9,15 +9,19 @@
 namespace almanac::server {
 namespace {
 
-constexpr std::array<std::string_view, 9> kReadinessNames{
-    "ok", "last", "undecided", "draining", "starting", "incomplete", "hung", "down", "unknown"};
+constexpr std::array<std::string_view, 12> kReadinessNames{
+    "ok",          "last",           "undecided",  "draining", "catching-up", "starting",
+    "maintenance", "writes-failing", "incomplete", "hung",     "down",        "unknown"};
 
 Readiness ReadinessAlone(const NodeFitness& node) {
   if (node.is_down) return Readiness::kDown;
   if (node.is_detached) return Readiness::kUnknown;
   if (node.is_hung) return Readiness::kHung;
   if (node.lacking > 0) return Readiness::kIncomplete;
+  if (node.fails_writes) return Readiness::kWritesFailing;
+  if (node.is_in_maintenance) return Readiness::kMaintenance;
   if (node.is_starting) return Readiness::kStarting;
+  if (node.is_catching_up) return Readiness::kCatchingUp;
   return node.is_draining ? Readiness::kDraining : Readiness::kOk;
 }
 
@@ -33,7 +37,13 @@ Readiness ReadinessNamed(std::string_view name) {
   return static_cast<Readiness>(found - kReadinessNames.begin());
 }
 
-Readiness DecideReadiness(const std::vector<NodeFitness>& nodes, NodeId asked) {
+Readiness DecideReadiness(std::vector<NodeFitness> nodes, NodeId asked) {
+  // So many failures have a common cause, and the remaining nodes could not take all clients.
+  const auto failing =
+      static_cast<std::size_t>(std::ranges::count(nodes, true, &NodeFitness::fails_writes));
+  if (failing > 1 && 2 * failing >= nodes.size()) {
+    for (NodeFitness& node : nodes) node.fails_writes = false;
+  }
   const auto best = std::ranges::min_element(nodes, {}, [](const NodeFitness& node) {
     return std::tuple(ReadinessAlone(node), node.lacking, node.node);
   });

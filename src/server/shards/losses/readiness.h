@@ -21,8 +21,11 @@ enum class Readiness : std::uint8_t {
   kLast,       ///< No node is fit, so this one gets clients anyway.
   kUndecided,  ///< No leader has decided.
   kDraining,
+  kCatchingUp,  ///< It has returned, and still waits for hinted handoff.
   kStarting,    ///< The leader has not listed its shards since its start.
-  kIncomplete,  ///< It lacks points that another running owner has.
+  kMaintenance,
+  kWritesFailing,
+  kIncomplete,  ///< It runs on a new or old disk, and another running owner has its shards.
   kHung,
   kDown,
   kUnknown,  ///< Not a data node of the cluster, or one that must be added again.
@@ -43,9 +46,12 @@ struct NodeFitness {
   bool is_hung = false;
   bool is_down = false;
   bool is_detached = false;  ///< It has lost its list of meta servers.
+  bool is_catching_up = false;
+  bool is_in_maintenance = false;
+  bool fails_writes = false;
 };
 
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.
-[[nodiscard]] Readiness DecideReadiness(const std::vector<NodeFitness>& nodes, NodeId asked);
+[[nodiscard]] Readiness DecideReadiness(std::vector<NodeFitness> nodes, NodeId asked);
 
 }  // namespace almanac::server

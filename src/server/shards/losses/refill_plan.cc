@@ -4,116 +4,209 @@
 
 #include <algorithm>
 #include <set>
+#include <string>
+#include <tuple>
+#include <utility>
 
-#include "model/copy_records.h"
 #include "model/lookups.h"
 #include "model/observations.h"
+#include "server/census/lost_shards.h"
 #include "server/shards/steps/next_action.h"
 
 namespace almanac::server {
 namespace {
 
-/// All tasks of a refill run at once, and the driver visits each of them in every tick.
-constexpr std::size_t kRefillTasksMax = 2000;
-constexpr std::chrono::seconds kDonorListingAgeMax{40};
+using CopyKey = std::pair<ShardId, NodeId>;
 
-template <typename Visit>
-void ForEachRefillTask(const model::Cluster& cluster, const Visit& visit) {
+/// The copies whose last refill ended because a node failed, and which their shard still lacks.
+std::set<CopyKey> FailedRefills(const model::Cluster& cluster) {
+  std::set<CopyKey> failed;
   for (const auto& job : model::JobsOf(cluster).jobs) {
-    if (job->tasks.empty() || !IsRefillOfLostCopy(*job->tasks.at(0))) continue;
-    job->tasks.ForEach([&](const auto& task) { visit(*job, *task); });
+    if (job->kind != model::JobKind::kHeal || (failed.empty() && job->progress().failed == 0)) {
+      continue;
+    }
+    job->tasks.ForEach([&](const auto& task) {
+      failed.erase({task->shard, task->destination});
+      if (!IsRefillOfLostCopy(*task) || task->result != model::TaskResult::kNodeFailed) return;
+      const model::ShardView shard = model::FindShard(cluster, task->shard);
+      if (shard && shard.is_live && !shard.owners->Contains(task->destination) &&
+          shard.owners->size() < shard.policy->replica_n) {
+        failed.emplace(task->shard, task->destination);
+      }
+    });
   }
+  return failed;
 }
 
-/// Whether the node's newest listing has succeeded, is of its present process, and began after
-/// `since`.
-bool IsListedSince(const LossFacts& facts, NodeId id, Instant since) {
-  const DataNodeReport* node = facts.census.Find(id);
-  if (node == nullptr || !node->is_listed()) return false;
-  const auto restart = facts.restarts.find(id);
-  if (restart != facts.restarts.end()) since = std::max(since, restart->second);
-  return node->listing->asked_at >= since;
-}
+class RefillPlanner {
+ public:
+  RefillPlanner(const model::Cluster& cluster, const CensusReport& census, Refiller refiller)
+      : cluster_(cluster),
+        census_(census),
+        refiller_(refiller),
+        busy_(model::BusyShards(model::JobsOf(cluster))) {}
 
-/// Picks the owner with the largest sound copy as the source, or 0 if no owner qualifies.
-model::ShardTask RefillTask(const LossFacts& facts, const LostCopies::Suspects& suspects,
-                            ShardId shard, NodeId node) {
-  model::ShardTask task{.shard = shard,
-                        .kind = model::TaskKind::kRepair,
-                        .destination = node,
-                        .replaced = node,
-                        .reason = "the node has lost its copy"};
-  const model::ShardVerdict* verdict = model::ObservationsOf(facts.cluster).verdicts.Find(shard);
-  for (const model::ShardOwner& owner : *model::FindShard(facts.cluster, shard).owners) {
-    const NodeId id = owner.node_id;
-    const std::uint64_t bytes = facts.census.BytesOf(id, shard).value_or(0);
-    const bool is_faulted =
-        verdict != nullptr &&
-        (!verdict->problem.empty() ||
-         std::ranges::count(verdict->incomplete, id, &model::IncompleteCopy::node) > 0);
-    if (id != node && bytes > task.bytes && !is_faulted && !suspects.contains({shard, id}) &&
-        IsListedSince(facts, id, facts.now - kDonorListingAgeMax)) {
-      task.source = id;
-      task.bytes = bytes;
+  void Consider(const model::NodeDisk& disk, const model::DisplacedCopy& copy) {
+    const model::ShardView shard = model::FindShard(cluster_, copy.shard);
+    if (!shard || !shard.is_live || !shard.owners->Contains(disk.node)) {
+      return plan_.sound.push_back({copy.shard, disk.node});
+    }
+    if (busy_.contains(copy.shard) || !IsListedSince(disk.node, disk)) return;
+    if (HadNoPoints(copy.shard, *shard.owners, disk)) {
+      return plan_.sound.push_back({copy.shard, disk.node});
+    }
+    model::ShardTask task = RefillOf(copy.shard, disk);
+    if (task.source == NodeId()) return;
+    if (refiller_ == Refiller::kOperator ||
+        (refiller_ == Refiller::kLeader && disk.kind != model::DiskKind::kForeign)) {
+      plan_.job.tasks.push_back(std::move(task));
+    } else if (copy.epoch != 0) {
+      plan_.outdated.push_back({copy.shard, disk.node});
     }
   }
-  return task;
-}
+
+  void Repeat(const CopyKey& copy) {
+    const model::NodeDisk* disk = model::DisksOf(cluster_).Find(copy.second);
+    if (disk == nullptr || busy_.contains(copy.first) || !IsListedSince(disk->node, *disk)) return;
+    model::ShardTask task = RefillOf(copy.first, *disk);
+    if (task.source != NodeId()) plan_.job.tasks.push_back(std::move(task));
+  }
+
+  [[nodiscard]] model::SettleCopies Finish(WallTime now) && {
+    std::vector<model::ShardTask>& tasks = plan_.job.tasks;
+    std::map<ShardId, std::tuple<bool, bool, model::UnixNanos>> ranks;
+    for (const model::ShardTask& task : tasks) {
+      const model::ShardGroup& group = *model::FindShard(cluster_, task.shard).group;
+      // A copy that the node has is deleted first, which is safe only before other shards arrive.
+      ranks[task.shard] = {census_.BytesOf(task.destination, task.shard).has_value(),
+                           group.start_time <= now.unix_nanos && now.unix_nanos < group.end_time,
+                           group.end_time};
+    }
+    std::ranges::stable_sort(tasks, std::greater<>(),
+                             [&](const model::ShardTask& task) { return ranks.at(task.shard); });
+    tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
+    plan_.sound.resize(std::min(plan_.sound.size(), model::kTasksPerJobMax));
+    plan_.outdated.resize(std::min(plan_.outdated.size(), model::kTasksPerJobMax));
+    for (const DataNodeReport& node : census_.nodes) {
+      if (node.state == DataNodeState::kDown) plan_.job.absent.push_back(node.node.id);
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  /// Whether the node shows its recorded disk, in a listing from after `changed` was recorded.
+  [[nodiscard]] bool IsListedSince(NodeId id, const model::NodeDisk& changed) const {
+    const DataNodeReport* node = census_.Find(id);
+    if (node == nullptr || !node->is_listed() || node->is_starting) return false;
+    const std::uint64_t shown = node->listing->disk.shown;
+    return shown != 0 && shown == RecordedEpoch(cluster_, id) &&
+           RecordedEpoch(*node->listing->cluster, changed.node) == changed.epoch;
+  }
+
+  [[nodiscard]] bool HadNoPoints(ShardId shard, const model::ShardOwners& owners,
+                                 const model::NodeDisk& disk) const {
+    return !HasHadPoints(cluster_, shard) &&
+           std::ranges::all_of(owners.list(), [&](const model::ShardOwner& owner) {
+             const NodeId id = owner.node_id;
+             return id == disk.node ||
+                    (IsListedSince(id, disk) &&
+                     (model::DisksOf(cluster_).IsDisplaced(shard, id) ||
+                      census_.BytesOf(id, shard).value_or(0) <= datanode::kBytesWithoutAPointMax));
+           });
+  }
+
+  /// Its source is the owner with the largest sound copy, or 0 if no owner qualifies.
+  [[nodiscard]] model::ShardTask RefillOf(ShardId shard, const model::NodeDisk& disk) const {
+    model::ShardTask task{.shard = shard,
+                          .kind = model::TaskKind::kRepair,
+                          .destination = disk.node,
+                          .replaced = disk.node,
+                          .reason = disk.may_hold_deleted_points()
+                                        ? "the node runs on an old disk, which is not merged"
+                                        : "the node has lost its copy"};
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster_).verdicts.Find(shard);
+    for (const model::ShardOwner& owner : *model::FindShard(cluster_, shard).owners) {
+      const NodeId id = owner.node_id;
+      const std::optional<std::uint64_t> bytes = census_.BytesOf(id, shard);
+      const bool is_faulted =
+          refiller_ != Refiller::kOperator && verdict != nullptr &&
+          (!verdict->problem.empty() ||
+           std::ranges::count(verdict->incomplete, id, &model::IncompleteCopy::node) > 0);
+      if (id == disk.node || !bytes || *bytes < task.bytes || is_faulted ||
+          model::DisksOf(cluster_).IsDisplaced(shard, id) || !IsListedSince(id, disk)) {
+        continue;
+      }
+      task.source = id;
+      task.bytes = *bytes;
+    }
+    return task;
+  }
+
+  const model::Cluster& cluster_;
+  const CensusReport& census_;
+  const Refiller refiller_;
+  const std::map<ShardId, model::JobId> busy_;
+  model::SettleCopies plan_{{.kind = model::JobKind::kHeal, .description = "automatic refill"}};
+};
 
 }  // namespace
 
-model::StartJob PlanRefills(const LossFacts& facts, const LostCopies::Suspects& suspects) {
-  model::StartJob job{.kind = model::JobKind::kHeal, .description = "automatic refill"};
-  if (facts.cluster.feature_level() < model::FeatureLevel::kShardNotes) return job;
-  std::set<std::pair<ShardId, NodeId>> due;
-  ForEachRefillTask(facts.cluster, [&](const model::ShardJob&, const model::ShardTask& task) {
-    due.erase({task.shard, task.destination});
-    const model::ShardView shard = model::FindShard(facts.cluster, task.shard);
-    if (task.result == model::TaskResult::kNodeFailed && shard && shard.is_live &&
-        (shard.owners->Contains(task.destination) ||
-         shard.owners->size() < shard.policy->replica_n)) {
-      due.emplace(task.shard, task.destination);
-    }
-  });
-  for (const auto& [copy, suspect] : suspects) {
-    // A running node gives up a copy only on request. If the shard still exists, another node has
-    // missed that DROP, and a refill would bring deleted points back.
-    if (suspect.is_after_restart) due.insert(copy);
+model::SettleCopies PlanRefills(const model::Cluster& cluster, const CensusReport& census,
+                                Refiller refiller, WallTime now) {
+  RefillPlanner planner(cluster, census, refiller);
+  for (const model::NodeDisk& disk : model::DisksOf(cluster).nodes) {
+    for (const model::DisplacedCopy& copy : disk.displaced) planner.Consider(disk, copy);
   }
-  if (due.empty()) return job;
-  auto busy = model::BusyShards(model::JobsOf(facts.cluster));
-  for (const auto& [shard, node] : due) {
-    if (job.tasks.size() == kRefillTasksMax) break;
-    if (busy.contains(shard) || !IsListedSince(facts, node, Instant::min())) continue;
-    model::ShardTask task = RefillTask(facts, suspects, shard, node);
-    if (task.source != NodeId()) job.tasks.push_back(std::move(task));
+  // `heal` adds the owners that a shard lacks by its own rules.
+  if (refiller == Refiller::kLeader) {
+    for (const CopyKey& copy : FailedRefills(cluster)) planner.Repeat(copy);
   }
-  for (const DataNodeReport& node : facts.census.nodes) {
-    if (node.state == DataNodeState::kDown) job.absent.push_back(node.node.id);
-  }
-  return job;
+  return std::move(planner).Finish(now);
 }
 
-model::ForgetCopies OutdatedRefillRecords(const LossFacts& facts) {
-  model::ForgetCopies forget;
-  ForEachRefillTask(facts.cluster, [&](const model::ShardJob& job, const model::ShardTask& task) {
-    const model::CopyRecord* record =
-        model::CopyRecordsOf(facts.cluster).Find(task.shard, task.destination);
-    if (record == nullptr || task.result == model::TaskResult::kDone ||
-        record->recorded_at < job.started_at || record->recorded_at > job.advanced_at) {
-      return;
-    }
-    const DataNodeReport* node = facts.census.Find(task.destination);
-    const auto restart = facts.restarts.find(task.destination);
-    const Duration age(facts.wall_now.unix_nanos - record->recorded_at);
-    const bool has_stopped = (node != nullptr && node->state == DataNodeState::kDown) ||
-                             (restart != facts.restarts.end() && facts.now - restart->second < age);
-    const bool has_ended = task.step == model::TaskStep::kFinished;
-    if (has_stopped || (has_ended && record->origin == model::CopyOrigin::kFormerOwner)) {
-      forget.records.push_back(*record);
-    }
+void AddRefills(const model::Cluster& cluster, const CensusReport& census, WallTime now,
+                std::vector<model::ShardTask>* tasks) {
+  std::vector<model::ShardTask> all =
+      PlanRefills(cluster, census, Refiller::kOperator, now).job.tasks;
+  std::set<ShardId> planned;
+  for (const model::ShardTask& task : all) planned.insert(task.shard);
+  std::erase_if(*tasks, [&](const model::ShardTask& task) {
+    return task.kind == model::TaskKind::kRepair && planned.contains(task.shard);
   });
-  return forget;
+  for (const model::ShardTask& task : *tasks) planned.insert(task.shard);
+  all.insert(all.end(), tasks->begin(), tasks->end());
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  for (const model::NodeDisk& disk : model::DisksOf(cluster).nodes) {
+    for (const model::DisplacedCopy& copy : disk.displaced) {
+      const model::ShardView shard = model::FindShard(cluster, copy.shard);
+      if (!shard || !shard.is_live || shard.owners->size() < 2 || busy.contains(copy.shard))
+        continue;
+      const auto is_displaced = [&](const model::ShardOwner& owner) {
+        return census.BytesOf(owner.node_id, copy.shard) &&
+               model::DisksOf(cluster).IsDisplaced(copy.shard, owner.node_id);
+      };
+      if (!std::ranges::all_of(shard.owners->list(), is_displaced)) continue;
+      if (!planned.insert(copy.shard).second) continue;
+      all.push_back({.shard = copy.shard,
+                     .kind = model::TaskKind::kRepair,
+                     .reason = "merges its replicas, which are all on other disks than before"});
+    }
+  }
+  all.resize(std::min(all.size(), model::kTasksPerJobMax));
+  *tasks = std::move(all);
+}
+
+std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
+  std::map<NodeId, std::size_t> counts;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->kind != model::JobKind::kHeal) continue;
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (IsRefillOfLostCopy(task)) ++counts[task.destination];
+      return false;
+    });
+  }
+  for (const auto& [shard, node] : FailedRefills(cluster)) ++counts[node];
+  return counts;
 }
 
 }  // namespace almanac::server

@@ -3,11 +3,12 @@
 #include "server/shards/losses/return_watch.h"
 
 #include <algorithm>
-#include <string>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
-#include "model/barrier_database.h"
+#include "datanode/marker.h"
+#include "model/maintenance.h"
 #include "model/placement.h"
 #include "server/census/census.h"
 #include "server/shards/losses/refill_plan.h"
@@ -15,119 +16,155 @@
 namespace almanac::server {
 namespace {
 
-constexpr std::chrono::milliseconds kBetweenLossLooks{400};
-/// A restarted node becomes ready after this time, even if its shards have not been listed.
-constexpr std::chrono::seconds kStartingMax{30};
-/// The pause after a refill job was rejected, for example at the limit of active jobs.
-constexpr std::chrono::seconds kRefillJobPause{5};
+/// The pause after a marker or a refill job has failed, as on a full disk or at the limit of jobs.
+constexpr std::chrono::seconds kReturnRetryPause{5};
 
 }  // namespace
 
-ReturnWatch::ReturnWatch(bool refills, const ReturnWatchEnvironment& environment)
-    : refills_(refills),
-      env_(environment),
-      links_(environment.client),
-      is_used_(refills),
-      pool_("losses", 1, 1) {}
-
 void ReturnWatch::Tick() {
-  const Clock& clock = env_.client.clock();
-  Instant due = next_look_.load();
-  if (!is_used_ || clock.Now() < due || !next_look_.compare_exchange_strong(due, Instant::max()))
+  if (is_reviewing_ || !env_.store.leading_term() ||
+      env_.store.cluster()->feature_level() < model::RecordDisk::kLevel) {
     return;
-  const bool is_submitted = pool_.Submit([this, &clock] {
-    Look();
-    next_look_ = clock.Now() + kBetweenLossLooks;
+  }
+  auto report = env_.census.report();
+  const bool has_link = std::ranges::any_of(report->nodes, &DataNodeReport::is_linked);
+  if (!has_link || !report->is_current || report == reviewed_) return;
+  reviewed_ = std::move(report);
+  is_reviewing_ = true;
+  const bool is_submitted = pool_.Submit([this] {
+    Review();
+    is_reviewing_ = false;
   });
-  if (!is_submitted) next_look_ = clock.Now() + kBetweenLossLooks;
+  if (!is_submitted) is_reviewing_ = false;
 }
 
-Instant ReturnWatch::RestartOf(const DataNodeReport& node) {
-  return std::max(links_.EndedAt(node.node.tcp_address).value_or(Instant::min()),
-                  node.returned_at.value_or(Instant::min()));
+void ReturnWatch::Review() {
+  const auto report = env_.census.report();
+  std::erase_if(processes_,
+                [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
+  bool has_changed = false;
+  for (const DataNodeReport& node : report->nodes) has_changed = Identify(node) || has_changed;
+  // The plan trusts only listings from after the record, and queries lack points until then.
+  if (has_changed) static_cast<void>(env_.census.Refresh());
+  Refill();
 }
 
-bool ReturnWatch::IsStarting(const DataNodeReport& node) {
-  const Instant restart = RestartOf(node);
-  return node.listing && node.listing->asked_at < restart &&
-         env_.client.clock().Now() < restart + kStartingMax;
+std::optional<WallTime> ReturnWatch::StartOf(const DataNodeReport& node) {
+  const auto report = env_.census.RefreshActivity(node.listing->asked_at);
+  const DataNodeReport* read = report ? (*report)->Find(node.node.id) : nullptr;
+  if (read == nullptr || !read->activity || read->activity->asked_at < node.listing->asked_at) {
+    return std::nullopt;
+  }
+  return read->activity->statistics.started;
 }
 
-void ReturnWatch::Look() {
+bool ReturnWatch::Identify(const DataNodeReport& node) {
+  using model::DiskKind;
+  const std::string& address = node.node.tcp_address;
+  if (!node.is_linked || !node.is_listed() || env_.census.HasRestartedSince(node)) return false;
+  DiskFinding found = node.listing->disk;
+  if (found.recorded != RecordedEpoch(*env_.store.cluster(), node.node.id)) return false;
+  Process& process = processes_[node.node.id];
+  if (process.address != address || process.returned_at != node.returned_at) {
+    process = {address, node.returned_at};
+  }
+  const Instant now = env_.client.clock().Now();
+  const bool shows_marker = found.recorded != 0 && found.shown == found.recorded;
+  process.has_shown_marker = process.has_shown_marker || shows_marker;
+  // A node that creates or deletes a shard during an upload stops all its writes.
+  const bool is_receiving = node.uploaded_at > now - kReturnRetryPause;
+  if (now < process.next_attempt || (is_receiving && found.kind < DiskKind::kNew)) return false;
+  // Each start gets a new epoch, so that a snapshot from before it is known as an old disk.
+  if (shows_marker && found.kind == DiskKind::kSame && (process.is_marked || !node.returned_at)) {
+    for (const ListedCopy& marker : node.listing->markers) {
+      if (marker.shard == datanode::MarkerOf(found.recorded)) continue;
+      if (!env_.client.EnsureRemoved(address, marker.shard)) break;
+    }
+    return false;
+  }
+  if (!shows_marker && process.has_shown_marker) {
+    found.kind = DiskKind::kSame;  // No disk changes under a running process.
+  } else if (found.recorded != 0 && found.shown == 0 && found.kind != DiskKind::kNew) {
+    found = IdentifyDisk(found.recorded, *node.listing, StartOf(node));
+  }
+  if (const Status marked = Mark(node, found, process); !marked) {
+    if (std::exchange(process.next_attempt, now + kReturnRetryPause) == Instant::min()) {
+      log::Warn("Cannot mark the disk of a data node; will retry",
+                {{"addr", address}, {"error", marked.error().message}});
+    }
+    return false;
+  }
+  if (found.kind == DiskKind::kSame) return false;
+  log::Warn("A data node has returned without its files as they were",
+            {{"addr", address}, {"disk", model::Name(found.kind)}});
+  return true;
+}
+
+Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, Process& process) {
+  if (process.epoch == 0 || process.epoch == found.recorded) {
+    process.epoch = NextEpoch(found.recorded, env_.random.Next());
+  }
+  const Status created =
+      env_.client.CreateShard(node.node.tcp_address, {std::string(datanode::kMarkerDatabase),
+                                                      std::string(datanode::kMarkerPolicy),
+                                                      datanode::MarkerOf(process.epoch)});
+  if (!created) return created;
+  if (env_.census.HasRestartedSince(node)) {
+    return Fail(ErrorCode::kUnavailable, "it has restarted meanwhile");
+  }
+  const auto recorded = env_.store.Execute(
+      model::RecordDisk{node.node.id, found.recorded, process.epoch, found.kind, found.shown});
+  if (!recorded) return tl::unexpected(recorded.error());
+  process.epoch = 0;
+  process.is_marked = process.has_shown_marker = true;
+  return {};
+}
+
+void ReturnWatch::Refill() {
   const Clock& clock = env_.client.clock();
-  const auto census = env_.census.report();
-  Restarts restarts;
-  std::map<std::string, bool> watched;
-  for (const DataNodeReport& node : census->nodes) {
-    const bool is_running = node.state != DataNodeState::kDown && node.listing;
-    watched[node.node.tcp_address] = is_running;
-    if (const Instant restart = RestartOf(node); restart != Instant::min())
-      restarts[node.node.id] = restart;
-    if (is_running && IsStarting(node)) env_.census.Hurry();
-  }
-  const auto cluster = env_.store.cluster();
-  const LossFacts facts{*cluster, *census, restarts, clock.Now(), clock.WallNow()};
-  lost_.Observe(facts);
-  auto findings = std::make_shared<const Findings>(
-      Findings{census, lost_.CountLacking(facts), FindDetached(facts)});
-  {
-    const std::lock_guard lock(mutex_);
-    findings_ = std::move(findings);
-  }
-  if (refills_ && env_.store.leading_term()) Refill(facts);
-  // Followers watch the connections too, so that a new leader knows of earlier restarts.
-  links_.Watch(watched);
-}
-
-std::set<NodeId> ReturnWatch::FindDetached(const LossFacts& facts) {
-  std::string name;
-  const bool has_database = facts.cluster.public_state().databases.ForEachUntil(
-      [&](model::Ordinal, const model::Database& database) {
-        name = database.name;
-        return !model::IsBarrier(database);
-      });
-  std::set<NodeId> detached;
-  for (const auto& [id, restart] : facts.restarts) {
-    const DataNodeReport& node = *facts.census.Find(id);
-    if (!has_database || attached_[id] == restart || !node.is_listed() ||
-        node.listing->asked_at < restart)
-      continue;
-    const auto knows = env_.client.KnowsDatabase(node.node.tcp_address, name);
-    if (knows.value_or(false)) attached_[id] = restart;
-    if (!knows.value_or(true)) detached.insert(id);
-  }
-  return detached;
-}
-
-void ReturnWatch::Refill(const LossFacts& facts) {
-  // The next look repeats a command that fails.
-  if (const model::ForgetCopies forget = OutdatedRefillRecords(facts); !forget.records.empty()) {
-    static_cast<void>(env_.store.Execute(forget));
-  }
-  if (facts.now < next_job_) return;
-  const model::StartJob job = PlanRefills(facts, lost_.suspects());
-  if (job.tasks.empty()) return;
-  const auto started = env_.store.Execute(job);
-  if (!started) {
-    next_job_ = facts.now + kRefillJobPause;
+  if (clock.Now() < next_refill_) return;
+  const auto report = env_.census.report();
+  const model::SettleCopies plan =
+      PlanRefills(*env_.store.cluster(), *report, refills_ ? Refiller::kLeader : Refiller::kNobody,
+                  clock.WallNow());
+  if (plan.job.tasks.empty() && plan.sound.empty() && plan.outdated.empty()) return;
+  const auto has_restarted = [&](const DataNodeReport& node) {
+    return node.is_listed() && !node.is_starting && env_.census.HasRestartedSince(node);
+  };
+  if (std::ranges::any_of(report->nodes, has_restarted)) return;
+  const auto settled = env_.store.Execute(plan);
+  if (!settled) {
+    next_refill_ = clock.Now() + kReturnRetryPause;
     log::Warn("Cannot start the refill of lost copies; will retry",
-              {{"error", started.error().message}});
-    return;
+              {{"error", settled.error().message}});
+  } else if (!plan.job.tasks.empty()) {
+    log::Warn("Started the refill of copies that a data node has lost",
+              {{"job", settled->outcome.value}, {"shards", std::uint64_t{plan.job.tasks.size()}}});
   }
-  lost_.Settle(job);
-  log::Warn("Started the refill of copies that a data node has lost",
-            {{"job", started->outcome.value}, {"shards", std::uint64_t{job.tasks.size()}}});
 }
 
-Readiness ReturnWatch::ReadinessOf(std::string_view name) {
-  is_used_ = true;
-  if (!env_.store.leading_term()) return Readiness::kUndecided;
-  const Findings none{env_.census.report()};
-  std::unique_lock lock(mutex_);
-  const auto shared = findings_;
-  lock.unlock();
-  const Findings& findings = shared ? *shared : none;
+std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
+  const auto report = env_.census.report();
   const auto cluster = env_.store.cluster();
+  const DataNodeReport* node = report->Find(id);
+  if (node == nullptr || RecordedEpoch(*cluster, id) == 0) return "";
+  if (node->listing && !env_.census.HasRestartedSince(*node) &&
+      !HasUnrecordedDisk(*cluster, *node)) {
+    return "";
+  }
+  return "the leader has not identified the disk of " + node->node.tcp_address +
+         " since its start; if this lasts, check that node's log and free space";
+}
+
+Readiness ReturnWatch::ReadinessOf(std::string_view name) const {
+  if (!env_.store.leading_term()) return Readiness::kUndecided;
+  const Clock& clock = env_.client.clock();
+  // The report comes first: by the time that it omits a displaced copy, the metadata has its
+  // refill.
+  const auto census = env_.census.report();
+  const auto cluster = env_.store.cluster();
+  std::map<NodeId, std::size_t> lacking = CountOpenRefills(*cluster);
+  for (const auto& [node, count] : census->shards->displaced) lacking[node] += count;
   std::vector<NodeFitness> nodes;
   NodeId asked;
   for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
@@ -137,16 +174,21 @@ Readiness ReturnWatch::ReadinessOf(std::string_view name) {
     }
     NodeFitness& fitness = nodes.emplace_back(
         NodeFitness{node.id, model::PlacementOf(*cluster).MarksOf(node.id).is_draining});
-    const DataNodeReport* report = findings.census->Find(node.id);
+    fitness.is_in_maintenance = model::IsInMaintenance(*cluster, node.id, clock.WallNow());
+    fitness.lacking = lacking[node.id];
+    const DataNodeReport* report = census->Find(node.id);
     if (report == nullptr || report->node.tcp_address != node.tcp_address) continue;
-    const auto lacking = findings.lacking.find(node.id);
-    fitness.is_starting = IsStarting(*report);
-    fitness.lacking = lacking == findings.lacking.end() ? 0 : lacking->second;
-    fitness.is_detached = findings.detached.contains(node.id);
+    const std::optional<WriteFault> fault =
+        report->activity ? report->activity->write_fault : std::nullopt;
+    fitness.is_starting = env_.census.HasRestartedSince(*report);
+    fitness.is_catching_up = IsHeldForCatchUp(*report, clock.Now());
+    // The later causes are failures to reach another owner.
+    fitness.fails_writes = fault && fault->cause < WriteFailure::kTimeout;
+    fitness.is_detached = report->is_detached;
     fitness.is_hung = report->is_hung;
     fitness.is_down = report->state == DataNodeState::kDown;
   }
-  return DecideReadiness(nodes, asked);
+  return DecideReadiness(std::move(nodes), asked);
 }
 
 }  // namespace almanac::server

@@ -1,9 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Follows the census for data nodes that return without their copies. The leader starts their
-// refills, and decides which nodes should get clients. The watch is idle until `auto-refill` is on
-// or a client asks for a node's readiness.
+// Follows the data nodes that return. On the leader, it marks each node's disk, records a change of
+// disk, starts the refills, and decides which nodes should get clients.
 //
 // Layer: server/shards.
 #pragma once
@@ -11,14 +10,15 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
-#include <set>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/os/thread.h"
-#include "datanode/restart_watch.h"
+#include "base/random.h"
+#include "datanode/client.h"
+#include "server/census/census_report.h"
 #include "server/shards/job_store.h"
-#include "server/shards/losses/lost_copies.h"
 #include "server/shards/losses/readiness.h"
 
 namespace almanac::server {
@@ -30,54 +30,56 @@ struct ReturnWatchEnvironment {
   JobStore& store;
   Census& census;
   datanode::Client client;
+  Random& random;
 };
 
 /// Thread-safe.
 class ReturnWatch {
  public:
-  ReturnWatch(bool refills, const ReturnWatchEnvironment& environment);
+  ReturnWatch(bool refills, const ReturnWatchEnvironment& environment)
+      : refills_(refills), env_(environment), pool_("losses", 1, 1) {}
   ~ReturnWatch() { Stop(); }
   ReturnWatch(const ReturnWatch&) = delete;
   ReturnWatch& operator=(const ReturnWatch&) = delete;
 
-  /// Call it a few times a second; it never blocks.
+  /// Call it a few times a second, from one thread. It never blocks.
   void Tick();
   /// For the data node with this TCP address, HTTP address or id. kUndecided on a follower. Never
   /// blocks.
-  [[nodiscard]] Readiness ReadinessOf(std::string_view name);
+  [[nodiscard]] Readiness ReadinessOf(std::string_view name) const;
+  /// For JobEnvironment::why_unconfirmed. Never blocks.
+  [[nodiscard]] std::string WhyUnconfirmed(NodeId id) const;
   /// Returns when no call is running. Stop the client first.
   void Stop() { pool_.Stop(); }
 
  private:
-  /// The result of one look.
-  struct Findings {
-    std::shared_ptr<const CensusReport> census;
-    std::map<NodeId, std::size_t> lacking{};
-    std::set<NodeId> detached{};
+  /// What this server remembers about one process of a node.
+  struct Process {
+    std::string address;
+    std::optional<Instant> returned_at;
+    bool has_shown_marker = false;
+    bool is_marked = false;   ///< It has got a marker of its own.
+    std::uint64_t epoch = 0;  ///< Of the last attempt to mark it; a retry creates the same marker.
+    Instant next_attempt = Instant::min();
   };
 
-  /// These three run on pool_.
-  void Look();
-  void Refill(const LossFacts& facts);
-  /// The nodes that have restarted, and do not have the metadata.
-  [[nodiscard]] std::set<NodeId> FindDetached(const LossFacts& facts);
-  [[nodiscard]] Instant RestartOf(const DataNodeReport& node);
-  [[nodiscard]] bool IsStarting(const DataNodeReport& node);
+  // These run on pool_.
+  void Review();
+  /// Returns whether it has recorded another disk.
+  [[nodiscard]] bool Identify(const DataNodeReport& node);
+  [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);
+  [[nodiscard]] std::optional<WallTime> StartOf(const DataNodeReport& node);
+  void Refill();
 
   const bool refills_;
   const ReturnWatchEnvironment env_;
-  datanode::RestartWatch links_;
-  std::atomic<bool> is_used_;
-  /// Instant::max() while a look is queued or running.
-  std::atomic<Instant> next_look_{Instant::min()};
+  std::atomic<bool> is_reviewing_{false};
+  std::shared_ptr<const CensusReport> reviewed_;  ///< Confined to Tick().
 
   // Confined to pool_.
-  LostCopies lost_;
-  Restarts attached_;  ///< The last restart after which each node had the metadata.
-  Instant next_job_ = Instant::min();
+  std::map<NodeId, Process> processes_;
+  Instant next_refill_ = Instant::min();
 
-  std::mutex mutex_;
-  std::shared_ptr<const Findings> findings_;  ///< Guarded by mutex_. Null before the first look.
   WorkerPool pool_;
 };
 

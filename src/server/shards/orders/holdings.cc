@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "datanode/marker.h"
 #include "model/copy_records.h"
 #include "model/lookups.h"
 
@@ -76,7 +77,8 @@ Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
   });
   if (listed != nullptr) {
     for (const auto& [shard, held] : *listed) {
-      if (!model::FindShard(*report.cluster, shard)) out.unknown.push_back(shard);
+      if (datanode::IsMarker(shard) || model::FindShard(*report.cluster, shard)) continue;
+      out.unknown.push_back(shard);
     }
   }
   std::ranges::sort(out.last_copies);

@@ -21,6 +21,7 @@
 #include "server/placement/planner.h"
 #include "server/placement/recent_rebalances.h"
 #include "server/shards/job_driver.h"
+#include "server/shards/losses/refill_plan.h"
 #include "server/shards/orders/stray_tasks.h"
 #include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
@@ -231,7 +232,7 @@ void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* plann
   }
   std::vector<ShardId> merged;
   for (const model::ShardTask& task : planned->tasks) {
-    if (differing.erase(task.shard) > 0) merged.push_back(task.shard);
+    if (!IsRefillOfLostCopy(task) && differing.erase(task.shard) > 0) merged.push_back(task.shard);
   }
   if (merged.empty()) return;
   std::ranges::sort(merged);
@@ -452,6 +453,9 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     planned.tasks.push_back(TaskOf(moves[i], planned.nodes, order.kind));
   }
   if (order.kind == OrderKind::kCompare) return planned;
+  if (order.kind == OrderKind::kHeal && order.nodes.empty()) {
+    AddRefills(*planned.cluster, **census, now, &planned.tasks);
+  }
   planned.homes = HomesOf(planned, layout.databases);
   planned.notes = placement::NotesOn(*planned.cluster, planned.tasks);
   WarnOfMerges(layout.shards, &planned);
@@ -465,7 +469,10 @@ Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
                               .tasks = planned->tasks,
                               .absent = AbsentNodes(order, planned->nodes),
                               .request = order.request_id};
-  const auto started = store::ExecuteAndWait(env_.store, env_.clock, start, order.origin);
+  const bool refills = std::ranges::any_of(start.tasks, IsRefillOfLostCopy);
+  const auto started = store::ExecuteAndWait(
+      env_.store, env_.clock,
+      refills ? model::Command(model::SettleCopies{start}) : model::Command(start), order.origin);
   if (!started) return tl::unexpected(started.error());
   planned->job = model::JobId(started->outcome.value);
   env_.driver.Tick();

@@ -50,7 +50,8 @@ std::vector<NodeId> SelfHealer::Decide() {
   const auto report = env_.census.report();
   std::vector<placement::WatchedNode> nodes;
   for (const DataNodeReport& node : report->nodes) {
-    nodes.push_back({node.node.id, node.node.tcp_address, node.down_since});
+    nodes.push_back({node.node.id, node.node.tcp_address,
+                     node.is_in_maintenance ? std::nullopt : node.down_since});
   }
   const bool leads = env_.member.leadership().is_serving;
   const Instant now = env_.clock.Now();

@@ -18,6 +18,7 @@ namespace {
 constexpr std::chrono::seconds kDropLag{2};
 /// The limit on restarts of a step that has not failed, as when client writes race with a merge.
 constexpr unsigned kRoundsMax = 10;
+constexpr std::chrono::milliseconds kClearingPause{100};
 
 }  // namespace
 
@@ -53,6 +54,10 @@ void StepReplay::Clear() {
 
 void StepReplay::Copy() {
   const NodeId target = task_.destination;
+  if (IsRefillOfLostCopy(task_) && memory_.seen.empty() && AwaitsClearing()) {
+    action_ = TaskRetry{.pause = kClearingPause};
+    return;
+  }
   if (!TakeTurn(target)) return;
   const ShardObservation* listed = List(target);
   if (listed == nullptr) return;

@@ -135,8 +135,8 @@ struct StepMemory {
   [[nodiscard]] StepMemory After(model::TaskStep from, model::TaskStep to) &&;
 };
 
-/// Whether the task restores the copy that its destination has lost. Its first step disowns that
-/// node, which is urgent, because queries read the empty copy until then.
+/// Whether the task restores the copy that its destination has lost. The start of its job has
+/// disowned that node.
 [[nodiscard]] inline bool IsRefillOfLostCopy(const model::ShardTask& task) {
   return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
 }

@@ -4,22 +4,16 @@
 // Refills: an owner whose copy lacks most values gets a new upload. Files are never uploaded onto
 // an owner, so these functions disown the node and go to the step `clear`, which merges the old
 // copy into the owners before it deletes it.
+#include "model/disks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
-namespace {
 
-/// A copy that is smaller than another by both this factor and this many bytes has lost data: no
-/// flush or compaction explains such a difference.
-constexpr std::uint64_t kEvidentLossRatio = 4;
-constexpr std::uint64_t kEvidentLossBytes = std::uint64_t{256} << 20;
-
-}  // namespace
-
+// SettleCopies disowns the node when the job starts. Only a job that release 0.3.0 has started can
+// still find it an owner.
 void StepReplay::DisownLostCopy() {
   const NodeId source = task_.source;
   const NodeId node = task_.destination;
-  // An earlier task disowned the node, and then failed.
   if (!Owns(node)) return Advance(TaskStep::kClear);
   if (!Owns(source)) {
     return Finish(TaskResult::kOwnersChanged, Address(source) + " does not own the shard");
@@ -29,18 +23,38 @@ void StepReplay::DisownLostCopy() {
   if (kept->code == Code::kUnlisted) {
     return Finish(TaskResult::kUnknownCopy, Address(source) + " does not list the shard either");
   }
-  const ShardObservation* hollow = List(node);
-  if (hollow == nullptr) return;
-  if (hollow->code == Code::kUnlisted) {
-    // A node also omits a shard that failed to open. Creating the shard tells the two apart.
-    if (Ask({Kind::kCreate, node}) == nullptr) return;
-  } else if (kept->copy_bytes < hollow->copy_bytes * kEvidentLossRatio ||
-             kept->copy_bytes < hollow->copy_bytes + kEvidentLossBytes) {
-    const ShardObservation* pass = Ask({Kind::kMerge, source, node, Mode::kCompare});
-    if (pass == nullptr) return;
-    if (pass->merge.missing == 0) return Finish(TaskResult::kDone, "no value is missing");
-  }
+  const ShardObservation* pass = Ask({Kind::kMerge, source, node, Mode::kCompare});
+  if (pass == nullptr) return;
+  if (pass->merge.missing == 0) return Finish(TaskResult::kDone, "no value is missing");
   Advance(TaskStep::kClear, Disown(node, {source}, false));
+}
+
+NodeId StepReplay::OwnerOnOldDisk() const {
+  const model::Disks& disks = model::DisksOf(cluster_);
+  NodeId old;
+  bool is_any_sound = false;
+  for (const NodeId owner : OwnersExcept(NodeId(), job_.absent)) {
+    const bool is_displaced = disks.IsDisplaced(task_.shard, owner);
+    is_any_sound = is_any_sound || !is_displaced;
+    if (is_displaced && disks.Find(owner)->may_hold_deleted_points()) old = owner;
+  }
+  return is_any_sound ? old : NodeId();
+}
+
+// A node must not delete a copy while another shard of the database arrives (removal_window.h). So
+// a refill uploads only after the copies that stand in the way are gone. On a new disk those belong
+// to earlier tasks. The tasks that have begun come first in a job, which bounds the search.
+bool StepReplay::AwaitsClearing() const {
+  const model::NodeDisk* disk = model::DisksOf(cluster_).Find(task_.destination);
+  const bool has_many = disk != nullptr && disk->may_hold_deleted_points();
+  bool awaits = false;
+  job_.ForEachUnfinished([&](std::size_t position, const model::ShardTask& other) {
+    if (other.step == TaskStep::kQueued || (position >= position_ && !has_many)) return true;
+    awaits = other.step == TaskStep::kClear && other.destination == task_.destination &&
+             model::FindShard(cluster_, other.shard).database == shard_.database;
+    return awaits;
+  });
+  return awaits;
 }
 
 // A task refills once, and not from the node that sent its upload, whose files would leave the same

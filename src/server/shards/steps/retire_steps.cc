@@ -5,6 +5,7 @@
 // remaining owner has each of its values in flushed files.
 #include "base/text/quantities.h"
 #include "model/copy_records.h"
+#include "model/disks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
@@ -114,6 +115,13 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   }
   // Listing fails if the address reaches another node, whose copy must not be deleted instead.
   if (List(node) == nullptr) return Spare::kInProgress;
+  // The record of a former owner ends when its node returns on an old disk. Only `strays merge`,
+  // which is stored as a repair job, then merges the copy.
+  const model::NodeDisk* disk = model::DisksOf(cluster_).Find(node);
+  if (disk != nullptr && disk->may_hold_deleted_points() && job_.kind != model::JobKind::kRepair &&
+      model::CopyRecordsOf(cluster_).Find(task_.shard, node) == nullptr) {
+    mode = Mode::kCompare;
+  }
   ShardOperation merge{.kind = Kind::kMerge, .node = node, .mode = mode};
   merge.is_own_copy = memory_.created.contains(node);
   // Merge now, so that queries see the copy's values during the waits below. A move skips this,

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "model/copy_records.h"
+#include "model/disks.h"
 #include "server/census/census_report.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
@@ -90,6 +91,7 @@ StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Durati
 
 TaskAction StepReplay::Run() && {
   if (!FindObstacle()) RunStep();
+  CheckIndexesBeforeFinish();
   return std::move(action_);
 }
 
@@ -129,6 +131,9 @@ bool StepReplay::FindObstacle() {
   const bool copies = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kAdd;
   const bool fills =
       step == TaskStep::kClear || step == TaskStep::kCopy || (copies && step == TaskStep::kQueued);
+  // A repair merges with the operator's consent, and the other two write nothing.
+  const bool allows_old_disk = task_.kind == TaskKind::kCompare || task_.kind == TaskKind::kErase ||
+                               (task_.kind == TaskKind::kRepair && !IsRefillOfLostCopy(task_));
   if (task_.result != TaskResult::kNone) {
     GiveUp(task_.result, task_.detail);
   } else if (!IsShardLive() && task_.kind != TaskKind::kErase) {
@@ -150,6 +155,12 @@ bool StepReplay::FindObstacle() {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " no longer owns the shard");
   } else if (IsRetiring() && Owns(task_.source)) {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " owns the shard");
+  } else if (const NodeId old = allows_old_disk ? NodeId() : OwnerOnOldDisk(); old != NodeId()) {
+    GiveUp(TaskResult::kNodeFailed,
+           Address(old) + " runs on an old disk, which may hold deleted points; run `heal` first");
+  } else if (fills && IsRefillOfLostCopy(task_) &&
+             model::DisksOf(cluster_).IsDisplaced(task_.shard, task_.source)) {
+    GiveUp(TaskResult::kNodeFailed, Address(task_.source) + " has lost its copy too");
   } else if (job_.kind == model::JobKind::kSweep && !IsRecordedForSweep()) {
     GiveUp(TaskResult::kFilesKept, "no job has recorded this copy; " + StrayAdvice(task_.source));
   } else {

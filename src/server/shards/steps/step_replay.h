@@ -96,6 +96,7 @@ class StepReplay {
 
   // refill_steps.cc
   void DisownLostCopy();
+  [[nodiscard]] bool AwaitsClearing() const;
   /// Whether catch-up starts a refill if the destination lacks much of what `donor` has.
   [[nodiscard]] bool MayRefillFrom(NodeId donor) const;
   void RefillDestination(NodeId donor);

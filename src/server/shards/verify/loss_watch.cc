@@ -8,8 +8,6 @@
 namespace almanac::server {
 namespace {
 
-/// Several times the size of a shard's log before a flush, so that no flush explains such a gap.
-constexpr std::uint64_t kHollowGapBytes = std::uint64_t{256} << 20;
 /// While a handoff queue explains a gap, every round requests new statistics for the first 3
 /// minutes (by default). After that, statistics may be up to a minute old.
 constexpr int kTicksOfAttention = 18;
@@ -26,7 +24,7 @@ std::uint64_t OtherFileBytes(const ReplicaCheck& check, const CheckedOwner& owne
 /// Whether storage explains why this copy is smaller: the node has flushed or compacted at another
 /// time than the others, or has logged the same points in fewer bytes, as with handoff.
 bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
-  if (!owner.file_bytes || !owner.cache_bytes || IsHollow(check, owner)) return false;
+  if (!owner.file_bytes || !owner.cache_bytes) return false;
   const CheckedOwner& largest = *std::ranges::max_element(check.owners, {}, &CheckedOwner::bytes);
   if (!largest.file_bytes || !largest.cache_bytes) return false;
   // Count the cache as files to come: with few points per series, a file is larger than the log.
@@ -38,11 +36,8 @@ bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
 
 }  // namespace
 
-bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner) {
-  return owner.bytes < check.largest() / 4 && check.largest() - owner.bytes > kHollowGapBytes;
-}
-
-// Detects files lost in a restart: this copy's files have shrunk, and the others' have not.
+// Detects files lost in a restart: this copy's files have shrunk, and the others' have not. Also
+// detects a copy that was dropped and created again, because its counters start again.
 void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) {
   if (!owner.file_bytes) return;
   const std::uint64_t others = OtherFileBytes(check, owner);
@@ -50,6 +45,10 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
       std::exchange(copy->restarted_at, owner.restarted_at) != owner.restarted_at;
   if (has_restarted && *owner.file_bytes < copy->file_bytes.value_or(0) / 8 * 7 &&
       *owner.file_bytes < others && others >= copy->other_file_bytes) {
+    copy->has_lost_points = true;
+  }
+  const std::uint64_t stored = owner.stored_points.value_or(copy->stored_points);
+  if (stored < std::exchange(copy->stored_points, stored) && !has_restarted) {
     copy->has_lost_points = true;
   }
   copy->file_bytes = owner.file_bytes;
@@ -73,7 +72,10 @@ void LossWatch::ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner
   const std::uint64_t in_flight = (largest - std::min(largest, largest_.value_or(largest))) / 4;
   if (copy->even_size == 0 || largest < copy->even_size) copy->even_size = largest;
   copy->accepted_gap = std::min(copy->accepted_gap, gap);
-  if (gap <= copy->accepted_gap + std::max(copy->even_size / 2, in_flight)) {
+  // Until the first flush, the logs of equal replicas have nearly equal sizes.
+  const bool has_only_logs = std::ranges::all_of(
+      check.owners, [](const CheckedOwner& each) { return each.file_bytes == 0U; });
+  if (gap <= copy->accepted_gap + std::max(copy->even_size / (has_only_logs ? 8 : 2), in_flight)) {
     copy->even_size = largest;
     copy->behind_since = copy->unexplained_at = std::nullopt;
   } else if (!copy->behind_since) {

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds evidence that a copy has lost points, without reading it. Sizes alone prove little: the
-// same points can take many times more bytes in one replica's log than in another's TSM file.
+// Decides which busy shards are worth a comparison, which flushes them. It never decides a verdict:
+// the same points can take many times more bytes in one replica's log than in another's TSM file.
 //
 // Layer: server/shards. No I/O.
 #pragma once
@@ -15,9 +15,6 @@
 #include "server/shards/verify/replica_check.h"
 
 namespace almanac::server {
-
-/// Whether the sizes alone show that this copy lacks most values.
-[[nodiscard]] bool IsHollow(const ReplicaCheck& check, const CheckedOwner& owner);
 
 enum class LossSign : std::uint8_t {
   kNone,
@@ -46,6 +43,7 @@ class LossWatch {
     std::optional<std::uint64_t> file_bytes{};
     std::uint64_t other_file_bytes = 0;
     std::optional<Instant> restarted_at{};
+    std::uint64_t stored_points = 0;
     bool has_broken_log = false;
     bool has_lost_points = false;
   };

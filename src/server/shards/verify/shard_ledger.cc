@@ -20,35 +20,38 @@ using model::ShardPresence;
 
 /// Limits the size of one log entry. The next review commits the remaining changes.
 constexpr std::size_t kNotesPerEntry = 10'000;
-/// How long a decision waits for statistics that it has requested, and for the periodic ones.
-constexpr std::chrono::seconds kAskedStatisticsPatience{3};
-constexpr std::chrono::seconds kPeriodicStatisticsPatience{45};
-/// A shard that shrinks by this much, and to a sixteenth, has lost files; no compaction does that.
-constexpr std::uint64_t kVanishedBytes = std::uint64_t{256} << 20;
+/// How long a decision waits for the statistics that it has requested.
+constexpr std::chrono::seconds kStatisticsPatience{3};
 
 /// What the owners' listings and statistics say about one shard.
-struct Sighting {
+struct OwnersView {
   bool is_listed = false;
   bool is_complete = true;  ///< Every owner has responded since the shard was noted.
   std::uint64_t bytes = 0;  ///< Of the largest copy.
   std::int64_t modified_at = 0;
-  bool is_listed_after_start = true;    ///< No listing predates its node's last start.
   Instant counted_at = Instant::max();  ///< When the oldest of the owners' statistics was read.
   std::int64_t started_at = 0;          ///< The latest start of an owner.
-  bool has_files = false;
+  bool is_displaced = false;  ///< Every owner runs on another disk than the one with its points.
 };
 
-Sighting Sight(const CensusReport& report, const model::Shard& shard) {
-  Sighting seen;
+OwnersView ViewOfOwners(const model::Cluster& cluster, const CensusReport& report,
+                        const model::Shard& shard, const model::ShardNote& note) {
+  OwnersView seen;
+  seen.is_displaced = !shard.owners.empty();
   seen.is_complete = !shard.owners.empty() && report.ListingsOf(shard).has_value();
   for (const model::ShardOwner& owner : shard.owners) {
     const DataNodeReport* node = report.Find(owner.node_id);
-    if (node == nullptr || !node->listing) {
+    seen.is_displaced =
+        seen.is_displaced && model::DisksOf(cluster).IsDisplaced(shard.id, owner.node_id);
+    if (node == nullptr || !node->listing || node->is_starting ||
+        IsDisplaced(cluster, *node, shard.id)) {
       seen.is_complete = false;
       continue;
     }
     if (const ListedCopy* copy = node->listing->Find(shard.id)) {
-      seen.is_listed = true;
+      // A copy that had only a log is still listed after the loss of that log.
+      seen.is_listed = seen.is_listed || copy->has_points() ||
+                       !HasLostLogSince(cluster, owner.node_id, shard.id, note.modified_at);
       seen.is_complete = seen.is_complete && !copy->has_error;
       seen.modified_at = std::max(seen.modified_at, copy->modified_at);
       seen.bytes = std::max(seen.bytes, copy->bytes);
@@ -58,13 +61,8 @@ Sighting Sight(const CensusReport& report, const model::Shard& shard) {
     seen.counted_at =
         std::min(seen.counted_at, node->activity ? node->activity->asked_at : Instant::min());
     if (!node->activity) continue;
-    const Instant started_by = node->activity->restarted_at.value_or(node->activity->asked_at);
-    if (node->listing->asked_at < started_by) seen.is_listed_after_start = false;
     const datanode::NodeStatistics& statistics = node->activity->statistics;
     seen.started_at = std::max(seen.started_at, statistics.started.value_or(WallTime()).unix_nanos);
-    const auto counters = statistics.shards.find(shard.id);
-    if (counters != statistics.shards.end() && counters->second.file_bytes > 0)
-      seen.has_files = true;
   }
   return seen;
 }
@@ -74,39 +72,35 @@ bool IsFarFrom(std::uint64_t noted, std::uint64_t bytes) {
          (noted <= datanode::kBytesWithoutAPointMax && bytes > noted);
 }
 
-/// A change that only the owners' statistics can interpret.
-enum class Doubt : std::uint8_t { kNone, kShrunk, kAbsent, kJumped };
+/// A change that needs the time at which the owners have started.
+enum class NoteChange : std::uint8_t { kNone, kAbsent, kJumped };
 
-Doubt DoubtOf(const model::ShardNote& note, const Sighting& seen) {
-  if (!seen.is_complete || note.bytes <= datanode::kBytesWithoutAPointMax) return Doubt::kNone;
-  if (note.presence == ShardPresence::kWritten) {
-    return !seen.is_listed               ? Doubt::kAbsent
-           : seen.bytes < note.bytes / 4 ? Doubt::kShrunk
-                                         : Doubt::kNone;
-  }
+NoteChange ChangeOf(const model::ShardNote& note, const OwnersView& seen) {
+  if (!seen.is_complete || note.bytes <= datanode::kBytesWithoutAPointMax) return NoteChange::kNone;
+  if (note.presence == ShardPresence::kWritten && !seen.is_listed) return NoteChange::kAbsent;
   const bool has_jumped = seen.is_listed && seen.bytes > 2 * note.new_bytes + note.bytes / 2;
-  return note.presence == ShardPresence::kLost && has_jumped ? Doubt::kJumped : Doubt::kNone;
+  return note.presence == ShardPresence::kLost && has_jumped ? NoteChange::kJumped
+                                                             : NoteChange::kNone;
 }
 
-// Decides whether a shard is lost or back. A write soon creates a lost shard again, so a shrunken
-// one can be lost too, but only after a restart: files vanish or return while a node is stopped.
-ShardPresence PresenceOf(const model::ShardNote& note, const Sighting& seen, Doubt doubt,
+// Decides whether a shard is lost or back. Files that are put back on the same disk are known by
+// their age, or by a jump in size at a restart. The return of a whole disk is decided by
+// RecordDisk.
+ShardPresence PresenceOf(const model::ShardNote& note, const OwnersView& seen, NoteChange change,
                          bool has_statistics) {
-  const bool has_restarted = has_statistics && seen.started_at > note.modified_at;
-  const bool has_vanished =
-      seen.bytes < note.bytes / 16 && note.bytes - seen.bytes > kVanishedBytes;
-  if (doubt == Doubt::kAbsent ||
-      (doubt == Doubt::kShrunk && has_restarted && (!seen.has_files || has_vanished))) {
+  const bool had_points =
+      note.presence != ShardPresence::kGivenUp && note.bytes > datanode::kBytesWithoutAPointMax;
+  if (change == NoteChange::kAbsent || (seen.is_displaced && had_points))
     return ShardPresence::kLost;
-  }
-  const bool is_back = note.presence == ShardPresence::kGivenUp ||
-                       (seen.modified_at > 0 && seen.modified_at <= note.modified_at &&
-                        seen.bytes > note.bytes / 4) ||
-                       (doubt == Doubt::kJumped && (has_restarted || !has_statistics));
-  return seen.bytes > 0 && is_back ? ShardPresence::kWritten : note.presence;
+  const bool is_back =
+      note.presence == ShardPresence::kGivenUp ||
+      (seen.modified_at > 0 && seen.modified_at <= note.modified_at) ||
+      (change == NoteChange::kJumped && (!has_statistics || seen.started_at > note.modified_at));
+  return seen.bytes > datanode::kBytesWithoutAPointMax && is_back ? ShardPresence::kWritten
+                                                                  : note.presence;
 }
 
-model::ShardNote Updated(model::ShardNote note, const Sighting& seen, ShardPresence presence) {
+model::ShardNote Updated(model::ShardNote note, const OwnersView& seen, ShardPresence presence) {
   const bool has_changed = std::exchange(note.presence, presence) != presence;
   if (presence == ShardPresence::kLost) {
     if (has_changed) note.modified_at = std::max(note.modified_at, seen.started_at);
@@ -118,11 +112,6 @@ model::ShardNote Updated(model::ShardNote note, const Sighting& seen, ShardPrese
     note.bytes = seen.bytes;
     note.modified_at = seen.modified_at;
     note.new_bytes = 0;
-  }
-  // The files survived that restart. Record it, so that later shrinking is not blamed on it.
-  if (presence == ShardPresence::kWritten && seen.bytes > 0 && seen.is_complete &&
-      seen.is_listed_after_start) {
-    note.modified_at = std::max(note.modified_at, seen.started_at);
   }
   return note;
 }
@@ -156,21 +145,18 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   const auto waited = std::exchange(waiting_since_, {});
   LedgerChanges changes;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
-    const Sighting seen = Sight(report, shard);
-    if (spare.contains(shard.id) && !seen.is_listed)
+    const OwnersView seen = ViewOfOwners(cluster, report, shard, note);
+    if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced)
       return Updated(note, seen, ShardPresence::kWritten);
-    const Doubt doubt = DoubtOf(note, seen);
+    const NoteChange change = ChangeOf(note, seen);
     const auto known = waited.find(shard.id);
     const Instant since = known == waited.end() ? now : known->second;
     const bool has_statistics = seen.counted_at >= since && seen.started_at > 0;
-    // A shard that only shrank waits for the periodic statistics: every flush can cause that.
-    const bool asks = doubt != Doubt::kShrunk;
-    if (doubt == Doubt::kNone || has_statistics ||
-        now - since > (asks ? kAskedStatisticsPatience : kPeriodicStatisticsPatience)) {
-      return Updated(note, seen, PresenceOf(note, seen, doubt, has_statistics));
+    if (change == NoteChange::kNone || has_statistics || now - since > kStatisticsPatience) {
+      return Updated(note, seen, PresenceOf(note, seen, change, has_statistics));
     }
     waiting_since_[shard.id] = since;
-    changes.needs_statistics = changes.needs_statistics || (asks && known == waited.end());
+    changes.needs_statistics = changes.needs_statistics || known == waited.end();
     return note;
   };
   ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {

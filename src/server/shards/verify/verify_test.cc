@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/go/go_time.h"
+#include "datanode/marker.h"
 #include "model/apply/apply.h"
 #include "model/commands.h"
 #include "model/observations.h"
@@ -151,6 +152,7 @@ class ShardLedgerTest : public ::testing::Test {
     const auto time = [](std::int64_t second) { return WallTime{second * 1'000'000'000}; };
     std::map<ShardId, datanode::HeldShard> listed;
     if (bytes_) listed[kShard] = {kNode, "hot", FormatGoTime(time(modified_)), *bytes_, ""};
+    if (epoch_ != 0) listed[datanode::MarkerOf(epoch_)] = {kNode, "cold", "", 6, ""};
     ShardListing listing{{}, 0, Instant(), cluster_};
     listing.Fill(kNode, listed, nullptr, Instant());
     NodeActivity activity{Instant()};
@@ -180,6 +182,7 @@ class ShardLedgerTest : public ::testing::Test {
   CensusReport report_;
   std::optional<std::uint64_t> bytes_;
   std::uint64_t file_bytes_ = 0;
+  std::uint64_t epoch_ = 0;
   std::int64_t wall_ = 1000;
   std::int64_t started_ = 0;
   std::int64_t modified_ = 0;
@@ -218,13 +221,20 @@ TEST_F(ShardLedgerTest, NewWritesDoNotEndALoss) {
   EXPECT_EQ(LostShards(*cluster_), std::vector{kShard});
 }
 
-TEST_F(ShardLedgerTest, AShardThatIsWrittenAgainBeforeAnyListingIsLost) {
+TEST_F(ShardLedgerTest, AnOnlyCopyIsLostUntilItsDiskReturnsWhateverIsWrittenMeanwhile) {
+  Commit(model::RecordDisk{kNode, 0, 1});
   Write(100'000);
+  epoch_ = 1;
   EXPECT_EQ(Review(), "written");
   Restart();
-  bytes_.reset();
-  Write(100);
+  Write(100'000);
+  Commit(model::RecordDisk{kNode, 1, epoch_ = 2, model::DiskKind::kNew});
   EXPECT_EQ(Review(), "lost");
+  Restart();
+  Write(1'000'000);
+  EXPECT_EQ(Review(), "lost");
+  Commit(model::RecordDisk{kNode, 2, epoch_ = 3, model::DiskKind::kOld, 1});
+  EXPECT_EQ(Review(), "written");
 }
 
 TEST_F(ShardLedgerTest, NeitherAFlushNorADeleteIsALoss) {

@@ -1,0 +1,97 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/catch_up_watch.h"
+
+#include <optional>
+
+#include "model/lookups.h"
+
+namespace almanac::server {
+namespace {
+
+/// The size of the files of an empty queue.
+constexpr std::uint64_t kEmptyQueueBytes = 8;
+
+/// Null unless the queue may hold points. One that was just opened has no attempt that would tell.
+const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId target, ShardId shard) {
+  const auto found = sender.statistics.handoff.queues.find({target, shard});
+  if (found == sender.statistics.handoff.queues.end()) return nullptr;
+  const datanode::Deliveries& queue = found->second;
+  const bool is_untried =
+      queue.succeeded + queue.failed == 0 && queue.disk_bytes > kEmptyQueueBytes;
+  return is_untried || sender.pending.contains({target, shard}) ? &queue : nullptr;
+}
+
+bool MattersTo(const model::Cluster& cluster, ShardId id, NodeId node) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  return shard && IsKept(*shard.database, *shard.group) && shard.owners->Contains(node);
+}
+
+void AddFaults(const CensusReport& report, DataNodeReport& node) {
+  if (node.activity) {
+    const std::optional<WriteFault>& fault = node.activity->write_fault;
+    if (fault) node.behind.insert(fault->shards.begin(), fault->shards.end());
+  }
+  for (const DataNodeReport& sender : report.nodes) {
+    if (!sender.activity || !sender.activity->stalled.contains(node.node.id)) continue;
+    for (const auto& [target, shard] : sender.activity->pending) {
+      if (target == node.node.id) node.behind.insert(shard);
+    }
+  }
+}
+
+}  // namespace
+
+bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
+  return node.is_catching_up && node.returned_at > now - kCatchUpMax;
+}
+
+void CatchUpWatch::Follow(const CensusReport& report, Return& watched, DataNodeReport& node) {
+  const NodeId id = node.node.id;
+  const bool is_recent = report.taken_at - watched.at < kCatchUpMax;
+  std::erase_if(watched.debts,
+                [&](const auto& debt) { return report.Find(debt.first) == nullptr; });
+  for (const DataNodeReport& sender : report.nodes) {
+    if (sender.node.id == id) continue;
+    const NodeActivity* activity = sender.activity.get();
+    if (activity == nullptr || activity->asked_at < watched.at) {
+      // A node that cannot show its queues has its own reason in the status.
+      node.awaits_queues |= is_recent && sender.state != DataNodeState::kDown && !sender.is_hung &&
+                            sender.activity_problem.empty();
+      continue;
+    }
+    const auto [entry, is_new] =
+        watched.debts.try_emplace(sender.node.id, Debt{activity->asked_at});
+    Debt& debt = entry->second;
+    // A restart of the sender resets its counters. A queue's files bound what is left to read.
+    const bool has_reset = !debt.goals.empty() && activity->restarted_at > debt.read_at;
+    if ((is_new && is_recent) || has_reset) {
+      debt = {activity->asked_at};
+      for (const auto& [key, queue] : activity->statistics.handoff.queues) {
+        if (key.first == id) debt.goals[key.second] = queue.bytes_read + queue.disk_bytes;
+      }
+    }
+    std::erase_if(debt.goals, [&](const auto& goal) {
+      const datanode::Deliveries* queue = FilledQueue(*activity, id, goal.first);
+      return queue == nullptr || queue->bytes_read >= goal.second ||
+             !MattersTo(*report.cluster, goal.first, id);
+    });
+    for (const auto& [shard, goal] : debt.goals) node.behind.insert(shard);
+  }
+  node.is_catching_up = node.awaits_queues || !node.behind.empty();
+}
+
+void CatchUpWatch::Fill(CensusReport* report) {
+  std::erase_if(returns_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
+  for (DataNodeReport& node : report->nodes) {
+    if (node.state == DataNodeState::kDown) continue;
+    if (const std::optional<Instant> at = node.returned_at) {
+      Return& watched = returns_[node.node.id];
+      if (watched.at != *at) watched = {*at};
+      Follow(*report, watched, node);
+    }
+    AddFaults(*report, node);
+  }
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,90 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/disk_identity.h"
+
+#include <algorithm>
+
+#include "datanode/marker.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+// The parts of an epoch, from its lowest bits: 12 random bits, 24 of the generation, and 26 that
+// the node's disks share.
+constexpr unsigned kGenerationShift = 12;
+constexpr unsigned kFamilyShift = 36;
+constexpr std::uint64_t kFamilies = std::uint64_t{1} << 26U;
+
+std::uint64_t FamilyOf(std::uint64_t epoch) { return epoch >> kFamilyShift; }
+/// Includes the family, so it orders only the epochs of one node.
+std::uint64_t GenerationOf(std::uint64_t epoch) { return epoch >> kGenerationShift; }
+
+}  // namespace
+
+std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random) {
+  const std::uint64_t last =
+      recorded != 0 ? recorded : FamilyOf(random) % kFamilies << kFamilyShift;
+  return (GenerationOf(last) + 1) << kGenerationShift | random % (1U << kGenerationShift);
+}
+
+std::uint64_t RecordedEpoch(const model::Cluster& cluster, NodeId node) {
+  const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
+  return disk == nullptr ? 0 : disk->epoch;
+}
+
+DiskFinding IdentifyDisk(std::uint64_t recorded, const ShardListing& listing,
+                         std::optional<WallTime> started) {
+  using enum model::DiskKind;
+  if (recorded == 0) return {};
+  std::uint64_t earlier = 0;
+  bool has_later = false;
+  bool has_foreign = false;
+  for (const ListedCopy& marker : listing.markers) {
+    const std::uint64_t epoch = datanode::EpochOf(marker.shard);
+    // The write that creates a marker leaves a few bytes in its log.
+    if (epoch == recorded) {
+      return {marker.bytes == 0 && !marker.has_error ? kLostLog : kSame, epoch, recorded};
+    }
+    if (FamilyOf(epoch) != FamilyOf(recorded)) {
+      has_foreign = true;
+    } else if (GenerationOf(epoch) > GenerationOf(recorded)) {
+      has_later = true;
+    } else {
+      earlier = std::max(earlier, epoch);
+    }
+  }
+  if (earlier != 0) return {kOld, earlier, recorded};
+  if (has_foreign) return {kForeign, 0, recorded};
+  const bool has_older_files = std::ranges::any_of(listing.copies, [&](const ListedCopy& copy) {
+    return copy.has_points() && (!started || copy.modified_at < started->unix_nanos);
+  });
+  if (!has_older_files) return {kNew, 0, recorded};
+  // With a later epoch it is the metadata that has gone back, as in a recovery.
+  return {has_later ? kSame : kOld, 0, recorded};
+}
+
+bool HasUnrecordedDisk(const model::Cluster& cluster, const DataNodeReport& node) {
+  return node.listing && node.listing->disk.kind >= model::DiskKind::kNew &&
+         node.listing->disk.recorded == RecordedEpoch(cluster, node.node.id);
+}
+
+bool IsDisplaced(const model::Cluster& cluster, const DataNodeReport& node, ShardId shard) {
+  return model::DisksOf(cluster).IsDisplaced(shard, node.node.id) ||
+         HasUnrecordedDisk(cluster, node);
+}
+
+bool HasDisplacedOwner(const CensusReport& report, const model::Shard& shard) {
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    if (node != nullptr && IsDisplaced(*report.cluster, *node, shard.id)) return true;
+  }
+  return false;
+}
+
+bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard, std::int64_t time) {
+  const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
+  return disk != nullptr && shard <= disk->log_lost_shard && disk->log_lost_at > time;
+}
+
+}  // namespace almanac::server

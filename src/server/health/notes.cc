@@ -1,0 +1,112 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/notes.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "base/go/go_time.h"
+#include "base/text/lists.h"
+#include "base/text/shell_word.h"
+#include "model/events/event.h"
+#include "model/homes.h"
+#include "model/lookups.h"
+#include "model/maintenance.h"
+#include "model/shard_jobs.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr std::size_t kNotedDatabasesNamed = 5;
+/// By default a data node asks for the lease every second.
+constexpr std::chrono::minutes kQuerierSilenceMax{2};
+
+template <typename Names>
+std::string NameDatabases(const Names& names) {
+  std::vector<std::string> printable;
+  printable.reserve(names.size());
+  for (const std::string& name : names) printable.push_back(model::EventText(name));
+  return NameList("database", printable, kNotedDatabasesNamed);
+}
+
+void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& servers,
+                    std::vector<HealthReason>* out) {
+  const auto add = [&](const std::string& kind, const std::string& address, bool is_up,
+                       std::int64_t until) {
+    out->push_back({.code = "maintenance",
+                    .text = kind + " " + address + " is in maintenance until " +
+                            FormatGoTime(WallTime{until - until % 1'000'000'000}) +
+                            (is_up ? "" : ", and is down"),
+                    .advice = "end the maintenance when the work on it is done",
+                    .commands = {"influxd-ctl maintenance end " + ShellWord(address)}});
+  };
+  const std::vector<model::Node>& meta_nodes = facts.cluster->public_state().meta_nodes->nodes;
+  for (const model::MaintenanceMark& mark : model::MaintenanceOf(*facts.cluster).marks) {
+    if (mark.until <= facts.now.unix_nanos) continue;
+    if (const DataNodeReport* node = facts.health.census->Find(mark.node)) {
+      add("data node", node->node.tcp_address, node->state != DataNodeState::kDown, mark.until);
+    }
+    const auto meta = std::ranges::find(meta_nodes, mark.node, &model::Node::id);
+    for (const ServerStatus& server : servers) {
+      if (meta == meta_nodes.end() || server.http_address != meta->http_address) continue;
+      add("server", server.http_address, server.is_up, mark.until);
+    }
+  }
+}
+
+void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  const std::vector<std::string>& split = facts.health.census->shards->split;
+  if (split.empty()) return;
+  const bool has_rule = std::ranges::all_of(split, [&](const std::string& name) {
+    return model::RulesOf(*facts.cluster).IsTogether(name);
+  });
+  out->push_back({.code = "databases-split",
+                  .text = "the shards of " + NameDatabases(split) +
+                          " have different owners, so queries can return nothing at random",
+                  .advice = "keep each database together, if it fits on one data node",
+                  .commands = {"influxd-ctl rebalance"}});
+  std::vector<std::string>& commands = out->back().commands;
+  if (!has_rule) commands.insert(commands.begin(), "influxd-ctl placement together");
+}
+
+void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
+  std::set<std::string> databases;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.step != model::TaskStep::kCopy) return false;
+      if (const auto shard = model::FindShard(cluster, task.shard)) {
+        databases.insert(shard.database->name);
+      }
+      return false;
+    });
+  }
+  if (databases.empty()) return;
+  out->push_back({.code = "show-waits",
+                  .text = "SHOW statements on " + NameDatabases(databases) +
+                          " wait while a data node receives a shard",
+                  .advice = "give them a time condition that leaves out the shard, such as WHERE "
+                            "time > now() - 1h"});
+}
+
+}  // namespace
+
+std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
+                                      const std::vector<ServerStatus>& servers) {
+  std::vector<HealthReason> notes;
+  AddMaintenance(facts, servers, &notes);
+  if (facts.querier_silence >= kQuerierSilenceMax) {
+    notes.push_back(
+        {.code = "continuous-queries-idle",
+         .text = "continuous queries exist, but no data node has asked for their lease for " +
+                 std::to_string(facts.querier_silence / std::chrono::minutes(1)) + " minutes",
+         .advice = "check enabled and run-interval under [continuous_queries] on the data nodes; "
+                   "if they are right, restart one data node, which ends its long back-off"});
+  }
+  AddUploads(*facts.cluster, &notes);
+  AddSplitDatabases(facts, &notes);
+  return notes;
+}
+
+}  // namespace almanac::server
