@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Drains a data node of many small old shards with default settings, and shows how the cost grows with their number."""
+"""Drains or refills a data node with many small old shards, and shows how the cost grows with their number."""
 import argparse
 import json
 import os
@@ -25,14 +25,44 @@ def must(cluster: pc.Cluster, *words: str) -> str:
     return str(done.stdout)
 
 
+def fill(node: data_node.DataNode, shards: int, copies: int) -> None:
+    node.query(f"CREATE DATABASE {DATABASE} WITH DURATION INF REPLICATION {copies} SHARD DURATION 1h NAME rp")
+    for hour in range(shards):
+        node.write(DATABASE, data_node.points(POINTS, START + hour * HOUR), consistency="all")
+    for shard in node.shards():
+        node.flush_shard(shard)
+
+
+def refill(cluster: pc.Cluster, source: data_node.DataNode, emptied: data_node.DataNode, shards: int) -> float:
+    """Returns the CPU seconds of the leader and both nodes."""
+    for node in (source, emptied):
+        must(cluster, "add-data", node.tcp)
+    fill(source, shards, 2)
+    pc.wait_for("the leader marks the disks", lambda: source.markers() and emptied.markers(), 60, 0.5)
+    must(cluster, "show", "-v")
+    emptied.kill()
+    emptied.wipe()
+
+    leader = cluster.leader()
+    workers = (leader, source, emptied.start())
+    before, began = sum(map(cpu_seconds, workers)), time.monotonic()
+    pc.wait_for("the refill starts", lambda: leader.get_json("/jobs")["jobs"], 120, 0.1)
+    disowned = time.monotonic() - began
+    pc.wait_for("the refill ends", lambda: leader.get_json("/jobs?id=1&limit=1")["finished"], 3600, 1)
+    used = sum(map(cpu_seconds, workers)) - before
+
+    state = leader.get_json("/jobs?id=1&tasks=notable&limit=5")
+    if state["state"] != "done" or emptied.count(DATABASE, timeout=120) != shards * POINTS:
+        raise pc.ClusterError(f"the refill did not succeed: {state}")
+    print(f"{shards} shards: disowned after {disowned:.1f} s, refilled after {time.monotonic() - began:.0f} s;",
+          f"CPU {used:.1f} s; the emptied node was listed {emptied.listings()} times", flush=True)
+    return used
+
+
 def drain(cluster: pc.Cluster, source: data_node.DataNode, destination: data_node.DataNode, shards: int) -> float:
     """Returns the CPU seconds of the leader and both nodes."""
     must(cluster, "add-data", source.tcp)
-    source.query(f"CREATE DATABASE {DATABASE} WITH DURATION INF REPLICATION 1 SHARD DURATION 1h NAME rp")
-    for hour in range(shards):
-        source.write(DATABASE, data_node.points(POINTS, START + hour * HOUR))
-    for shard in source.shards():
-        source.flush_shard(shard)
+    fill(source, shards, 1)
     must(cluster, "add-data", destination.tcp)
 
     leader = cluster.leader()
@@ -56,17 +86,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench drain", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-shards", type=int, nargs="+", default=[250, GOAL_SHARDS])
+    parser.add_argument("-refill", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     program = data_node.real_program() or data_node.fake_program(options.bin)
     print("data nodes:", "real" if program.is_real else "fake", flush=True)
     per_shard = []
     for shards in sorted(options.shards):
         with pc.Cluster(options.bin) as cluster:
+            for server in cluster.nodes:
+                server.environment["INFLUXDB_SHARDS_AUTO_REFILL"] = "true"
             cluster.form()
             source, destination = (data_node.DataNode(program, os.path.join(cluster.root, name))
                                    for name in ("source", "destination"))
             try:
-                per_shard.append(drain(cluster, source.start(), destination.start(), shards) / shards)
+                run = refill if options.refill else drain
+                per_shard.append(run(cluster, source.start(), destination.start(), shards) / shards)
             finally:
                 source.kill()
                 destination.kill()

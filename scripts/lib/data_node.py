@@ -26,6 +26,7 @@ import process_cluster as pc
 import shard_rpc
 import tsm_files
 
+FIRST_MARKER = 2**62
 VARIABLE = "ALMANAC_DATA_NODE"
 FAKE_PROGRAM = "almanac-fake-data-node"
 #: A purge interval below retry-max-interval can stop a real node's handoff for good.
@@ -290,6 +291,11 @@ class DataNode:
                     and entry.get("name") == "tsm1_wal" and entry["tags"]["id"] == str(shard)]
         return int(count)
 
+    def listings(self) -> int:
+        """How often a real node has listed its shards since its start; 0 for the fake."""
+        return sum(entry["values"].get("listShardsReq", 0) for entry in self._debug_vars().values()
+                   if isinstance(entry, dict) and entry.get("name") == "coordinator")
+
     def _debug_vars(self) -> dict[str, Any]:
         status, body = self.request("GET", "/debug/vars", timeout=5)
         if status != 200:
@@ -299,7 +305,14 @@ class DataNode:
     # This node's own copies of shards. These calls ignore who owns a shard, and change no metadata.
 
     def shards(self, timeout: float = 20) -> dict[int, dict[str, Any]]:
-        """The "size", "last-modified" and "state" of each shard that the node lists."""
+        """The "size", "last-modified" and "state" of each shard that the node lists, except the leader's markers."""
+        return {shard: entry for shard, entry in self._listing(timeout).items() if shard < FIRST_MARKER}
+
+    def markers(self) -> set[int]:
+        """The ids of the empty shards by which the leader knows this disk."""
+        return {shard for shard in self._listing(20) if shard >= FIRST_MARKER}
+
+    def _listing(self, timeout: float) -> dict[int, dict[str, Any]]:
         listing = self._call(shard_rpc.LIST_SHARDS, None, error_field=2, timeout=timeout)
         return {int(shard): entry for shard, entry in json.loads(listing[1]).items()}
 

@@ -9,6 +9,8 @@ FIRST = "3d93657"
 LEVEL_4 = "9e6d65a"
 #: Version 0.2.0.
 LEVEL_5 = "b94cc4c"
+#: Version 0.3.0.
+LEVEL_6 = "bfe9eca"
 
 
 def prefix(commit: str) -> Path:

@@ -1,7 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """A data node that returns without its copies is refilled, and /data-ready keeps clients away from unfit nodes."""
-import json
 import os
 import shutil
 import time
@@ -10,33 +9,14 @@ import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
+import volume_kit
 from job_kit import DATABASE, lines, numbers_on
 from scenario import pc
-from status_kit import wait_status
+from status_kit import codes, wait_status
+from volume_kit import REFILLING
 
-REFILLING = {"auto-refill": "true", "move-grace": "2s"}
 
-
-class Case(job_kit.JobCase):
-    def readiness(self, name, server=None):
-        status, _, body = pc.request((server or self.cluster.leader()).http, "GET", f"/data-ready?node={name}")
-        answer = json.loads(body)
-        self.assertEqual(status, 200 if answer["ready"] else 409, answer)
-        return answer["reason"]
-
-    def wait_readiness(self, node, reason, server=None, seconds=60):
-        def has_it():
-            if (found := self.readiness(node.tcp, server)) != reason:
-                raise ValueError(found)
-            return True
-        pc.wait_for(f"{node.name} is {reason}", has_it, seconds, 0.1)
-
-    def let_the_leader_see(self):
-        """The leader lists the copies. It watches the nodes from the first request on, twice a second."""
-        self.readiness("any")
-        self.cluster.leader().get_json("/data-nodes?refresh=true")
-        time.sleep(2)
-
+class Case(volume_kit.VolumeCase):
     def remove_copy(self, node, shard):
         for part in ("data", "wal"):
             shutil.rmtree(os.path.join(node.root, part, DATABASE, "rp", str(shard)), ignore_errors=True)
@@ -48,17 +28,18 @@ class Refills(Case):
             with self.subTest(index):
                 kept, emptied = self.begin(2, REFILLING, index)
                 kept.write(DATABASE, lines(range(1000), day=1), consistency="all")
-                self.let_the_leader_see()
+                self.cluster.let_the_leader_see()
                 disk_kit.restart(emptied, emptied.wipe)
                 began = time.monotonic()
                 emptied.write_shard(DATABASE, 1, lines([1000]))
                 while self.owners(1) | self.owners(2) != {kept}:
                     self.assertLess(time.monotonic() - began, 60)
-                    self.assertTrue(self.readiness(emptied.tcp) != "ok" or self.owners(1) | self.owners(2) == {kept})
+                    self.assertNotEqual(self.readiness(emptied.tcp), "ok")
                     time.sleep(0.1)
                 print(f"disowned {time.monotonic() - began:.1f} s after the start")
+                self.assertGreaterEqual(kept.count(DATABASE), 2000)
                 self.wait_readiness(emptied, "ok")
-                self.assertGreaterEqual(emptied.count(DATABASE), 2000)
+                self.assertTrue(self.job(1)["finished"], "it is not ready before it is refilled")
                 self.assert_ends(1)
                 self.assert_only_on([kept, emptied], range(1001))
                 self.assert_only_on([kept, emptied], shard=2)
@@ -67,7 +48,7 @@ class Refills(Case):
     def test_the_shards_of_one_database_do_not_wait_for_each_other(self):
         kept, emptied = self.begin(2, REFILLING)
         kept.write(DATABASE, [line for day in range(1, 20) for line in lines(range(8), day)], consistency="all")
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, emptied.wipe)
         pc.wait_for("a job starts", lambda: self.cluster.leader().get_json("/jobs")["jobs"], 60, 0.2)
         self.assert_ends(1, seconds=200)
@@ -76,7 +57,7 @@ class Refills(Case):
 
     def test_the_only_shard_is_refilled_although_a_write_has_created_it_again(self):
         kept, emptied = self.begin(2, REFILLING)
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, emptied.wipe)
         emptied.write(DATABASE, lines([1000]), consistency="all")
         pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
@@ -85,22 +66,22 @@ class Refills(Case):
 
     def test_a_node_without_its_list_of_servers_gets_no_clients_until_it_is_added(self):
         kept, emptied = self.begin(2, REFILLING)
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, lambda: (emptied.wipe(), os.remove(emptied.client_file)))
         pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
         self.wait_readiness(emptied, "unknown")
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         report = " ".join(self.cluster.ctl("status").stdout.split())
         self.assertIn("wait for job 1", report)
         self.assertNotIn("heal", report.replace("healthy", "").split("Jobs")[0])
         self.cluster.must("add-data", emptied.tcp)
-        self.wait_readiness(emptied, "ok")
         self.assert_ends(1)
+        self.wait_readiness(emptied, "ok")
         self.assert_only_on([kept, emptied])
 
     def test_a_clean_restart_starts_no_job(self):
         kept, restarted = self.begin(2, REFILLING)
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         restarted.stop()
         kept.write(DATABASE, lines(range(1000, 1100)))
         self.assertIn(self.readiness(restarted.tcp), ("starting", "down"))
@@ -110,14 +91,14 @@ class Refills(Case):
 
     def test_a_drop_that_one_node_has_missed_is_not_undone(self):
         dropped, absent = self.begin(2, REFILLING)
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         absent.stop()
         with self.assertRaises(scenario.data_node.RequestError):
             dropped.query(f"DROP DATABASE {DATABASE}")
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         absent.start()
         for _ in range(3):
-            self.let_the_leader_see()
+            self.cluster.let_the_leader_see()
         self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
         self.assertIn("if a DROP has failed, repeat it", " ".join(self.cluster.ctl("status").stdout.split()))
         dropped.query(f"DROP DATABASE {DATABASE}")
@@ -125,18 +106,18 @@ class Refills(Case):
 
     def test_a_copy_that_failed_to_open_keeps_its_owner_and_its_files(self):
         kept, damaged = self.begin(2, REFILLING, "tsi1")
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(damaged, lambda: damaged.damage_shard(DATABASE, 1))
         files = damaged.shard_files(DATABASE, 1)
-        pc.wait_for("a job starts", lambda: self.cluster.leader().get_json("/jobs")["jobs"], 60, 0.2)
-        self.assertIn("failed to open", self.assert_ends(1, "refused"))
+        self.cluster.let_the_leader_see()
+        self.assertEqual(self.jobs(), [], "it is the same disk")
+        self.assertIn("failed to open", self.assert_ends(self.start("heal"), "refused"))
         self.assertEqual((self.owners(), damaged.shard_files(DATABASE, 1)), ({kept, damaged}, files))
-        self.wait_readiness(damaged, "incomplete")
 
     def test_a_volume_that_is_mounted_late_is_a_stray(self):
         kept, late = self.begin(2, {**REFILLING, "move-grace": "15s", "sweep-interval": "1s"})
         late.flush_shard(1)
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         volume = late.root + "-volume"
 
         def unmount():
@@ -182,24 +163,23 @@ class Readiness(Case):
     def test_the_loss_of_an_only_copy_takes_no_node_out(self):
         (emptied,) = self.begin(keys=REFILLING)
         self.add()
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, emptied.wipe)
         self.wait_readiness(emptied, "ok")
         self.assertEqual(self.owners(), {emptied})
 
-    def test_one_of_two_nodes_that_lack_different_shards_stays_in(self):
-        first, second = self.begin(2)
+    def test_copies_that_the_same_disk_lacks_take_no_node_out(self):
+        first, second = self.begin(2, REFILLING)
         first.write(DATABASE, lines(range(1000), day=1), consistency="all")
-        self.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         disk_kit.restart(second, lambda: self.remove_copy(second, 2))
-        self.wait_readiness(second, "incomplete")
-        disk_kit.restart(first, lambda: self.remove_copy(first, 1))
-        pc.wait_for("one node is in", lambda: {self.readiness(node.tcp) for node in (first, second)}
-                    == {"last", "incomplete"}, 60, 0.1)
-        self.assertEqual(self.owners(2), {first, second}, "auto-refill is off")
+        wait_status(self.cluster, "a warning", lambda found: found["shards"]["under_replicated"] == 1
+                    and "data-node-catching-up" not in codes(found))
+        self.cluster.let_the_leader_see()
+        self.assertEqual([self.readiness(node.tcp) for node in (first, second)], ["ok", "ok"])
+        self.assertEqual(self.jobs(), [])
         self.assert_ends(self.start("heal"))
-        for node in (first, second):
-            self.wait_readiness(node, "ok", seconds=150)
+        self.assert_only_on([first, second], shard=2)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real` and 
 import argparse
 import os
 import sys
+import time
 from collections.abc import Mapping
 from typing import Any
 
@@ -79,6 +80,17 @@ class Cluster(harness.Cluster):
             if node.alive():
                 pc.wait_for(f"{node.name} counts {count} points in {database}",
                             lambda node=node: node.count(database) == count, seconds, 0.1)
+
+    def let_the_leader_see(self) -> None:
+        """Waits until the leader has marked the disk of each running data node, and has noted the written shards."""
+        running = [node for node in self.data if node.alive() and node.meta_servers()]
+
+        def are_marked() -> bool:
+            self.leader().get_json("/data-nodes?refresh=true")
+            return all(len(node.markers()) == 1 for node in running)
+        pc.wait_for("the leader marks the disks", are_marked, 60, 0.3)
+        time.sleep(2)
+        are_marked()
 
     def metadata(self) -> dict[str, Any]:
         """The metadata on the leader."""

@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shard jobs, restores and copy-shard across an upgrade. scripts/build_released builds the older programs."""
 import json
+import time
 
+import disk_kit
 import job_kit
 import operator_kit as kit
 import restore_kit
@@ -111,6 +113,32 @@ class MovesOfLevel4(UpgradeCase):
 
 class MovesOfLevel5(MovesOfLevel4):
     release, level = released.LEVEL_5, 5
+
+
+class MovesOfLevel6(MovesOfLevel4):
+    release, level = released.LEVEL_6, 6
+
+
+class Refills(UpgradeCase):
+    def test_a_rolling_upgrade_in_the_middle_of_a_refill(self):
+        self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s", "auto-refill": "true"}))
+        for server in self.cluster.nodes:
+            server.bin_dir = released.programs(released.LEVEL_6)
+        kept, emptied = self.cluster.begin(2)
+        kept.write(DATABASE, [line for day in range(8) for line in lines(range(1000), day)], consistency="all")
+        leader = self.cluster.leader()
+        leader.get_json("/data-nodes?refresh=true")
+        time.sleep(2)
+        disk_kit.restart(emptied, emptied.wipe)
+        pc.wait_for("the refill starts", lambda: leader.get_json("/jobs")["jobs"], 60, 0.05)
+        for server in sorted(self.cluster.nodes, key=lambda server: server is leader):
+            self.upgrade(server)
+        self.assertFalse(self.job(1)["finished"])
+        self.assert_ends(1, seconds=120)
+        for shard in range(1, 9):
+            self.assert_only_on([kept, emptied], shard=shard)
+        self.cluster.let_the_leader_see()
+        self.assertEqual(len(self.cluster.leader().get_json("/jobs")["jobs"]), 1, "an unmarked disk is not a new one")
 
 
 class Restores(UpgradeCase):

@@ -1,0 +1,100 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A data node counts as a replica, and gets clients, only while it has the newest points."""
+import os
+import subprocess
+import time
+
+import disk_kit
+import operator_kit as kit
+import scenario
+from job_kit import DATABASE, lines, numbers_on
+from scenario import data_node, pc
+from status_kit import codes, status, wait_status
+from volume_kit import VolumeCase
+
+
+class CatchingUp(VolumeCase):
+    def test_the_status_is_not_ok_before_the_handoff_has_arrived(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        slow = data_node.Settings(extra={"hinted-handoff": {"retry-interval": "8s", "retry-max-interval": "8s"}})
+        nodes = self.cluster.begin(2, settings=slow)
+        nodes[0].write(DATABASE, lines([0]), consistency="all")
+        self.cluster.let_the_leader_see()
+        written = 1
+        for stopped, running in (nodes, reversed(nodes)):
+            stopped.stop()
+            running.write(DATABASE, lines(range(written, written + 800)))
+            written += 800
+            stopped.start()
+            self.wait_readiness(stopped, "catching-up", seconds=10)
+            found = status(self.cluster)
+            self.assertIn("data-node-catching-up", codes(found))
+            self.assertEqual((found["survives"]["data_nodes"], found["shards"]["healthy"]), (0, 0))
+            self.assertEqual(wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")["survives"],
+                             {"servers": 0, "data_nodes": 1})
+            self.assertEqual(numbers_on(stopped), list(range(written)))
+            self.assertEqual(self.readiness(stopped.tcp), "ok")
+
+    def test_a_node_with_a_full_disk_is_out_and_the_advice_brings_it_back(self):
+        full, other = self.begin(2, small_disks=1)
+        self.cluster.let_the_leader_see()
+        disk_kit.fill(full)
+        written = 1000
+
+        def is_out():
+            nonlocal written
+            other.write(DATABASE, lines(range(written, written + 500)))
+            written += 500
+            return self.readiness(full.tcp) == "writes-failing"
+        pc.wait_for("the node is out", is_out, 120, 0.5)
+        found = status(self.cluster)
+        self.assertEqual((found["shards"]["healthy"], found["survives"]["data_nodes"]), (0, 0))
+        self.assertIn("influxd-ctl heal", next(r["do"] for r in found["reasons"] if r["code"] == "writes-failing"))
+        self.assertEqual(self.readiness(other.tcp), "ok")
+        disk_kit.restart(full, lambda: disk_kit.free(full))
+        self.wait_readiness(full, "ok")
+        self.cluster.must("heal", *kit.TO_THE_END)
+        self.assert_only_on([full, other], range(written))
+
+    def test_a_missed_delete_takes_no_node_out(self):
+        nodes = self.begin(3, {"verify-interval": "36s"})
+        for node in nodes[1:]:
+            node.execute_here(f"DELETE FROM m WHERE time <= {scenario.START}", DATABASE)
+        wait_status(self.cluster, "a finding", lambda found: "replicas-incomplete" in codes(found), 90)
+        self.assertEqual({self.readiness(node.tcp) for node in nodes}, {"ok"})
+
+
+class Warnings(VolumeCase):
+    def test_a_certificate_that_expires_soon_is_a_warning_and_a_metric(self):
+        self.cluster = self.enterContext(scenario.Cluster(1, {"data-use-tls": True, "data-insecure-tls": True})).form()
+        files = [os.path.join(self.cluster.root, name) for name in ("node.crt", "node.key")]
+
+        def issue(days):
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", days, "-subj",
+                            "/CN=localhost", "-out", files[0], "-keyout", files[1]], check=True, capture_output=True)
+        issue("1")
+        (node,) = self.cluster.join_data(1, data_node.Settings(tcp_tls=tuple(files)))
+        found = wait_status(self.cluster, "the warning", lambda found: codes(found) == {"certificate-expiring"})
+        self.assertIn(node.tcp, found["reasons"][0]["text"])
+        metrics = pc.request(self.cluster.leader().http, "GET", "/metrics")[2].decode().splitlines()
+        (metric,) = [line for line in metrics if line.startswith("almanac_data_node_certificate_expiry_time_seconds")]
+        self.assertAlmostEqual(float(metric.split()[-1]), time.time() + 86400, delta=600)
+        disk_kit.restart(node, lambda: issue("365"))
+        wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
+
+    def test_continuous_queries_that_nobody_runs_are_a_note(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        (node,) = self.cluster.begin(1, 1, data_node.Settings(continuous_query_interval="1h"))
+        node.create_continuous_query(DATABASE)
+        self.assertEqual(status(self.cluster)["notes"], [])
+        found = wait_status(self.cluster, "the note", lambda found: found["notes"], 180, 5)
+        self.assertEqual((found["verdict"], found["notes"][0]["code"]), ("ok", "continuous-queries-idle"))
+        self.assertIn("run-interval", found["notes"][0]["advice"])
+        node.settings = kit.QUICK
+        disk_kit.restart(node)
+        wait_status(self.cluster, "no note", lambda found: not found["notes"])
+
+
+if __name__ == "__main__":
+    scenario.main()

@@ -1,0 +1,131 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Mixes deletes, restarts, emptied disks and old volumes in a random order, and checks what must never happen.
+
+The steps stay outside the stated limits: no delete overlaps a job or queued handoff, and the operator merges nothing.
+"""
+import contextlib
+import random
+
+import job_kit
+import scenario
+from job_kit import DATABASE, lines, numbers_on
+from scenario import START, data_node, harness, pc
+from status_kit import codes, status, wait_status
+from volume_kit import REFILLING, VolumeCase, mount, save_volume
+
+STEPS = 14
+
+
+class Mixed(VolumeCase):
+    def write(self):
+        numbers = range(self.next_number, self.next_number + 50)
+        self.next_number += 50
+        pc.wait_for("a write", lambda: not self.random.choice(self.nodes).write(DATABASE, lines(numbers),
+                                                                                consistency="all"))
+        self.kept |= set(numbers)
+
+    def delete(self, absent=None):
+        """Deletes up to ten points. With a node down it fails, and the other node has deleted them all the same."""
+        first = self.random.choice(sorted(self.kept))
+        numbers = set(range(first, first + 10)) & self.kept
+        statement = f"DELETE FROM m WHERE time >= {START + first} AND time <= {START + max(numbers)}"
+        if absent:
+            absent.stop()
+            (running,) = set(self.nodes) - {absent}
+            with self.assertRaises(data_node.RequestError):
+                running.query(statement, DATABASE)
+            self.random.choice([lambda: None, lambda: (running.kill(), running.start())])()
+            absent.start()
+            self.cluster.let_the_leader_see()
+            self.assertFalse(numbers & set(numbers_on(running)), "a failed delete was undone")
+        pc.wait_for("a delete", lambda: self.nodes[0].query(statement, DATABASE) is not None)
+        self.kept -= numbers
+        self.deleted |= numbers
+
+    def failed_delete(self):
+        self.delete(self.random.choice(self.nodes))
+
+    def restart_node(self):
+        node = self.random.choice(self.nodes)
+        markers = node.markers()
+        node.kill()
+        self.volumes[node].append(save_volume(node))
+        node.start()
+        pc.wait_for("a new epoch", lambda: not node.markers() & markers, 60, 0.2)
+
+    def restart_server(self):
+        self.cluster.nodes[0].kill()
+        self.cluster.nodes[0].start()
+
+    def change_disk(self, volume_of):
+        node = self.random.choice(self.nodes)
+        jobs = len(self.jobs())
+        self.volumes[node].append(self.swap(node, volume_of(node)))
+        if status(self.cluster)["verdict"] == "ok":
+            self.assertTrue(self.job(jobs + 1)["finished"], "the status was ok with another disk")
+        self.random.choice([lambda: None, self.restart_server, self.write])()
+        self.wait_for_job(jobs + 1)
+
+    def empty_disk(self):
+        self.change_disk(lambda node: None)
+
+    def old_volume(self):
+        self.change_disk(lambda node: self.random.choice(self.volumes[node] or [None]))
+
+    def leave_all_volumes(self):
+        for node in self.nodes:
+            node.kill()
+        volumes = {node: save_volume(node) for node in self.nodes}
+        for node in self.nodes:
+            mount(node, None)
+            node.start()
+        wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes:
+            mount(node, volumes[node])
+            node.start()
+
+    def settle(self):
+        """Follows the status's advice, but discards every stray."""
+        def is_settled():
+            if not all(job["finished"] for job in self.jobs()):
+                return False
+            found = codes(status(self.cluster))
+            self.assertFalse(self.deleted & set().union(*(numbers_on(node) for node in self.owners())))
+            with contextlib.suppress(pc.ClusterError):
+                if "stray-copies" in found:
+                    for node in self.nodes:
+                        self.cluster.must("strays", "delete", node.tcp, "-y")
+                elif found == {"shards-under-replicated"} and len(self.owners()) == 1:
+                    self.cluster.must("heal", "-y")
+            if found - {"replicas-incomplete"} or any(node.handoff_queues() for node in self.nodes):
+                raise ValueError(found)
+            return True
+        pc.wait_for("the cluster has settled", is_settled, 180, 0.5)
+        self.assert_only_on(self.nodes, sorted(self.kept))
+        self.cluster.wait_for_count(DATABASE, len(self.kept))
+        self.cluster.let_the_leader_see()
+
+    def test_no_kept_point_is_lost_and_no_deleted_point_returns(self):
+        for index in job_kit.INDEXES:
+            with self.subTest(index):
+                self.random = random.Random(f"{harness.SEED} {index}")
+                self.nodes = self.begin(2, REFILLING, index)
+                self.kept, self.deleted, self.next_number = set(range(1000)), set(), 1000
+                self.volumes = {node: [] for node in self.nodes}
+                self.cluster.let_the_leader_see()
+                kinds = [self.write, self.delete, self.failed_delete, self.restart_node, self.restart_server,
+                         self.empty_disk, self.old_volume, self.leave_all_volumes]
+                repeated = [self.delete, self.empty_disk, self.old_volume]
+                steps = kinds + self.random.choices(repeated, k=STEPS - len(kinds))
+                self.random.shuffle(steps)
+                for step in steps:
+                    print(step.__name__, flush=True)
+                    step()
+                    self.settle()
+
+
+if __name__ == "__main__":
+    scenario.main()

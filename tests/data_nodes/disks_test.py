@@ -1,0 +1,228 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The leader knows a data node's disk by its marker: it merges only the writes on a new disk, and reports the rest."""
+import contextlib
+import os
+import shutil
+import socket
+import socketserver
+import threading
+import time
+
+import disk_kit
+import job_kit
+import scenario
+from job_kit import DATABASE, lines, numbers_on
+from scenario import DAY, data_node, pc
+from status_kit import codes, status, wait_status
+from volume_kit import REFILLING, VolumeCase, mount, save_volume
+
+
+@contextlib.contextmanager
+def forwarded(address, target):
+    """Connections to `address` reach `target`."""
+    def split(text):
+        host, port = text.rsplit(":", 1)
+        return host, int(port)
+
+    def pump(source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.create_connection(split(target)) as other:
+                connections.append(other)
+                threading.Thread(target=pump, args=(self.request, other), daemon=True).start()
+                pump(other, self.request)
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = daemon_threads = True
+
+    connections = []
+    with Server(split(address), Relay) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield
+        server.shutdown()
+    for connection in connections:
+        with contextlib.suppress(OSError):
+            connection.shutdown(socket.SHUT_RDWR)
+
+
+class Case(VolumeCase):
+    def begin_marked(self, keys=REFILLING, index="inmem", copies=2):
+        nodes = self.begin(copies, keys, index)
+        self.cluster.let_the_leader_see()
+        return nodes
+
+    def wait_ok(self, seconds=60):
+        wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", seconds)
+
+    def wait_advice_on_deletes(self, seconds):
+        found = wait_status(self.cluster, "a finding", lambda found: "replicas-incomplete" in codes(found), seconds, 1)
+        self.assertIn("DELETE or DROP", next(r["do"] for r in found["reasons"] if r["code"] == "replicas-incomplete"))
+
+
+class OtherDisks(Case):
+    def test_dropped_points_stay_deleted_when_the_old_volume_returns_after_a_refill(self):
+        for index in job_kit.INDEXES:
+            with self.subTest(index):
+                kept, swapped = self.begin_marked(index=index)
+                volume = self.swap(swapped)
+                self.assert_ends(self.wait_for_job())
+                kept.query("DROP MEASUREMENT m", DATABASE)
+                kept.write(DATABASE, lines(range(1000, 1100)), consistency="all")
+                self.swap(swapped, volume)
+                self.assertNotEqual(status(self.cluster)["verdict"], "ok")
+                self.wait_for_job(2)
+                self.cluster.wait_for_count(DATABASE, 100, 5)
+                self.assertIn("strays delete", self.assert_ends(2, "refused"))
+                self.assertEqual(numbers_on(kept), list(range(1000, 1100)))
+                self.assertIn("stray-copies", codes(status(self.cluster)))
+                self.assert_ends(self.start("strays", "delete", swapped.tcp))
+                self.assert_ends(self.start("heal"))
+                self.assert_only_on([kept, swapped], range(1000, 1100))
+                self.wait_ok()
+
+    def test_a_snapshot_from_before_the_last_start_is_an_old_disk(self):
+        kept, restored = self.begin_marked()
+        restored.stop()
+        snapshot, markers = save_volume(restored), restored.start().markers()
+        pc.wait_for("a new epoch", lambda: not restored.markers() & markers, 30, 0.2)
+        kept.write(DATABASE, lines(range(1000, 1100)), consistency="all")
+        self.swap(restored, snapshot)
+        self.assert_ends(self.wait_for_job())
+        self.assert_only_on([kept, restored], range(1100))
+        self.assertRegex(self.cluster.must("events"), r"data-node\.disk.*old")
+
+    def test_the_volumes_of_all_nodes_bring_their_points_back(self):
+        nodes = self.begin_marked()
+        for is_empty in (True, False):
+            for node in nodes:
+                node.kill()
+            if is_empty:
+                volumes = [save_volume(node) for node in nodes]
+            for node, volume in zip(nodes, volumes):
+                mount(node, None if is_empty else volume)
+                node.start()
+            wait_status(self.cluster, "the verdict", lambda found: "shards-lost" in codes(found) if is_empty
+                        else found["verdict"] == "ok", 60)
+        self.assert_only_on(nodes)
+        self.assertEqual(self.jobs(), [])
+
+    def test_a_node_that_was_emptied_while_no_server_ran_is_refilled(self):
+        kept, emptied = self.begin_marked()
+        (server,) = self.cluster.nodes
+        emptied.kill()
+        server.stop()
+        emptied.wipe()
+        server.start()
+        emptied.start()
+        self.assert_ends(self.wait_for_job())
+        self.assert_only_on([kept, emptied])
+
+    def test_without_auto_refill_the_node_is_out_until_heal_has_refilled_it(self):
+        kept, emptied = self.begin_marked({})
+        self.swap(emptied)
+        emptied.write(DATABASE, lines([1000]), consistency="all")
+        self.wait_readiness(emptied, "incomplete")
+        self.cluster.let_the_leader_see()
+        self.assertEqual((self.jobs(), status(self.cluster)["survives"]["data_nodes"]), ([], 0))
+        self.assert_ends(self.start("heal"))
+        self.assert_only_on([kept, emptied], range(1001))
+        self.wait_readiness(emptied, "ok")
+
+    def test_update_data_onto_an_empty_machine_names_what_is_left_behind_and_refills_the_rest(self):
+        kept, old = self.begin(2, REFILLING)
+        self.cluster.create_database("single", 1)
+        kept.write("single", lines(range(100)))
+        (single,) = [shard for shard, owners in self.cluster.shards("single").items() if owners == [old]]
+        self.cluster.let_the_leader_see()
+        old.stop()
+        new = self.cluster.new_data(self.settings).start()
+        done = self.cluster.ctl("update-data", old.tcp, new.tcp)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, f"shard {single}, and no other replica.*wal-dir with those of {old.tcp}")
+        self.assert_ends(self.wait_for_job())
+        self.assert_only_on([kept, new])
+        self.swap(new, save_volume(old))
+        self.assert_ends(self.wait_for_job(2))
+        self.wait_ok()
+        self.cluster.wait_for_count("single", 100)
+
+    def test_a_lost_log_is_noticed_and_nothing_is_merged(self):
+        kept, damaged = self.begin_marked()
+        disk_kit.restart(damaged, lambda: shutil.rmtree(os.path.join(damaged.root, "wal")))
+        pc.wait_for("the event", lambda: "lost-log" in self.cluster.must("events"), 30, 0.5)
+        self.wait_advice_on_deletes(90)
+        self.assertEqual(self.jobs(), [])
+
+
+class SameDisks(Case):
+    def test_a_delete_that_one_node_has_missed_is_not_undone_by_a_restart(self):
+        deleted, absent = self.begin_marked({**REFILLING, "verify-interval": "36s"})
+        deleted.write(DATABASE, lines(range(1000, 20000)), consistency="all")
+        self.cluster.let_the_leader_see()
+        absent.stop()
+        with self.assertRaises(data_node.RequestError):
+            deleted.query(f"DELETE FROM m WHERE time >= {scenario.START + 10}", DATABASE)
+        deleted.flush_shard(1)
+        disk_kit.restart(deleted)
+        absent.start()
+        self.wait_advice_on_deletes(90)
+        self.assertEqual((self.jobs(), numbers_on(deleted)), ([], list(range(10))))
+        self.assertEqual([self.readiness(node.tcp) for node in (deleted, absent)], ["ok", "ok"])
+
+    def test_a_small_shard_that_one_node_has_dropped_and_created_again_is_reported_within_a_minute(self):
+        dropped, other = self.begin_marked()
+        now = time.time_ns() // DAY * DAY
+
+        def write(numbers):
+            for number in numbers:
+                other.write(DATABASE, [f"m v={number}i {now + number}"], consistency="all")
+        write(range(62))
+        dropped.wipe_shard(2)   # As a DROP DATABASE does that reaches only this node.
+        write(range(100, 160))
+        began = time.monotonic()
+        self.wait_advice_on_deletes(90)
+        print(f"reported after {time.monotonic() - began:.0f} s")
+        self.assertEqual(self.jobs(), [])
+
+    def test_an_address_that_leads_to_another_node_changes_nothing(self):
+        kept, absent = self.begin_marked()
+        stranger = self.add()
+        self.cluster.let_the_leader_see()
+        absent.stop()
+        with forwarded(absent.tcp, stranger.tcp):
+            wait_status(self.cluster, "the wrong node", lambda found: "data-node-unlisted" in codes(found))
+            time.sleep(10)
+        absent.start()
+        self.wait_ok()
+        self.assertEqual((self.jobs(), self.owners()), ([], {kept, absent}))
+        self.assertEqual(len(stranger.markers()), 1)
+
+    def test_a_node_without_its_list_of_servers_is_not_ready_under_a_new_leader(self):
+        _, detached = self.begin_marked()
+        disk_kit.restart(detached, lambda: os.remove(detached.client_file))
+        self.cluster.nodes[0].stop()
+        self.cluster.nodes[0].start()
+        self.wait_readiness(detached, "unknown")
+        self.assertIn("data-node-detached", codes(status(self.cluster)))
+        self.cluster.must("add-data", detached.tcp)
+        self.wait_readiness(detached, "ok")
+
+    def test_a_move_to_a_node_that_owns_an_unwritten_shard_leaves_all_ready(self):
+        first, second = self.begin_marked()
+        third = self.add()
+        self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp", Timestamp=time.time_ns())
+        self.assert_ends(self.start_move(first, third))
+        self.cluster.let_the_leader_see()
+        self.assertEqual(status(self.cluster)["verdict"], "ok")
+        self.assertEqual({self.readiness(node.tcp) for node in (first, second, third)}, {"ok"})
+
+
+if __name__ == "__main__":
+    scenario.main()
