@@ -1208,6 +1208,76 @@ paths:
                 required: [node, dry-run, was-full]
                 properties: {node: {type: integer}, dry-run: {type: boolean}, was-full: {type: boolean}}
                 additionalProperties: false
+  /placement:
+    get:
+      operationId: showPlacement
+      summary: Each database's placement rule, its nodes, and whether it is split.
+      x-right: authenticated
+      parameters:
+        - {name: db, in: query, description: Only this database., schema: {type: string}}
+      responses:
+        <<: *job-errors
+        "200": &placement
+          description: The rules; after a POST, as they are or would be.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [default, databases]
+                properties:
+                  default: {enum: [together, spread]}
+                  databases:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, rule, exception, homes, chosen, nodes, split, needs-rebalance]
+                      properties:
+                        name: {type: string}
+                        rule: {enum: [together, spread]}
+                        exception: {type: boolean, description: The database has a rule of its own.}
+                        homes: {type: array, items: {type: string}}
+                        chosen: {type: boolean, description: An operator chose the homes.}
+                        nodes: {type: array, items: {type: string}, description: The owners of its shards.}
+                        split: {type: boolean}
+                        needs-rebalance: {type: boolean, description: "It is kept together, but is split or not on its homes."}
+                      additionalProperties: false
+                  possible-homes:
+                    type: array
+                    description: Of a GET. The data nodes that are neither draining nor full.
+                    items:
+                      type: object
+                      required: [id, tcpAddr, zone]
+                      properties:
+                        id: {type: integer}
+                        tcpAddr: {type: string}
+                        zone: {type: string}
+                        bytes-max: {type: integer, description: How far plans fill a node with a declared capacity.}
+                      additionalProperties: false
+                  dry-run: {type: boolean, description: Of a POST.}
+                  stored: {type: boolean, description: Of a POST. False if `if-new` prevented the change.}
+                additionalProperties: false
+    post:
+      operationId: changePlacement
+      summary: Sets the placement rule of the cluster or of a database. Moves no shard. Needs feature level 7.
+      x-right: rebalance
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [rule]
+              properties:
+                rule: {enum: [together, spread, default]}
+                db: {type: string}
+                "on": {type: string, description: "The homes: TCP addresses or ids between commas."}
+                if-new: {type: boolean, description: Change nothing if a rule is stored or a user's database exists.}
+                in-advance: {type: boolean, description: The database need not exist yet.}
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200": *placement
   /give-up-shards:
     post:
       operationId: giveUpShards
@@ -1246,6 +1316,55 @@ paths:
                         start: {type: string}
                         end: {type: string}
                       additionalProperties: false
+                additionalProperties: false
+  /maintenance:
+    post:
+      operationId: changeMaintenance
+      summary: One step of taking a node out of service, or back into it. Repeat it until it has no obstacles. Needs feature level 7.
+      x-right: rebalance
+      requestBody:
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [action, node]
+              properties:
+                action: {type: string, enum: [start, confirm, end]}
+                node: {type: string, description: "A data node's TCP address, a meta node's HTTP address, or the id of either."}
+                for: {type: string, description: 'The lifetime of the mark: 1h by default, and at most 168h.'}
+                force: {type: boolean, description: Accepts an outage of unreplicated shards or of the quorum.}
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200":
+          description: The step has succeeded if `obstacles` is empty.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, type, address, dry-run, obstacles, outages]
+                properties:
+                  id: {type: integer}
+                  type: {type: string, enum: [data, meta]}
+                  address: {type: string}
+                  dry-run: {type: boolean}
+                  until: {type: string, description: When the node's mark expires. Absent without a mark.}
+                  obstacles: &stop-obstacles
+                    type: array
+                    items:
+                      type: object
+                      required: [code, text, needs-force, permanent]
+                      properties:
+                        code:
+                          type: string
+                          enum: [no-evidence, catching-up, last-replica, job, own-queues, not-ready, concurrent, unreplicated,
+                                 quorum, few-voters]
+                        text: {type: string}
+                        needs-force: {type: boolean}
+                        permanent: {type: boolean}
+                      additionalProperties: false
+                  outages: *stop-obstacles
                 additionalProperties: false
   /live:
     get:
@@ -1591,6 +1710,7 @@ components:
           type: array
           items: {type: object, required: [shard, reason], properties: {shard: {type: integer}, reason: {type: string}}, additionalProperties: false}
         warnings: {type: array, items: {type: string}}
+        notes: {type: array, items: {type: string}, description: What the job means for queries.}
         nodes:
           type: array
           description: Empty in a plan for one shard.
@@ -1756,6 +1876,8 @@ components:
               down: {type: array, items: {type: string}}
               missing: {type: array, items: {type: string}, description: Owners that are up but lack a readable copy.}
               incomplete: {type: array, items: {type: string}, description: Owners whose copies lack values that another has.}
+              behind: {type: array, items: {type: string}, description: Owners that wait for handoff after a return or fail writes.}
+              unindexed: {type: array, items: {type: string}, description: Owners whose index lacks series.}
               conflicts: {type: integer, description: Values in which the replicas differ.}
               problem: {type: string, description: Why the replicas cannot be compared.}
             additionalProperties: false
@@ -1967,7 +2089,7 @@ components:
       required: [ready, reason]
       properties:
         ready: {type: boolean}
-        reason: {enum: [ok, last, undecided, draining, starting, incomplete, hung, down, unknown]}
+        reason: {enum: [ok, last, undecided, draining, catching-up, starting, maintenance, writes-failing, incomplete, hung, down, unknown]}
       additionalProperties: false
     NotReady:
       type: object
@@ -2018,6 +2140,10 @@ components:
             properties:
               dangerous: {$ref: "#/components/schemas/Dangerous"}
               effects: {type: array, items: {required: [verdict, code, text]}}
+        notes:
+          type: array
+          description: They do not change the verdict.
+          items: {required: [code, text, advice, commands]}
         reported_by: {type: string}
         servers:
           type: array
@@ -2038,6 +2164,7 @@ components:
               version: {type: string}
               capacity: {type: integer, description: "Bytes, from the label."}
               user_bytes: {type: integer, description: Without _internal.}
+              certificate_expires: {type: string, description: Of its TCP port. RFC 3339; absent without TLS.}
               listing_age_seconds: {type: integer, description: Absent before the first listing.}
               workload: {$ref: "#/components/schemas/Workload"}
         shards:
