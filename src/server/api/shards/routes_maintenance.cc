@@ -51,6 +51,16 @@ struct MaintenanceRequest {
   Duration lifetime = kMarkLifetimeByDefault;
 };
 
+/// By its addresses, because the record of the cluster's first member has no node id.
+NodeId MetaNodeIdOf(const model::Cluster& cluster, const model::Member& member) {
+  for (const model::Node& node : MetaNodesOf(cluster)) {
+    if (node.tcp_address == member.raft_address || node.http_address == member.http_address) {
+      return node.id;
+    }
+  }
+  return member.node_id;
+}
+
 /// One request. Blocks: for a worker thread.
 class MaintenanceStep {
  public:
@@ -148,8 +158,8 @@ class MaintenanceStep {
           member.raft_id == raft.self ||
           (asked != facts.members.end() && asked->is_up.value_or(false) &&
            peer != raft.peers.end() && peer->is_active && peer->matched >= committed);
-      voters_.push_back(
-          {member.node_id, member.http_address, is_current, marked_.contains(member.node_id)});
+      const NodeId node = MetaNodeIdOf(*cluster_, member);
+      voters_.push_back({node, member.http_address, is_current, marked_.contains(node)});
     }
   }
 
