@@ -175,6 +175,7 @@ TEST(CtlJson, EveryCommandThatAsksSaysInJsonWhyItFailed) {
       {"give-up-shards", {"1"}},
       {"join", {kNobody}},
       {"kill-copy-shard", {"a:1", "b:1", "1"}},
+      {"maintenance", {"start", "1"}},
       {"move-shard", {"a:1", "b:1", "1"}},
       {"node-labels", {"set", "-nodeid", "1", "-labels", "{}"}},
       {"remove-data", {"a:1"}},

@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the loop of docs/maintenance.md on a secured cluster with default timers, under a client of deploy/haproxy.cfg.
+
+The test has network and mount namespaces of its own. Each host is a local address with a name in /etc/hosts, and a
+script stands in for ssh. Only real data nodes serve HTTPS, so the test needs them.
+"""
+import contextlib
+import dataclasses
+import http.client
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+import unittest
+import urllib.parse
+import uuid
+from pathlib import Path
+from unittest import mock
+
+sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("docs", "mission")]
+
+import scenario  # noqa: E402
+
+# isort: split
+import auth_test  # noqa: E402
+import network_test  # noqa: E402
+import shell_blocks  # noqa: E402
+import status_kit  # noqa: E402
+from haproxy_test import HAPROXY  # noqa: E402
+from scenario import data_node, pc  # noqa: E402
+from tls_test import Authority  # noqa: E402
+
+METAS, DATAS, BALANCER = ("meta1", "meta2", "meta3"), ("data1", "data2", "data3"), "lb"
+SECRET, USER, PASSWORD = "the secret of the whole cluster", "admin", "the password of the admin"
+DOWNTIME = 60
+#: A host is up while the file with its boot id exists.
+SSH = """#!/bin/sh
+case $2 in
+  cat) cat "$HOSTS/$1" 2>/dev/null ;;
+  systemctl) touch "$HOSTS/$1.reboot"; exit 255 ;;
+esac
+"""
+
+
+def request(path, body=None, **parameters):
+    """One attempt through the load balancer."""
+    status, _, response = pc.request(BALANCER + ":8086", "POST", f"{path}?{urllib.parse.urlencode(parameters)}", body,
+                                     auth_test.basic(USER, PASSWORD), timeout=20)
+    if status not in (200, 204):
+        raise ValueError(f"{path}: {status} {response}")
+    return response
+
+
+def query(statements):
+    results = json.loads(request("/query", db="db", q=statements))["results"]
+    if any("error" in result for result in results):
+        raise ValueError(results)
+    return results
+
+
+class Client(threading.Thread):
+    """Writes ten points and counts, five times a second, without retries. Point n has the time `epoch` + n."""
+
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.epoch, self.acknowledged, self.before_loop, self.counts = time.time_ns(), 0, 0, 0
+        self.failures, self.short_at, self.ending = [], [], threading.Event()
+
+    def run(self):
+        while not self.ending.wait(0.2):
+            try:
+                self.step()
+            except (OSError, http.client.HTTPException, ValueError) as error:
+                self.failures.append(f"{time.strftime('%X')} {error!r}")
+
+    def step(self):
+        lines = data_node.points(10, self.epoch + self.acknowledged, 1)
+        request("/write", "\n".join(lines), db="db", consistency="one")
+        # The other replica may still be storing the newest write.
+        settled, before_loop = self.acknowledged, self.before_loop
+        self.acknowledged += 10
+        old, every = (result["series"][0]["values"][0][1] if "series" in result else 0 for result in query(
+            f"SELECT count(v) FROM m WHERE time < {self.epoch + before_loop}; SELECT count(v) FROM m"))
+        self.counts += 1
+        if old != before_loop:
+            raise ValueError(f"counted {old} of the {before_loop} points from before the loop")
+        if every < settled:
+            self.short_at.append(time.monotonic())
+
+
+class Reboot(unittest.TestCase):
+    def start_cluster(self):
+        hosts = [(f"10.77.0.{at}", name) for at, name in enumerate((*METAS, *DATAS, BALANCER), 1)]
+        for address, _ in hosts:
+            subprocess.run(["ip", "address", "add", address + "/32", "dev", "lo"], check=True)
+        self.enterContext(network_test.private_hosts())(hosts)
+        cluster = self.cluster = self.enterContext(scenario.Cluster(0))
+        self.root = Path(cluster.root)
+        authority = self.authority = Authority(cluster.root, "authority")
+        self.enterContext(mock.patch.multiple(pc, TLS_CONTEXT=authority.context(), CTL_ENVIRONMENT={
+            "INFLUXD_CTL_BIND_TLS": "true", "INFLUXD_CTL_CA_FILE": authority.file, "INFLUXD_CTL_AUTH_TYPE": "jwt",
+            "INFLUXD_CTL_SECRET": SECRET, "INFLUXD_CTL_NEW_PWD": PASSWORD}))
+        self.hosts = {name: self.start_server(name) for name in METAS}
+        for name in METAS:
+            pc.wait_for(f"{name} listens", lambda name=name: pc.request(name + ":8091", "GET", "/live")[0] == 200)
+            cluster.add_meta(self.hosts[name])
+        cluster.must("user", "create", USER, "-as-admin")
+        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", "together").returncode, 30, 0.5)
+        self.hosts |= {name: self.start_data_node(name) for name in DATAS}
+        for node in cluster.data:
+            pc.wait_for(f"{node.name} listens", node.status, 30, 0.1)
+            cluster.must("add-data", node.tcp)
+
+    def start_server(self, name):
+        certificate, key = self.authority.issue(name, "DNS:" + name)
+        server = self.cluster.add_node(name, http=name + ":8091", raft=name + ":8089", settings={
+            "https-enabled": True, "https-certificate": certificate, "https-private-key": key, "data-use-tls": True,
+            "https-ca-certificate": self.authority.file, "auth-enabled": True, "internal-shared-secret": SECRET})
+        server.headers = auth_test.bearer(SECRET, seconds=3600)
+        server.environment = {"INFLUXDB_SHARDS_DEBUG_USER": USER, "INFLUXDB_SHARDS_DEBUG_PASSWORD": PASSWORD,
+                              "INFLUXDB_SHARDS_AUTO_REFILL": "true"}
+        return server.start(wait=False)
+
+    def start_data_node(self, name):
+        certificate, key = self.authority.issue(name, "DNS:" + name)
+        https = {"https-enabled": True, "https-certificate": certificate, "https-private-key": key,
+                 "pprof-enabled": True, "pprof-auth-enabled": True}
+        settings = dataclasses.replace(
+            status_kit.DEFAULTS, host=name, auth=True, meta_secret=SECRET, meta_tls=True, tcp_tls=(certificate, key),
+            index="tsi1", extra={**status_kit.DEFAULTS.extra, "http": https})
+        node = data_node.DataNode(scenario.REAL, str(self.root / name), settings, (name + ":8088", name + ":8086"))
+        self.cluster.data.append(node)
+        return node.start(wait=False)
+
+    def start_balancer(self):
+        files = self.authority.issue(BALANCER, "DNS:" + BALANCER)
+        (self.root / "host.pem").write_text("".join(Path(file).read_text() for file in files))
+        text = Path(scenario.ROOT, "deploy/haproxy.cfg").read_text()
+        text = text.replace("/etc/haproxy", str(self.root)).replace("bind :8086", f"bind {BALANCER}:8086")
+        (self.root / "haproxy.cfg").write_text("global\n  maxconn 100\n" + text)
+        process = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-f", self.root / "haproxy.cfg"]))
+        self.addCleanup(process.kill)
+
+    def serve_reboots(self, folder, ending):
+        while not ending.wait(0.1):
+            for order in folder.glob("*.reboot"):
+                order.unlink()
+                (folder / order.stem).unlink()
+                self.hosts[order.stem].stop()
+                time.sleep(DOWNTIME)
+                (folder / order.stem).write_text(uuid.uuid4().hex)
+                self.hosts[order.stem].start(wait=False)
+                self.booted_at[order.stem] = time.monotonic()
+
+    def run_loop(self, change=lambda commands: commands):
+        folder, ending = self.root / "hosts", threading.Event()
+        folder.mkdir(exist_ok=True)
+        for name in self.hosts:
+            (folder / name).write_text(uuid.uuid4().hex)
+        (self.root / "ssh").write_text(SSH)
+        (self.root / "ssh").chmod(0o755)
+        self.booted_at = {}
+        hosts = threading.Thread(target=self.serve_reboots, args=(folder, ending))
+        blocks = shell_blocks.extract(Path(scenario.ROOT, "docs/maintenance.md").read_text(), "Reboot every host")
+        programs = {"ssh": str(self.root / "ssh"), "influxd-ctl": os.path.join(self.cluster.bin_dir, "influxd-ctl")}
+        variables = {**pc.CTL_ENVIRONMENT, "HOSTS": str(folder),
+                     "INFLUXD_CTL_BIND": ",".join(server.http for server in self.cluster.nodes)}
+        with contextlib.ExitStack() as stack:
+            hosts.start()
+            stack.callback(hosts.join)
+            stack.callback(ending.set)
+            shell = stack.enter_context(shell_blocks.shell(programs))
+            return shell.run([shell_blocks.Block(change(block.commands)) for block in blocks], variables, 1500)[-1]
+
+    def assert_loop_stops(self, nodes, cause):
+        """Runs the loop for `nodes`, with a shorter wait."""
+        with self.assertRaisesRegex(AssertionError, "must not stop: .*" + cause):
+            self.run_loop(lambda commands: f'nodes="{nodes}"' if commands.startswith("nodes=")
+                          else commands.replace("start $node", "start $node -wait 10s"))
+        self.assertEqual(self.booted_at, {})
+
+    def print_gaps(self, client):
+        for name, booted_at in self.booted_at.items():
+            short = [at - booted_at for at in client.short_at if 0 <= at - booted_at < DOWNTIME]
+            print(f"{name}: {len(short)} counts lacked newer points" +
+                  (f", from {short[0]:.1f} s to {short[-1]:.1f} s after its start" if short else ""), file=sys.stderr)
+        print(f"{client.acknowledged} points; {len(client.short_at)} of {client.counts} counts short", file=sys.stderr)
+
+    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
+        self.start_cluster()
+        self.start_balancer()
+        pc.wait_for("the database is created", lambda: query("CREATE DATABASE db WITH REPLICATION 2"), 60, 0.5)
+        status_kit.wait_status(self.cluster, "the cluster is ok", lambda found: found["verdict"] == "ok", 90, 1)
+        client = Client()
+        client.start()
+        self.addCleanup(client.ending.set)
+        pc.wait_for("the client writes", lambda: client.acknowledged >= 200, 60, 0.1)
+        client.before_loop = client.acknowledged - 10
+
+        print(self.run_loop(), file=sys.stderr)
+        self.print_gaps(client)
+        self.assertEqual(list(self.booted_at), list(self.hosts))
+        self.assertEqual(client.failures, [])
+        client.before_loop = client.acknowledged - 10
+
+        (owners,) = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}
+        self.cluster.must("maintenance", "start", owners[1])
+        self.hosts[owners[1].split(":")[0]].stop()
+        self.assertEqual(self.cluster.ctl("maintenance", "end", owners[1], "-wait", "0").returncode, 1)
+        self.assert_loop_stops(owners[0], owners[1] + " is down")
+        self.hosts["meta3"].stop()
+        self.assert_loop_stops("meta1:8091 meta2:8091", "meta3:8091 is down")
+        client.ending.set()
+        client.join()
+        self.assertEqual(client.failures, [])
+
+
+if __name__ == "__main__":
+    why_not = "it needs real data nodes" if "real" not in sys.argv else "" if HAPROXY else "haproxy not found"
+    if why_not := why_not or network_test.enter_namespaces():
+        print("skipped: " + why_not)
+        sys.exit(scenario.SKIPPED)
+    scenario.main()
