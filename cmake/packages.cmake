@@ -85,6 +85,7 @@ configure_file(${CMAKE_SOURCE_DIR}/packaging/install_backup_timer.cmake.in
 install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_backup_timer.cmake COMPONENT tool)
 # With the tool, because docs/production.md fills them in on a host that runs no server.
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/conf/examples DESTINATION share/almanac COMPONENT tool)
+install(FILES ${CMAKE_SOURCE_DIR}/deploy/haproxy.cfg DESTINATION share/almanac/examples COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl.1.gz ${CMAKE_BINARY_DIR}/share/influxd_ctl.1.gz
         DESTINATION share/man/man1 COMPONENT tool)

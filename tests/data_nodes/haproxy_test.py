@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs deploy/haproxy.cfg, with only its addresses changed, in front of three data nodes."""
+"""Runs deploy/haproxy.cfg, with other addresses and without TLS, in front of three data nodes.
+
+reboot_test.py runs it with its own names and with TLS.
+"""
 import csv
 import re
 import shutil
@@ -28,6 +31,7 @@ class LoadBalancer(unittest.TestCase):
                           f"meta{number}:8091": meta.http}
         text = re.sub("|".join(addresses), lambda match: addresses[match[0]],
                       Path(scenario.ROOT, "deploy/haproxy.cfg").read_text())
+        text = re.sub(r" ssl .*", "", text)
         file = Path(cluster.root, "haproxy.cfg")
         file.write_text(f"global\n  maxconn 100\n  stats socket {self.socket}\n{text}")
         process = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-f", file]))

@@ -19,12 +19,13 @@ from nspawn import network, pc
 from secured_cluster import data_node, private_hosts, shell_blocks
 
 METAS, DATAS = ("meta1", "meta2", "meta3"), ("data1", "data2")
+BALANCER = "lb"
 EXAMPLES = "/usr/share/almanac/examples"
 CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
 
 #: What the page requires of its hosts. They have no route out, so the packages' dependencies are installed too.
 SETUP = f"""
-{nspawn.INSTALL} openssh-server openssl curl
+{nspawn.INSTALL} openssh-server openssl curl haproxy
 for package in /packages/*.deb; do
   apt-get -q satisfy -y --no-install-recommends "$(dpkg-deb --field "$package" Depends)"
 done
@@ -65,7 +66,7 @@ class Production(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), sorted({cls.ADMIN, *METAS, *DATAS}))
+        cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), sorted({cls.ADMIN, *METAS, *DATAS, BALANCER}))
         cls.admin = cls.hosts[cls.ADMIN]
         supply_downloads(cls.admin)
         blocks = shell_blocks.extract((shell_blocks.ROOT / "docs/production.md").read_text(), "Steps")
@@ -97,6 +98,12 @@ class Production(unittest.TestCase):
         self.assertRegex(self.outputs[-1], r"^OK")
         self.assertNotIn("Not checked", self.outputs[-1])
 
+    def test_the_load_balancer_serves_queries(self):
+        pc.wait_for("a query through the load balancer counts points", lambda: self.count(BALANCER) > 0, 30, 0.5)
+
+    def test_a_command_that_names_a_server_keeps_the_profile(self):
+        self.assertIn("data2:8088", self.admin.shell("influxd-ctl -bind meta2:8091 show"))
+
     def test_requests_need_credentials_and_telegraf_may_only_write(self):
         for request in ("https://meta1:8091/show-cluster", "https://data1:8086/debug/vars",
                         "https://data1:8086/debug/pprof/cmdline", "https://data2:8086/query -d 'q=SHOW DATABASES'",
@@ -112,7 +119,7 @@ class Production(unittest.TestCase):
         for name, host in self.hosts.items():
             with self.subTest(name):
                 seen = host.shell("journalctl; setpriv --reuid nobody --regid nogroup --clear-groups "
-                                  "grep -rshI '' /etc/influxdb /etc/telegraf /etc/default /root || true")
+                                  "grep -rshI '' /etc/influxdb /etc/haproxy /etc/telegraf /etc/default /root || true")
                 self.assertIn("Startup finished", seen)
                 for secret in (*secrets, "PRIVATE KEY"):
                     self.assertFalse(secret in seen + "".join(self.outputs))
@@ -129,7 +136,7 @@ class Production(unittest.TestCase):
     def test_the_scheduled_backup_sees_the_queues_and_restores(self):
         self.admin.shell("systemctl is-active influxd-backup.timer; systemctl is-enabled influxd-backup.timer")
         self.assertEqual(self.admin.shell("journalctl --quiet --unit influxd-backup --priority warning"), "")
-        self.admin.shell("influxd-ctl restore -y -data-tls -db telegraf -newdb restored /var/backups/influxdb")
+        self.admin.shell("influxd-ctl restore -y -db telegraf -newdb restored /var/backups/influxdb")
         for node in DATAS:
             pc.wait_for("the restored points are read", lambda n=node: self.count(n, "restored") > 0, 30, 0.5)
 
