@@ -3,11 +3,13 @@
 #include "ctl/restore/review.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 #include <utility>
 
 #include "base/text/quantities.h"
+#include "datanode/marker.h"
 #include "model/restores.h"
 
 namespace almanac::ctl {
@@ -15,6 +17,14 @@ namespace {
 
 /// Of the shards with doubts, this many are named.
 constexpr std::size_t kDoubtsNamedMax = 20;
+
+/// The marker of a disk does not count, because no restore assigns such an id. 0 if there is none.
+ShardId HighestShardOf(const std::map<ShardId, datanode::HeldShard>& listing) {
+  const auto highest = std::find_if(listing.rbegin(), listing.rend(), [](const auto& entry) {
+    return !datanode::IsMarker(entry.first);
+  });
+  return highest == listing.rend() ? ShardId() : highest->first;
+}
 
 void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
                     RestoreReview& review) {
@@ -119,11 +129,11 @@ void ReviewNodes(const backup::RestoreSelection& selection, const RestoreTarget&
                                   "start it, or ask for fewer replicas with -newrf; if its port "
                                   "has TLS, add -data-tls"});
       }
-    } else if (!node.shards->empty() && node.shards->rbegin()->first > target.state.max_shard_id) {
+    } else if (const ShardId highest = HighestShardOf(*node.shards);
+               highest > target.state.max_shard_id) {
       review.against.push_back(
           {false,
-           "data node " + node.address + " holds shard " +
-               std::to_string(node.shards->rbegin()->first.value()) +
+           "data node " + node.address + " holds shard " + std::to_string(highest.value()) +
                ", an id that this cluster has not assigned and that a restore could overwrite",
            "stop the node, and move its data and wal directories away"});
     }
