@@ -51,7 +51,7 @@ struct MaintenanceRequest {
   Duration lifetime = kMarkLifetimeByDefault;
 };
 
-/// By its addresses, because the record of the cluster's first member has no node id.
+/// By its addresses, because a member is registered before its meta node has an id.
 NodeId MetaNodeIdOf(const model::Cluster& cluster, const model::Member& member) {
   for (const model::Node& node : MetaNodesOf(cluster)) {
     if (node.tcp_address == member.raft_address || node.http_address == member.http_address) {
