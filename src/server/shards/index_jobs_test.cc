@@ -11,8 +11,6 @@
 namespace almanac::server::job_test {
 namespace {
 
-using std::chrono::minutes;
-
 /// A shard on node A in an earlier group of the database of `first`.
 ShardId AddEarlierShard(World& world, ShardId first, int weeks) {
   const ShardId shard = world.cluster().public_state().max_shard_id.Next();
@@ -57,7 +55,7 @@ TEST(IndexJobs, AJobRepairsTheIndexesOfItsSourceOnceAfterItsLastDeletion) {
     const model::StartJob job{
         .tasks = {{first, TaskKind::kMove, kA, kB}, {second, TaskKind::kMove, kA, kC}}};
     const JobId id(world.Commit(job).value);
-    world.RunFor(minutes(2));
+    world.RunFor(std::chrono::minutes(2));
     EXPECT_EQ(JobOf(world, id).state, JobState::kDone);
     EXPECT_EQ(world.node(kA).copies[staying].unindexed, 0U);
     EXPECT_EQ(world.index_checks, 1U);
@@ -79,14 +77,14 @@ TEST(IndexJobs, VerificationFindsAnIndexThatWasEmptiedOrRebuiltDuringARestart) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     world.Verify(false);
-    world.RunFor(minutes(3));
+    world.RunFor(std::chrono::minutes(3));
     for (const std::uint64_t unindexed : {10U, 0U}) {
       world.node(kB).copies[shard].unindexed = unindexed;
       world.Crash(kB, seconds(1));
-      world.RunFor(minutes(4));
+      world.RunFor(std::chrono::minutes(4));
       EXPECT_EQ(UnindexedOf(world, shard).size(), unindexed == 0 ? 0U : 1U);
       const std::uint64_t checks = world.index_checks;
-      world.RunFor(minutes(10));
+      world.RunFor(std::chrono::minutes(10));
       EXPECT_EQ(world.index_checks, checks);
     }
   });
@@ -97,7 +95,7 @@ TEST(IndexJobs, AutoRepairRestoresAnIndexAndEndsTheFinding) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     world.node(kA).copies[shard].unindexed = 3;
     world.Verify(true);
-    world.RunFor(minutes(8));
+    world.RunFor(std::chrono::minutes(8));
     EXPECT_EQ(world.node(kA).copies[shard].unindexed, 0U);
     EXPECT_TRUE(UnindexedOf(world, shard).empty());
   });

@@ -304,9 +304,11 @@ TEST(NextAction, DeletesOnlyTheVersionThatEveryOwnerHas) {
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kRetire, TaskStep::kDelete});
     StepMemory lacking = memory;
     lacking.seen[7].merge.missing = 1;
-    EXPECT_THAT(Play(world, id, lacking), ElementsAre(kMerge, kMerge, kRemove));
+    EXPECT_THAT(Play(world, id, lacking),
+                ElementsAre(kMerge, kMerge, kRemove, kIndexesAfterDeletion));
     StepMemory quiet = memory;
-    ASSERT_THAT(Play(world, id, quiet), ElementsAre(kRemove));
+    ASSERT_THAT(Play(world, id, quiet), ElementsAre(kRemove, kIndexesAfterDeletion));
+    quiet.seen.pop_back();
     EXPECT_EQ(quiet.seen.back().operation.version, "v1");
     quiet.seen.back().code = ShardObservation::Code::kChanged;
     EXPECT_EQ(std::get<TaskRetry>(Next(world, id, quiet)).kept, 3U) << "the grace is not repeated";

@@ -60,12 +60,13 @@ std::map<ShardId, datanode::HeldShard> HeldBy(NodeId id, const SimDataNode& data
   return listing;
 }
 
-datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node) {
+datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node, const Clock& clock) {
   using State = datanode::HandoffQueues::State;
   if (data_node.hides_queues) return {{State::kHidden, {}, "status 401"}};
   datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
+  const std::optional<Instant> returned = data_node.returned_at;
   statistics.started =
-      WallTime{1 + data_node.returned_at.value_or(Instant()).time_since_epoch().count()};
+      WallTime{returned ? clock.WallNow().unix_nanos - (clock.Now() - *returned).count() : 1};
   for (const auto& [key, points] : data_node.queues) statistics.handoff.queues.try_emplace(key);
   for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
   for (const auto& [shard, copy] : data_node.copies) {
@@ -298,7 +299,7 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     counted_at_ = now();
     for (const server::DataNodeReport& seen : report.nodes) {
       if (seen.state == server::DataNodeState::kDown) continue;
-      activity_.Observe(seen.node.id, StatisticsOf(node(seen.node.id)),
+      activity_.Observe(seen.node.id, StatisticsOf(node(seen.node.id), clock_),
                         {now(), wall_now(), wall_now()}, report);
     }
   }
