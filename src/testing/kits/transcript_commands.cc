@@ -284,6 +284,7 @@ void Read(Line& l, RecordDisk& c) {
 /// Each sound=ID and outdated=ID is a shard on the node. With kind=, the line describes a job too.
 void Read(Line& l, SettleCopies& c) {
   if (l.MaybeText("kind")) Read(l, c.job);
+  for (ShardTask& task : c.job.tasks) task.replaced = task.destination;
   const NodeId node(l.NumberOr("node", 0));
   for (const std::string& id : l.Texts("sound"))
     c.sound.push_back({ShardId(ParseNumber(id)), node});

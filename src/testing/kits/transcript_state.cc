@@ -9,7 +9,9 @@
 #include "testing/kits/transcript_text.h"
 
 #include "model/copy_records.h"
+#include "model/disks.h"
 #include "model/homes.h"
+#include "model/maintenance.h"
 #include "model/observations.h"
 #include "model/placement.h"
 #include "model/restores.h"
@@ -221,7 +223,23 @@ void DumpRules(const PlacementRules& rules, std::vector<std::string>& lines) {
   }
 }
 
+void DumpDisksAndMaintenance(const Cluster& cluster, std::vector<std::string>& lines) {
+  for (const NodeDisk& disk : DisksOf(cluster).nodes) {
+    const std::string node = Shown("node", disk.node.value());
+    lines.push_back("disk" + node + Shown("epoch", disk.epoch) + Shown("kind", Name(disk.kind)) +
+                    (disk.log_lost_shard != ShardId() ? " lost-log=true" : ""));
+    for (const DisplacedCopy& copy : disk.displaced) {
+      lines.push_back("displaced" + node + Shown("shard", copy.shard.value()) +
+                      Shown("epoch", copy.epoch));
+    }
+  }
+  for (const MaintenanceMark& mark : MaintenanceOf(cluster).marks) {
+    lines.push_back("maintenance" + Shown("node", mark.node.value()));
+  }
+}
+
 void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
+  DumpDisksAndMaintenance(cluster, lines);
   DumpRules(RulesOf(cluster), lines);
   const Placement& placement = PlacementOf(cluster);
   if (!placement.zone_label.empty()) lines.push_back("zone" + Shown("key", placement.zone_label));
