@@ -9,10 +9,10 @@ import random
 
 import job_kit
 import scenario
-from job_kit import DATABASE, lines, numbers_on
+from job_kit import DATABASE, numbers_on
 from scenario import START, data_node, harness, pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount, save_volume
+from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
 
 STEPS = 14
 
@@ -21,8 +21,7 @@ class Mixed(VolumeCase):
     def write(self):
         numbers = range(self.next_number, self.next_number + 50)
         self.next_number += 50
-        pc.wait_for("a write", lambda: not self.random.choice(self.nodes).write(DATABASE, lines(numbers),
-                                                                                consistency="all"))
+        write_to_all(self.random.choice(self.nodes), numbers)
         self.kept |= set(numbers)
 
     def delete(self, absent=None):

@@ -15,7 +15,7 @@ import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, data_node, pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount, save_volume
+from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
 
 
 @contextlib.contextmanager
@@ -74,7 +74,7 @@ class OtherDisks(Case):
                 volume = self.swap(swapped)
                 self.assert_ends(self.wait_for_job())
                 kept.query("DROP MEASUREMENT m", DATABASE)
-                kept.write(DATABASE, lines(range(1000, 1100)), consistency="all")
+                write_to_all(kept, range(1000, 1100))
                 self.swap(swapped, volume)
                 self.assertNotEqual(status(self.cluster)["verdict"], "ok")
                 self.wait_for_job(2)
@@ -92,7 +92,7 @@ class OtherDisks(Case):
         restored.stop()
         snapshot, markers = save_volume(restored), restored.start().markers()
         pc.wait_for("a new epoch", lambda: not restored.markers() & markers, 30, 0.2)
-        kept.write(DATABASE, lines(range(1000, 1100)), consistency="all")
+        write_to_all(kept, range(1000, 1100))
         self.swap(restored, snapshot)
         self.assert_ends(self.wait_for_job())
         self.assert_only_on([kept, restored], range(1100))

@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import tempfile
+from collections.abc import Iterable
 
 import job_kit
 from job_kit import Node
@@ -29,6 +30,16 @@ def mount(node: Node, volume: str | None) -> None:
         shutil.rmtree(os.path.join(node.root, part), ignore_errors=True)
         if volume is not None and os.path.exists(os.path.join(volume, part)):
             shutil.copytree(os.path.join(volume, part), os.path.join(node.root, part))
+
+
+def write_to_all(node: Node, numbers: Iterable[int]) -> None:
+    """Repeats the write, because the first one after another node's restart meets a dead connection."""
+    points = job_kit.lines(numbers)
+
+    def is_written() -> bool:
+        node.write(job_kit.DATABASE, points, consistency="all")
+        return True
+    pc.wait_for("a write to all owners", is_written)
 
 
 class VolumeCase(job_kit.JobCase):

@@ -60,7 +60,7 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
            x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
            x.unowned == y.unowned && x.is_starting == y.is_starting &&
            x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
-           x.is_in_maintenance == y.is_in_maintenance;
+           x.is_in_maintenance == y.is_in_maintenance && x.is_detached == y.is_detached;
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&

@@ -53,7 +53,9 @@ void Census::UpdateContacts() {
 
 bool Census::IsKnown(const Contact& contact) const {
   const std::string& address = contact.node.tcp_address;
-  return contact.last_contact || env_.announcements.Find(address) ||
+  // A node that has lost its list of meta servers announces nothing, but its disk was marked.
+  return contact.last_contact || RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0 ||
+         env_.announcements.Find(address) ||
          env_.announcements.Find(RefusalMark(address).tcp_address) ||
          env_.announcements.Find(RefusedPollMark(address).tcp_address);
 }

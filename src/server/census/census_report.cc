@@ -121,7 +121,8 @@ void ApplyLag(const CensusReport& report, const model::Shard& shard, ShardStandi
   if (shard.owners.size() < 2) return;
   std::erase_if(out->replicas, [&](NodeId id) {
     const DataNodeReport& node = *report.Find(id);
-    if (!node.is_starting && !node.awaits_queues && !node.behind.contains(shard.id)) return false;
+    const bool lags = node.is_starting || node.awaits_queues || node.behind.contains(shard.id);
+    if (!lags && !node.is_detached) return false;
     out->behind.push_back(id);
     return true;
   });
