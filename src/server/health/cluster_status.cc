@@ -116,7 +116,8 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
 void ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
   if (!health->raft) return;
   for (const model::Member& member : facts.cluster->private_state().members->members) {
-    if (!model::IsInMaintenance(*facts.cluster, member.node_id, facts.now)) continue;
+    const NodeId node = MetaNodeIdOf(*facts.cluster, member);
+    if (!model::IsInMaintenance(*facts.cluster, node, facts.now)) continue;
     std::erase_if(health->raft->peers, [&](const consensus::PeerProgress& peer) {
       return peer.id == member.raft_id && !peer.is_active;
     });
@@ -141,6 +142,15 @@ std::size_t CountVerified(const ClusterFacts& facts) {
 }
 
 }  // namespace
+
+NodeId MetaNodeIdOf(const model::Cluster& cluster, const model::Member& member) {
+  for (const model::Node& node : cluster.public_state().meta_nodes->nodes) {
+    if (node.tcp_address == member.raft_address || node.http_address == member.http_address) {
+      return node.id;
+    }
+  }
+  return member.node_id;
+}
 
 std::string_view Name(Severity severity) {
   return severity == Severity::kOk ? "ok" : severity == Severity::kWarning ? "warning" : "critical";

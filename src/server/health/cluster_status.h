@@ -61,6 +61,9 @@ struct ClusterStatus {
   std::vector<HealthReason> notes{};  ///< Worth knowing, but they do not change the verdict.
 };
 
+/// Finds it by its addresses, because a member is registered before its meta node has an id.
+[[nodiscard]] NodeId MetaNodeIdOf(const model::Cluster& cluster, const model::Member& member);
+
 /// For the leader, or for a server that knows none and has asked the other members.
 [[nodiscard]] ClusterStatus AssessCluster(const ClusterFacts& facts);
 

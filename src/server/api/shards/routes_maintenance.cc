@@ -22,6 +22,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/census/census.h"
+#include "server/health/cluster_status.h"
 #include "server/maintenance/stop_check.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/leadership_transfer.h"
@@ -50,16 +51,6 @@ struct MaintenanceRequest {
   bool is_dry_run = false;
   Duration lifetime = kMarkLifetimeByDefault;
 };
-
-/// By its addresses, because a member is registered before its meta node has an id.
-NodeId MetaNodeIdOf(const model::Cluster& cluster, const model::Member& member) {
-  for (const model::Node& node : MetaNodesOf(cluster)) {
-    if (node.tcp_address == member.raft_address || node.http_address == member.http_address) {
-      return node.id;
-    }
-  }
-  return member.node_id;
-}
 
 /// One request. Blocks: for a worker thread.
 class MaintenanceStep {
