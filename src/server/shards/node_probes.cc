@@ -24,6 +24,8 @@ constexpr std::chrono::seconds kAnswerPauseMax{10};
 constexpr std::chrono::milliseconds kSleptPauseMax{50};
 /// Limits polls for an existing queue: a data node lists its queues without a lock, which is risky.
 constexpr std::chrono::seconds kQueuesPollInterval{1};
+/// Longer than the age of any listing that a task reuses.
+constexpr std::chrono::minutes kIdleMemory{1};
 
 ShardObservation Probed(ProbeCode code, std::string reason) {
   return {.code = code, .reason = std::move(reason)};
@@ -168,11 +170,26 @@ std::shared_ptr<const T> NodeProbes::Fresh(std::map<NodeId, Shared<T>>& all, Nod
   return shared.answer;
 }
 
+Instant NodeProbes::IdleFrom(NodeId node, const datanode::HandoffQueues& found, Instant asked_at,
+                             Instant since) {
+  const std::lock_guard lock(mutex_);
+  std::set<Instant>& times = idle_at_[node];
+  if (found.state != datanode::HandoffQueues::State::kListed || !found.queues.empty()) {
+    times.clear();
+    return asked_at;
+  }
+  times.erase(times.begin(), times.lower_bound(asked_at - kIdleMemory));
+  times.insert(asked_at);
+  const auto first = times.upper_bound(since);
+  return first == times.end() ? asked_at : *first;
+}
+
 ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperation& operation,
                                      Freshness& freshness, const std::stop_token& stop) {
   using State = datanode::HandoffQueues::State;
   ShardObservation result;
   Instant newest = freshness.since;
+  Instant idle_from = freshness.since;
   for (const model::Node& node : at.cluster.public_state().data_nodes->nodes) {
     auto down = KnownDown(node.id);
     std::shared_ptr<const datanode::HandoffQueues> found;
@@ -190,6 +207,7 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
       found = Fresh(queues_, node.id, freshness.since, ask, &asked_at, &pause);
       if (!found) return {.code = ProbeCode::kNotYet, .pause = pause};
       newest = std::max(newest, asked_at);
+      idle_from = std::max(idle_from, IdleFrom(node.id, *found, asked_at, freshness.since));
     }
     if (down) {
       if (IsNeeded(at, operation.reach, node.id)) return *down;
@@ -211,7 +229,9 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
       }
     }
   }
-  freshness.since = newest;
+  // A queue can create a copy, so a listing must follow a response without one. A new task takes
+  // the first such response; otherwise each would need a listing of its own.
+  freshness.since = at.task().step == model::TaskStep::kClear ? idle_from : newest;
   freshness.landed_by = std::max(freshness.landed_by, newest);
   return result;
 }

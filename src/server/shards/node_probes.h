@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 
@@ -97,6 +98,10 @@ class NodeProbes {
   [[nodiscard]] std::shared_ptr<const T> Fresh(std::map<NodeId, Shared<T>>& all, NodeId node,
                                                Instant since, const Ask& ask, Instant* asked_at,
                                                Duration* pause);
+  /// Notes a response about the node's queues. Returns the earliest time after `since` from which
+  /// all such responses have shown no queue; `asked_at` if this one shows any.
+  [[nodiscard]] Instant IdleFrom(NodeId node, const datanode::HandoffQueues& found,
+                                 Instant asked_at, Instant since);
   [[nodiscard]] std::optional<ShardObservation> Probe(const model::Node& node,
                                                       const std::stop_token& stop);
   /// Fails if the barrier cannot be committed. Nodes that pass it enter `installed_`.
@@ -111,6 +116,7 @@ class NodeProbes {
   mutable std::mutex mutex_;  ///< Guards the fields below.
   std::map<NodeId, Outage> outages_;
   std::map<NodeId, Shared<datanode::HandoffQueues>> queues_;
+  std::map<NodeId, std::set<Instant>> idle_at_;  ///< For IdleFrom().
   std::map<NodeId, Shared<Listing>> listings_;
   std::map<NodeId, std::uint64_t> uploaded_;  ///< Bytes since the node's last listing.
 };

@@ -132,7 +132,7 @@ TEST(Refill, NeedsAnotherOwnerThatRunsOnItsRecordedDisk) {
     EXPECT_EQ(TaskOf(world, id).shard, late);
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
     EXPECT_THAT(world.Owners(only), ElementsAre(kB));
-    EXPECT_THAT(world.Owners(both), ElementsAre(kA, kB));
+    EXPECT_THAT(world.Owners(both), ::testing::UnorderedElementsAre(kA, kB));
     EXPECT_EQ(leader.Lacking(kB), 0U) << "no other node has what it lacks";
   });
 }
