@@ -208,7 +208,7 @@ CommandResult RunEntropy(JobClient& client, const CommandFlags& flags, const Arg
     return RunJobRequest(client, flags,
                          {.path = "/entropy/repair",
                           .form = {{"all", "true"}},
-                          .nothing_to_do = "Nothing to do: no shard has several replicas"});
+                          .nothing_to_do = "Nothing to do: no shard has replicas to merge or an index to check"});
   }
   if (verb == "show" && words.size() == 1) return ShowEntropy(client, flags, {});
   if (auto valid = Expect(words, {"verb", "shardID"}); !valid) return valid;
@@ -217,7 +217,7 @@ CommandResult RunEntropy(JobClient& client, const CommandFlags& flags, const Arg
   if (verb == "kill-repair") return KillOneTask(client, flags, "/entropy/kill-repair", form);
   return RunJobRequest(client, flags,
                        {"/entropy/repair", form, JobRequest::Scope::kOneShard,
-                        "Nothing to do: the shard has only one replica"});
+                        "Nothing to do: the shard has only one replica, and no index to check"});
 }
 
 CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
@@ -364,7 +364,7 @@ std::vector<Command> JobCommands() {
       {"entropy", "show|repair|kill-repair [shardID]",
        "compare replicas point by point, or merge them",
        JobFlags(
-           {{"all", "", "with repair: every shard with several replicas", &CommandFlags::all}}),
+           {{"all", "", "with repair: every shard", &CommandFlags::all}}),
        WithJobClient<RunEntropy>},
       {"give-up-shards",
        "<shardID>...",
