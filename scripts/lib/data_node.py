@@ -379,6 +379,13 @@ class DataNode:
         with open(os.path.join(partition, "MANIFEST"), "w", encoding="utf-8") as file:
             file.write("damaged")
 
+    def lose_shards(self, database: str) -> None:
+        """Deletes a database's files on a stopped node. Unlike after wipe(), the leader sees the same disk."""
+        if self.alive():
+            raise pc.ClusterError(f"{self.name} must be stopped")
+        for part in ("data", "wal"):
+            shutil.rmtree(os.path.join(self.root, part, database), ignore_errors=True)
+
     def wipe(self) -> None:
         """Deletes the shards and handoff queues of a stopped node. It remains a member."""
         if self.alive():

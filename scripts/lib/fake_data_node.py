@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import process_cluster as pc
-from data_node import DataNode, Settings, fake_program
+from data_node import FIRST_MARKER, DataNode, Settings, fake_program
 
 
 class FakeDataNode(DataNode):
@@ -71,9 +71,10 @@ class FakeDataNode(DataNode):
         return self.find_group(database, policy, nanos)
 
     def stored_shards(self) -> list[int]:
-        """The shards that have a log in its data directory, whether or not it runs."""
+        """The shards that have a log in its data directory, whether or not it runs; without the disk's marker."""
         logs = glob.glob(os.path.join(glob.escape(self.data_dir), "*/*/*/*.wal"))
-        return sorted(int(os.path.basename(os.path.dirname(log))) for log in logs)
+        shards = (int(os.path.basename(os.path.dirname(log))) for log in logs)
+        return sorted(shard for shard in shards if shard < FIRST_MARKER)
 
     def take_files(self, directory: str) -> None:
         """Restarts with a copy of another data directory in place of its own."""

@@ -81,7 +81,10 @@ class OtherDisks(Case):
                 self.cluster.wait_for_count(DATABASE, 100, 5)
                 self.assertIn("strays delete", self.assert_ends(2, "refused"))
                 self.assertEqual(numbers_on(kept), list(range(1000, 1100)))
-                self.assertIn("stray-copies", codes(status(self.cluster)))
+                (strays,) = [r for r in status(self.cluster)["reasons"] if r["code"] == "stray-copies"]
+                self.assertIn("returned with an old disk", strays["do"])
+                stop = self.cluster.ctl("maintenance", "start", kept.tcp, "-force", "-wait", "0")
+                self.assertRegex(stop.stderr, "must not stop.*only owner; run heal")
                 self.assert_ends(self.start("strays", "delete", swapped.tcp))
                 self.assert_ends(self.start("heal"))
                 self.assert_only_on([kept, swapped], range(1000, 1100))
@@ -134,6 +137,29 @@ class OtherDisks(Case):
         self.assert_ends(self.start("heal"))
         self.assert_only_on([kept, emptied], range(1001))
         self.wait_readiness(emptied, "ok")
+
+    def test_heal_does_not_replace_a_down_owner_from_an_emptied_one(self):
+        down, emptied = self.begin_marked()
+        self.add()
+        down.stop()
+        self.swap(emptied)
+        emptied.write(DATABASE, lines([1000]))
+        found = wait_status(self.cluster, "the disk", lambda found: "on a new or old disk" in str(found["reasons"]))
+        self.assertEqual(found["verdict"], "critical")
+        self.assertEqual(self.cluster.ctl("heal", down.tcp, "-y", "-wait", "1m").returncode, 1)
+        self.assertEqual((self.jobs(), self.owners()), ([], {down, emptied}))
+        down.start()
+        self.assert_ends(self.wait_for_job())
+        self.assert_only_on([down, emptied], range(1001))
+
+    def test_a_copy_that_remove_shard_has_filled_is_not_lost(self):
+        full, emptied = self.begin_marked({})
+        self.swap(emptied)
+        self.wait_readiness(emptied, "incomplete")
+        self.cluster.must("remove-shard", full.tcp, "1")
+        self.cluster.let_the_leader_see()
+        self.assertEqual(codes(status(self.cluster)), {"shards-under-replicated"})
+        self.assert_only_on([emptied])
 
     def test_update_data_onto_an_empty_machine_names_what_is_left_behind_and_refills_the_rest(self):
         kept, old = self.begin(2, REFILLING)

@@ -100,6 +100,7 @@ class Placement(unittest.TestCase):
                 self.assertEqual(done.returncode, status, done.stderr)
                 self.assertIn(text, done.stderr)
             self.assertEqual(cluster.leader().get_json("/placement")["default"], "spread")
+            self.assertEqual(cluster.ctl("placement", "default").returncode, 2, "it lacks -db")
             self.assertFalse(placement(cluster)["exception"])
 
     def test_a_restore_finds_room_or_splits_the_database(self):

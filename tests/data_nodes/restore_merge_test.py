@@ -317,8 +317,7 @@ class Obstacles(MergeCase):
                     self.refused(cluster, 1, "admin", *words)
                 self.assertEqual(node.count("copy"), 0)
                 with mock.patch.object(pc, "CTL_FLAGS", [*tls, "-user", "root", "-pwd", "word"]):
-                    self.refused(cluster, 1, "uses TLS; nothing was written", *merge(directory))
-                    cluster.must(*words)
+                    cluster.must(*merge(directory, "-newdb", "copy"))   # It detects the nodes' TLS.
                     self.assertRegex(cluster.must("events"), "root.*restore.merge-finish|restore.merge-finish.*root")
             pc.wait_for("the node counts the points", lambda: node.count("copy") == 8)
 

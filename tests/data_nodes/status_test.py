@@ -104,7 +104,7 @@ class Status(unittest.TestCase):
             whole.write(kit.DATABASE, data_node.points(2000, START), consistency="all")
             wait_verified(cluster)
             emptied.kill()
-            emptied.wipe()
+            emptied.lose_shards(kit.DATABASE)
             emptied.start()
             pc.wait_for("a write reaches both", lambda: not whole.write(
                 kit.DATABASE, data_node.points(10, START + 2000 * 10**9), consistency="all"))

@@ -29,7 +29,7 @@ class WithDefaults(unittest.TestCase):
                 load.wait_for(20000, 120)
                 self.assertEqual(status(cluster)["verdict"], "ok")
                 emptied.kill()
-                emptied.wipe()
+                emptied.lose_shards(DATABASE)
                 emptied.start()
                 began = time.monotonic()
                 # Only the log is read, because a request for the status would refresh the listings.
@@ -72,7 +72,7 @@ class Secured(unittest.TestCase):
             self.assertEqual(codes(server.get_json("/cluster-status?refresh=false")), {"handoff-unknown"})
 
             second.settings = open_settings
-            disk_kit.restart(second, second.wipe)
+            disk_kit.restart(second, lambda: second.lose_shards(DATABASE))
             pc.wait_for("a write reaches both", lambda: not first.write(DATABASE, lines([1000]), consistency="all"))
             wait_status(cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
             cluster.must("heal", "-y", "-wait", "1m")
@@ -145,7 +145,7 @@ class Findings(job_kit.JobCase):
     def test_the_loss_of_an_only_copy_is_critical_until_it_is_accepted(self):
         (node,) = self.begin(1)
         self.assertEqual(status(self.cluster)["verdict"], "ok")
-        disk_kit.restart(node, node.wipe)
+        disk_kit.restart(node, lambda: node.lose_shards(DATABASE))
         found = wait_status(self.cluster, "the loss", lambda found: "shards-unavailable" in codes(found))
         self.assertEqual(found["verdict"], "critical")
         self.assertIn("remove-shard -force", found["reasons"][0]["do"])

@@ -173,7 +173,10 @@ class MaintenanceRun {
     if (!is_in_time && flags_.wait > Duration()) {
       error.message += " (waited " + FormatGoDuration(flags_.wait) + ")";
     }
-    if (HasObstacleWith(*step, "needs-force")) error.next = "to accept the outage, add -force";
+    const bool would_force_help =
+        std::ranges::all_of(http::JsonObjects(*step, "obstacles"),
+                            [](const auto& each) { return http::JsonFlag(each, "needs-force"); });
+    if (would_force_help) error.next = "to accept the outage, add -force";
     return tl::unexpected(std::move(error));
   }
 

@@ -120,6 +120,9 @@ CommandResult RunPlacement(Invocation& invocation, const CommandFlags& all_flags
       (!arguments.empty() && rule != "together" && rule != "spread" && rule != "default")) {
     return JobUsageError("expected one of together, spread and default, or no argument");
   }
+  if (rule == "default" && flags.database.empty()) {
+    return JobUsageError("default removes the exception of one database; name it with -db");
+  }
   if (!flags.homes.empty() && (rule != "together" || flags.database.empty())) {
     return JobUsageError("-on needs the rule together, and -db");
   }

@@ -205,10 +205,11 @@ CommandResult RunEntropy(JobClient& client, const CommandFlags& flags, const Arg
     return JobUsageError("-all goes only with repair, in place of the shardID");
   }
   if (flags.all) {
-    return RunJobRequest(client, flags,
-                         {.path = "/entropy/repair",
-                          .form = {{"all", "true"}},
-                          .nothing_to_do = "Nothing to do: no shard has replicas to merge or an index to check"});
+    return RunJobRequest(
+        client, flags,
+        {.path = "/entropy/repair",
+         .form = {{"all", "true"}},
+         .nothing_to_do = "Nothing to do: no shard has replicas to merge or an index to check"});
   }
   if (verb == "show" && words.size() == 1) return ShowEntropy(client, flags, {});
   if (auto valid = Expect(words, {"verb", "shardID"}); !valid) return valid;
@@ -363,8 +364,7 @@ std::vector<Command> JobCommands() {
        WithJobClient<RunDrain>},
       {"entropy", "show|repair|kill-repair [shardID]",
        "compare replicas point by point, or merge them",
-       JobFlags(
-           {{"all", "", "with repair: every shard", &CommandFlags::all}}),
+       JobFlags({{"all", "", "with repair: every shard", &CommandFlags::all}}),
        WithJobClient<RunEntropy>},
       {"give-up-shards",
        "<shardID>...",

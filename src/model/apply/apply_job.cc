@@ -229,7 +229,11 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   }
   if (command.to == command.from) return {};
   if (command.owners) {
+    // The task merges this copy into all other owners, whatever disks they run on.
+    const bool passes_on = task.kind == TaskKind::kDrop && command.owners->remove == task.source &&
+                           !DisksOf(draft.internal).IsDisplaced(task.shard, task.source);
     if (Outcome changed = ApplyTo(draft, *command.owners, entry); !changed.ok()) return changed;
+    if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
   }
   RecordCopiesOf(draft, *job, task, command, entry);
   if (task.kind == TaskKind::kRepair && command.result == TaskResult::kDone) {

@@ -10,6 +10,8 @@
 
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "base/text/shell_word.h"
+#include "model/disks.h"
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/lost_shards.h"
@@ -54,6 +56,41 @@ model::JobId JobOfUnderReplicated(const CensusReport& report) {
   return count == report.shards->under_replicated ? newest : model::JobId();
 }
 
+/// "; on a new or old disk: a:8088", or nothing.
+std::string OtherDisksText(const model::Cluster& cluster) {
+  std::vector<std::string> nodes;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    const model::NodeDisk* disk = model::DisksOf(cluster).Find(node.id);
+    if (disk != nullptr && !disk->displaced.empty()) nodes.push_back(node.tcp_address);
+  }
+  return nodes.empty() ? "" : "; on a new or old disk: " + AbridgeList(nodes, kDownNodesNamed);
+}
+
+HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
+                          std::string text) {
+  HealthReason reason{Verdict::kDegraded,
+                      "stray-copies",
+                      std::move(text),
+                      "merge the copies that may hold points which the owners lack, deleted "
+                      "points included; delete the others",
+                      {"influxd-ctl strays"}};
+  AddStrayCommands(node, &reason);
+  const model::NodeDisk* disk =
+      report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
+  if (disk == nullptr || !disk->may_hold_deleted_points()) return reason;
+  const std::string& address = node.node.tcp_address;
+  reason.advice =
+      "the node has returned with an old disk; if points were deleted since that disk was in use, "
+      "delete these copies; merge them only if the owners have lost points; then run heal";
+  reason.commands.resize(1);
+  reason.dangerous = {{"influxd-ctl strays delete " + ShellWord(address),
+                       "deletes these copies, with any points that only they hold"}};
+  if (std::string merge = StrayMergeCommand(address, node.unowned); !merge.empty()) {
+    reason.dangerous.push_back({std::move(merge), "brings back the points that were deleted"});
+  }
+  return reason;
+}
+
 /// For under-replicated shards whose owners all run.
 void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   const auto lacks_copy = [](const ShardFault& fault) { return !fault.standing.missing.empty(); };
@@ -92,7 +129,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const std::string refused = DownNodesText(report, true);
   const std::string down = DownNodesText(report, false) + refused;
   const char* fix_tokens = "correct the cluster token of the nodes that are refused";
-  add(tally.unavailable, "shards-unavailable", "no readable replica" + down,
+  add(tally.unavailable, "shards-unavailable",
+      "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
       !refused.empty() ? fix_tokens
                        : "start the owners, or check their logs for shards that failed to open; if "
                          "the files are lost, restore the points from a backup, or accept the loss "
@@ -139,13 +177,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   for (const DataNodeReport& node : report.nodes) {
     std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
-    reasons.push_back({Verdict::kDegraded,
-                       "stray-copies",
-                       std::move(strays),
-                       "merge the copies that may hold points which the owners lack, deleted "
-                       "points included; delete the others",
-                       {"influxd-ctl strays"}});
-    AddStrayCommands(node, &reasons.back());
+    reasons.push_back(StraysReason(report, node, std::move(strays)));
   }
   return reasons;
 }
@@ -162,11 +194,12 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
   std::set<std::string> databases;
   for (const ShardId shard : lost)
     databases.insert(model::FindShard(cluster, shard).database->name);
+  const std::string disks = OtherDisksText(cluster);
   HealthReason reason{Verdict::kDegraded, "shards-lost",
                       "the files of " + NameShards(lost) + " (" +
                           NameList("database", databases, kLostDatabasesNamed) +
-                          ") are gone from every owner, or fail to open",
-                      std::string(kRepeatDrop) +
+                          ") are gone from every owner, or fail to open" + disks,
+                      std::string(disks.empty() ? kRepeatDrop : "") +
                           "check the owners' disks and logs; stop a node to put its files back; "
                           "otherwise restore the points from a backup, and give the shards up"};
   reason.hides_points = true;

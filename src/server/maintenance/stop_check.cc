@@ -108,12 +108,16 @@ ExposedShards FindExposedShards(const DataStopFacts& facts, NodeId node) {
           if (facts.census.Find(owner.node_id) != nullptr) owners.insert(owner.node_id);
         }
         if (owners.erase(node) == 0) return;
+        const ShardStanding standing = facts.census.Classify(shard, policy.replica_n);
+        if (owners.empty() && standing.wanted > 1) {
+          exposed.by_cause["it is the only owner; run heal"].push_back(shard.id);
+          return;
+        }
         if (owners.empty()) {
           exposed.unreplicated.push_back(shard.id);
           exposed.unreplicated_databases.insert(database.name);
           return;
         }
-        const ShardStanding standing = facts.census.Classify(shard, policy.replica_n);
         const std::string cause = WhyLastReplica(facts, queued, standing, shard.id, owners);
         if (!cause.empty()) exposed.by_cause[cause].push_back(shard.id);
       });

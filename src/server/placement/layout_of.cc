@@ -11,6 +11,7 @@
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
+#include "server/census/disk_identity.h"
 #include "server/placement/capacity.h"
 
 namespace almanac::server::placement {
@@ -20,7 +21,10 @@ class LayoutBuilder {
  public:
   LayoutBuilder(const model::Cluster& cluster, const CensusReport& census, WallTime now,
                 const LayoutScope& scope)
-      : now_(now), scope_(scope), busy_(model::BusyShards(model::JobsOf(cluster))) {
+      : cluster_(cluster),
+        now_(now),
+        scope_(scope),
+        busy_(model::BusyShards(model::JobsOf(cluster))) {
     const model::Placement& marks = model::PlacementOf(cluster);
     for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
       if (!positions_.emplace(node.id, layout_.nodes.size()).second) continue;
@@ -157,7 +161,25 @@ class LayoutBuilder {
       replicas.push_back({at->second, BytesOn(reports_[at->second], shard.id)});
       replicas.back().is_hot = IsHotOn(reports_[at->second], shard.id);
     }
+    HideDisplaced(shard.id, &replicas);
     return replicas;
+  }
+
+  /// While the owners that have the shard's points are down, a copy on another disk is no source.
+  void HideDisplaced(ShardId shard, std::vector<Replica>* replicas) const {
+    const auto is_displaced = [&](const Replica& replica) {
+      const DataNodeReport* node = reports_[replica.node];
+      return node != nullptr && IsDisplaced(cluster_, *node, shard);
+    };
+    const auto is_source = [&](const Replica& replica) {
+      return layout_.nodes[replica.node].is_up && !is_displaced(replica);
+    };
+    if (std::ranges::any_of(*replicas, is_source) || std::ranges::all_of(*replicas, is_displaced)) {
+      return;
+    }
+    for (Replica& replica : *replicas) {
+      if (is_displaced(replica)) replica.bytes.reset();
+    }
   }
 
   /// Only a current listing shows that a node lacks a shard; without one, the size is 0.
@@ -176,6 +198,7 @@ class LayoutBuilder {
     return copy != nullptr && copy->is_hot;
   }
 
+  const model::Cluster& cluster_;
   const WallTime now_;
   const LayoutScope scope_;
   const std::map<ShardId, model::JobId> busy_;

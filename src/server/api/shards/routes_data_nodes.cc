@@ -82,7 +82,9 @@ std::string WarnOfShardsLeftBehind(Census& census, const model::Cluster& cluster
   std::ranges::sort(shards);
   return node.tcp_address + (is_listed ? " lacks" : " may lack") + " the points of " +
          NameShards(shards) + ", and no other replica has them; to get them back, stop it, " +
-         "replace its dir and wal-dir with those of " + old_address + ", and start it";
+         "replace its dir and wal-dir with those of " + old_address +
+         ", and start it; that discards the points written to them meanwhile, so back them up "
+         "first";
 }
 
 void RemoveListed(const CallPtr& call, std::string address) {

@@ -158,7 +158,8 @@ bool StepReplay::FindObstacle() {
   } else if (const NodeId old = allows_old_disk ? NodeId() : OwnerOnOldDisk(); old != NodeId()) {
     GiveUp(TaskResult::kNodeFailed,
            Address(old) + " runs on an old disk, which may hold deleted points; run `heal` first");
-  } else if (fills && IsRefillOfLostCopy(task_) &&
+  } else if (fills && task_.replaced != NodeId() &&
+             !model::DisksOf(cluster_).IsDisplaced(task_.shard, task_.replaced) &&
              model::DisksOf(cluster_).IsDisplaced(task_.shard, task_.source)) {
     GiveUp(TaskResult::kNodeFailed, Address(task_.source) + " has lost its copy too");
   } else if (job_.kind == model::JobKind::kSweep && !IsRecordedForSweep()) {
