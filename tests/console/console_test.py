@@ -187,7 +187,8 @@ class Console(unittest.TestCase):
                 for node in lost:
                     node.kill()
                 page.wait_text(".reason", "critical", "2 data nodes are down", "no readable replica", "fewer replicas")
-                self.assertEqual(len(page.texts(".reason")), 1)
+                self.assertEqual(len(page.texts(".reason:not(.idle)")), 1)
+                page.wait_text('[aria-label="Notes"]', "database db have different owners", "placement together")
                 self.assertNotIn("-force", page.driver.page_source)
                 page.click(".danger button", "last resort")
                 page.wait_text(".danger", f"gives up {lost[0].tcp} and the points of", f"-force {lost[1].tcp}")

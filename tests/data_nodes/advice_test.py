@@ -53,7 +53,7 @@ class Advice(job_kit.JobCase):
             stranded = sum(node in each and set(each) <= set(lost) for each in owners)
             self.assertIn(f"{node.tcp} and the points of {stranded} shard", dangerous["loss"])
 
-        ordinary, last_resort = self.screen().split(LAST_RESORT)
+        ordinary, last_resort = self.screen().split("Note:")[0].split(LAST_RESORT)
         self.assertNotIn("-force", ordinary)
         self.assertEqual(len(commands_in(last_resort)), 2)
         for command in commands_in(ordinary) + commands_in(last_resort):

@@ -3,11 +3,11 @@
 """The leader knows a data node's disk by its marker: it merges only the writes on a new disk, and reports the rest."""
 import contextlib
 import os
-import shutil
 import socket
 import socketserver
 import threading
 import time
+from pathlib import Path
 
 import disk_kit
 import job_kit
@@ -181,7 +181,13 @@ class OtherDisks(Case):
 
     def test_a_lost_log_is_noticed_and_nothing_is_merged(self):
         kept, damaged = self.begin_marked()
-        disk_kit.restart(damaged, lambda: shutil.rmtree(os.path.join(damaged.root, "wal")))
+        damaged.kill()
+        for log in Path(damaged.root).rglob("*.wal"):
+            if scenario.REAL:
+                log.unlink()
+            else:
+                log.write_bytes(b"")   # The fake knows a shard by its log.
+        damaged.start()
         pc.wait_for("the event", lambda: "lost-log" in self.cluster.must("events"), 30, 0.5)
         self.wait_advice_on_deletes(90)
         self.assertEqual(self.jobs(), [])
