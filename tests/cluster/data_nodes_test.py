@@ -6,7 +6,6 @@ import http.server
 import json
 import os
 import shutil
-import tempfile
 import socket
 import struct
 import threading
@@ -286,11 +285,16 @@ class DataNodes(unittest.TestCase):
             self.assertIn(str(shard), refused[2].decode())
             self.assertIn(source.tcp, cluster.listed())
             # A source that has nothing ends the stream as if that were all.
-            saved = shutil.copytree(source.data_dir, os.path.join(cluster.root, "saved"))
-            source.take_files(tempfile.mkdtemp(dir=cluster.root))
+            database = os.path.join(source.data_dir, "db")
+            source.kill()
+            saved = shutil.move(database, os.path.join(cluster.root, "saved"))
+            source.start()
             self.assertNotEqual(cluster.ctl("copy-shard", source.tcp, target.tcp, str(shard), bind=bind).returncode, 0)
             self.assertEqual(self.owners_of(cluster, shard), [source.node_id()])
-            source.take_files(saved)
+            source.kill()
+            shutil.rmtree(database, ignore_errors=True)
+            shutil.move(saved, database)
+            source.start()
             cluster.must("copy-shard", source.tcp, target.tcp, str(shard))
             self.assertEqual(target.stored_shards(), sorted([shard, other]))
             self.assertEqual(sorted(self.owners_of(cluster, shard)), sorted([source.node_id(), target.node_id()]))

@@ -254,7 +254,7 @@ class Obstacles(MergeCase):
             second.stop()
             self.refused(cluster, 1, f"{second.tcp} owns shard {shard}, and does not respond", *merge(directory))
             self.assertIn("Problem: data node", cluster.ctl(*merge(directory, "-dry-run")).stdout)
-            second.wipe()
+            second.lose_shards("db")
             second.start()
             self.refused(cluster, 1, f"{second.tcp} has no working copy.*\n.* heal", *merge(directory))
             self.assertEqual(only(first.read_shard("db", shard), b"cpu"), {})
