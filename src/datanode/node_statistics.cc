@@ -17,12 +17,16 @@ namespace {
 /// Bounds the text parsed for one entry, which takes about 500 bytes plus its file paths.
 constexpr std::size_t kStatisticBytesMax = 16384;
 constexpr std::string_view kStatisticStart = R"({"name":")";
+/// Only the document's own keys have a space after their colon.
+constexpr std::string_view kNextStatistic = R"(": {"name":")";
 
 /// One entry of the document. Empty if it is malformed.
 class Statistic {
  public:
   explicit Statistic(std::string_view text) {
-    auto entry = http::ReadFirstJson(text.substr(0, kStatisticBytesMax), {});
+    text = text.substr(0, kStatisticBytesMax);
+    // The parser first validates all the text that it gets, so leave out the next entries.
+    auto entry = http::ReadFirstJson(text.substr(0, text.find(kNextStatistic)), {});
     if (entry && entry->is_object()) entry_ = std::move(entry->as_object());
   }
   [[nodiscard]] std::string Tag(std::string_view key) const {
