@@ -74,8 +74,10 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.leader_http = sources.member.LeaderAddress().http;
   if (const auto consensus = sources.store.consensus()) {
     consensus::MemberStatus status = consensus->status();
-    // The status can still name a leader whose address is gone, which would hide a lost quorum.
-    status.leadership = consensus->leadership();
+    // The member learns that the leader is gone before the replica publishes it. A leader without
+    // an address would hide a lost quorum, so the leader counts only if both know one.
+    status.leadership = sources.member.leadership();
+    if (status.leadership.leader != RaftId()) status.leadership = consensus->leadership();
     facts.raft = std::move(status);
   }
   const consensus::Configuration configuration = sources.member.configuration();
