@@ -793,6 +793,7 @@ paths:
     get:
       operationId: restores
       summary: The open restores of points; with `id`, one restore and its shards.
+      description: 409 for an influxd-ctl before 0.4.0 once a disk is marked, because it takes the marker for a foreign shard.
       x-right: admin
       parameters:
         - {name: id, in: query, schema: {type: integer}}
@@ -813,6 +814,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "404": {$ref: "#/components/responses/Error"}
+        "409": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Unavailable"}
     post:
       operationId: changeRestore
@@ -2120,7 +2122,11 @@ components:
     Dangerous:
       type: array
       description: Those of `commands` that give up points or a member.
-      items: {required: [command, loss], additionalProperties: {type: string}}
+      items:
+        required: [command, loss]
+        properties:
+          premature: {type: boolean, description: The node that it removes may only be restarting. Absent if false.}
+        additionalProperties: {type: string}
     ClusterStatus:
       type: object
       required: [verdict, reasons, reported_by, servers, data_nodes, shards, verification, jobs, survives, open_restores]
@@ -2169,6 +2175,8 @@ components:
               workload: {$ref: "#/components/schemas/Workload"}
         shards:
           required: [total, healthy, under_replicated, unavailable, ownerless, replicated, verified, incomplete, conflicting, verified_percent]
+          properties:
+            healthy-but-lost: {type: integer, description: Those of `healthy` that have lost their points and were written again.}
           additionalProperties: {type: integer}
         verification: {enum: ["on", "off"]}
         verification_backlog:
@@ -2186,11 +2194,17 @@ components:
             busy_shards: {type: integer, description: Replicated shards that take writes.}
           additionalProperties: false
         statistics: {enum: ["on", "off"], description: Whether the leader reads the data nodes' /debug/vars periodically.}
+        points-per-second: {type: number, description: "Counts each point once, without _internal. Absent until a data node has rates."}
         unchecked: {type: array, items: {type: string}, description: What the verdict does not cover.}
         jobs:
           type: array
           description: Those that have not ended.
-          items: {required: [id, name, state, shards_done, shards_running, percent, shards_total]}
+          items:
+            required: [id, name, state, shards_done, shards_running, percent, shards_total]
+            properties:
+              shards_done: {type: integer, description: The tasks that have ended with any result.}
+              shards-failed: {type: integer, description: Those of `shards_done` that have failed or were refused.}
+              shards-cancelled: {type: integer, description: Those of `shards_done` that were cancelled.}
         survives:
           description: How many more may fail without loss of the quorum, or of a shard's last complete replica.
           required: [servers, data_nodes]

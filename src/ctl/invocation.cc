@@ -22,6 +22,7 @@
 #include "ctl/prompt_input.h"
 #include "ctl/refusals.h"
 #include "http/url.h"
+#include "model/feature_level.h"
 
 namespace almanac::ctl {
 namespace {
@@ -127,6 +128,8 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question,
   request.method = question.method;
   request.url = std::string(Scheme(question)) + "://" + address + path;
   request.headers.Set("User-Agent", "InfluxDB Cluster Client");
+  request.headers.Set("Almanac-Feature-Level",
+                      std::to_string(model::LevelNumber(model::kSupportedLevel)));
   if (question.method == "POST") {
     request.headers.Set("Content-Type", question.body.empty() ? "application/x-www-form-urlencoded"
                                                               : "application/octet-stream");

@@ -27,6 +27,19 @@ class Restore(unittest.TestCase):
         self.assertIn(text, done.stderr)
         self.assertEqual(cluster.metadata(), before)
 
+    def test_a_tool_that_would_mistake_the_markers_is_told_to_upgrade(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            def listed(headers: dict[str, str]) -> tuple[int, bytes]:
+                status, _, body = pc.request(cluster.nodes[0].http, "GET", "/restores", headers=headers)
+                return status, body
+            old_tool = {"User-Agent": "InfluxDB Cluster Client"}
+            self.assertEqual(listed(old_tool)[0], 200)
+            cluster.join_data(1)
+            pc.wait_for("the disk is marked", lambda: listed(old_tool)[0] == 409, 30, 0.2)
+            self.assertIn(b"needs influxd-ctl 0.4.0", listed(old_tool)[1])
+            self.assertEqual([listed(headers)[0] for headers in ({}, {**old_tool, "Almanac-Feature-Level": "7"})],
+                             [200, 200])
+
     def test_a_dropped_database_returns(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             first, _ = cluster.join_data(2, kit.index_settings("inmem"))

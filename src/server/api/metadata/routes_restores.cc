@@ -11,9 +11,11 @@
 
 #include "base/go/go_time.h"
 #include "base/limits.h"
+#include "model/disks.h"
 #include "model/restores.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
+#include "server/membership/peer/peer_api.h"
 #include "wire/command_codec.h"
 
 namespace almanac::server::routes {
@@ -43,10 +45,20 @@ boost::json::array RestoredShardsJson(const model::RestorePlan& plan) {
   return shards;
 }
 
+/// The tool of 0.2.0 and 0.3.0 lists the restores before it begins one. It would then take each
+/// disk's marker for a foreign shard, and advise the operator to move the node's files away.
+bool WouldMistakeMarkers(const http::Request& request, const model::Cluster& cluster) {
+  return request.headers.Get("User-Agent") == "InfluxDB Cluster Client" &&
+         !request.headers.Get(kFeatureLevelHeader) && !model::DisksOf(cluster).nodes.empty();
+}
+
 void AnswerRestores(const CallPtr& call, std::optional<std::uint64_t> id) {
   const auto cluster = call->context().store.view()->cluster;
   const model::Restores& restores = model::RestoresOf(*cluster);
   const std::int64_t now = call->context().store.ClusterTimeNow();
+  if (!id && WouldMistakeMarkers(call->request(), *cluster)) {
+    return call->Fail(409, "restoring points into this cluster needs influxd-ctl 0.4.0 or later");
+  }
   if (!id) {
     boost::json::array all;
     for (const model::OpenRestore& each : restores.open) all.push_back(RestoreJson(each, now));
