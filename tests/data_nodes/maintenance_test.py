@@ -119,7 +119,9 @@ class Maintenance(unittest.TestCase):
             for node in (owner, other):
                 self.refused("(move, running) depends on " + node.tcp, cluster, "start", node, "-force")
             self.refused("influxd-ctl show lists them", cluster, "start", owner.http)
-            self.refused("at most 168h", cluster, "start", owner, "-for", "169h")
+            too_long = run(cluster, "start", owner, "-for", "169h")
+            self.assertEqual(too_long.returncode, 2)
+            self.assertIn("at most 168h", too_long.stderr)
 
     def test_a_server_hands_over_and_the_quorum_holds(self):
         with kit.Cluster(3) as cluster:

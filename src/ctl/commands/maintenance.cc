@@ -28,13 +28,21 @@ namespace {
 constexpr std::chrono::seconds kMaintenanceStepPause{1};
 /// Enough for several elections.
 constexpr std::chrono::seconds kMaintenanceLeaderPatience{15};
+constexpr Duration kMaintenanceLifetimeByDefault = std::chrono::hours(1);
+/// POST /maintenance refuses a longer mark.
+constexpr Duration kMaintenanceLifetimeMax = std::chrono::hours(7 * 24);
 
 struct MaintenanceFlags {
   Duration wait = std::chrono::minutes(10);
-  Duration lifetime = std::chrono::hours(1);
+  Duration given_lifetime = Duration::min();  ///< It keeps this value if -for is absent.
   Duration delay = std::chrono::seconds(10);
   bool force = false;
   bool dry_run = false;
+
+  [[nodiscard]] bool has_lifetime() const { return given_lifetime != Duration::min(); }
+  [[nodiscard]] Duration lifetime() const {
+    return has_lifetime() ? given_lifetime : kMaintenanceLifetimeByDefault;
+  }
 };
 
 bool MayStepPass(const Refusal& refusal) {
@@ -127,7 +135,7 @@ class MaintenanceRun {
                                        .path = "/maintenance",
                                        .form = {{"action", action},
                                                 {"node", node_},
-                                                {"for", FormatGoDuration(flags_.lifetime)},
+                                                {"for", FormatGoDuration(flags_.lifetime())},
                                                 {"force", flags_.force ? "true" : "false"},
                                                 {"dry-run", is_dry_run ? "true" : "false"}}});
     is_leaderless_ = !answer && MayStepPass(answer.error());
@@ -196,7 +204,7 @@ class MaintenanceRun {
 
   CommandResult PrintStartPlan(const boost::json::object& step) {
     Plan plan{{"put " + PrintableText(MaintainedName(step)) + " in maintenance for " +
-               FormatGoDuration(flags_.lifetime)},
+               FormatGoDuration(flags_.lifetime())},
               TextsIn(step, "obstacles")};
     for (std::string& problem : plan.against) problem = PrintableText(problem);
     for (const std::string& outage : TextsIn(step, "outages")) {
@@ -223,8 +231,15 @@ CommandResult CheckMaintenanceUsage(const MaintenanceFlags& flags, const Argumen
   if (flags.wait < Duration() || flags.delay < Duration()) {
     return UsageError("-wait and -delay must not be negative");
   }
-  if (flags.lifetime <= flags.delay) return UsageError("-for must be longer than -delay");
-  if (flags.force && arguments[0] == "end") return UsageError("-force is only for start");
+  if (arguments[0] == "end") {
+    if (flags.force) return UsageError("-force is only for start");
+    if (flags.has_lifetime()) return UsageError("-for is only for start");
+    return {};
+  }
+  if (flags.lifetime() <= flags.delay) return UsageError("-for must be longer than -delay");
+  if (flags.lifetime() > kMaintenanceLifetimeMax) {
+    return UsageError("-for must be at most " + FormatGoDuration(kMaintenanceLifetimeMax));
+  }
   return {};
 }
 
@@ -248,7 +263,7 @@ Command MaintenanceCommand() {
       .flags = {{"wait", "duration", "give up a wait after this time (default 10m)",
                  OwnFlag<&MaintenanceFlags::wait>},
                 {"for", "duration", "the maintenance expires after this time (default 1h)",
-                 OwnFlag<&MaintenanceFlags::lifetime>},
+                 OwnFlag<&MaintenanceFlags::given_lifetime>},
                 {"delay", "duration", "the time that load balancers need (default 10s)",
                  OwnFlag<&MaintenanceFlags::delay>},
                 {"force", "", "accept an outage of unreplicated shards, or of the quorum",

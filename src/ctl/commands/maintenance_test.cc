@@ -35,6 +35,7 @@ TEST_F(CtlMaintenance, ItsOwnFlagsStandAnywhereAndReachTheServer) {
             "2027-01-01T00:00:00Z\n");
   EXPECT_EQ(node_.posted().back(),
             "/maintenance action=confirm&dry-run=false&for=2h0m0s&force=true&node=4");
+  EXPECT_EQ(Maintain({"start", "4", "-for", "168h", "-delay=0"}).status, 0);
 }
 
 TEST_F(CtlMaintenance, APermanentObstacleEndsTheWaitAndNamesForce) {
@@ -55,6 +56,8 @@ TEST_F(CtlMaintenance, BadUsageSendsNothing) {
        std::vector<std::vector<std::string>>{{"start"},
                                              {"stop", "4"},
                                              {"end", "4", "-force"},
+                                             {"end", "4", "-for", "1h"},
+                                             {"start", "4", "-for", "168h1s"},
                                              {"start", "4", "-wait", "-1s"},
                                              {"start", "4", "-for", "5s"}}) {
     EXPECT_EQ(Maintain(words).status, 2) << words.back();
