@@ -48,6 +48,7 @@ struct Replica {
   bool is_incomplete = false;  ///< It lacks values that another replica has.
   bool is_hot = false;         ///< `bytes` may include a write-ahead log and uncompacted files.
   bool is_pinned = false;      ///< A recent rebalance has placed it, so only a rule moves it again.
+  bool is_only_unindexed = false;  ///< It is incomplete only because its index lacks series.
 };
 
 struct Shard {

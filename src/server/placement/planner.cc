@@ -104,14 +104,17 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
     return layout.nodes[empty].address + " owns it, but has no copy";
   }
   std::vector<std::string> nodes;
+  std::vector<std::string> unindexed;
   for (const Replica& replica : shard.owners) {
-    if (replica.is_incomplete) nodes.push_back(layout.nodes[replica.node].address);
+    if (!replica.is_incomplete) continue;
+    (replica.is_only_unindexed ? unindexed : nodes).push_back(layout.nodes[replica.node].address);
   }
   if (nodes.size() == 1) return "the replica on " + nodes.front() + " is incomplete";
   if (!nodes.empty()) {
     return "the replicas on " + FormatList(std::span(nodes).first(nodes.size() - 1)) + " and " +
            nodes.back() + " are incomplete";
   }
+  if (!unindexed.empty()) return "the index lacks series on " + FormatList(unindexed);
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
 }
 

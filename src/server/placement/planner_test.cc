@@ -69,6 +69,15 @@ TEST(EveryPlan, NamesTheLackOfRoomThatStopsIt) {
   EXPECT_THAT(PlanComparison(layout).moves, SizeIs(1));
 }
 
+TEST(Heal, TellsAnIndexThatLacksSeriesFromAReplicaThatLacksPoints) {
+  Layout layout = NodesIn("--");
+  Replica& replica = AddShard(&layout, {0, 1}).owners[1];
+  replica.is_incomplete = true;
+  EXPECT_EQ(PlanHeal(layout).moves.at(0).reason, "the replica on n1 is incomplete");
+  replica.is_only_unindexed = true;
+  EXPECT_EQ(PlanHeal(layout).moves.at(0).reason, "the index lacks series on n1");
+}
+
 TEST(Drain, EmptiesTheNodeOrRefusesAndTouchesNothingElse) {
   for (std::uint64_t seed = 0; seed < kLayouts; ++seed) {
     SCOPED_TRACE(seed);

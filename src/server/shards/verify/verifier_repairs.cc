@@ -50,7 +50,7 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
     model::ShardTask task{
         .shard = id,
         .kind = model::TaskKind::kRepair,
-        .reason = of.incomplete.empty() ? "an index is incomplete" : "a replica is incomplete"};
+        .reason = of.incomplete.empty() ? "an index lacks series" : "a replica is incomplete"};
     for (const model::ShardOwner& owner : *shard.owners) {
       task.bytes = std::max(task.bytes, report.BytesOf(owner.node_id, id).value_or(0));
     }
@@ -104,9 +104,12 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
     if (verdict == nullptr) continue;
     for (placement::Replica& replica : shard.owners) {
       const NodeId node = layout->nodes[replica.node].id;
-      replica.is_incomplete =
-          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0 ||
+      const bool lacks_values =
+          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0;
+      replica.is_only_unindexed =
+          !lacks_values &&
           std::ranges::count(verdict->unindexed, node, &model::IncompleteCopy::node) > 0;
+      replica.is_incomplete = lacks_values || replica.is_only_unindexed;
     }
   }
 }
