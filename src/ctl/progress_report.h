@@ -19,7 +19,7 @@ inline constexpr std::chrono::seconds kProgressLinePause{10};
 
 struct Progress {
   std::uint64_t percent = 0;
-  std::string text = {};      ///< "Job 7: 35%, 3 of 12 shards, 4 under way, 1.0 GiB of 4.2 GiB"
+  std::string text = {};      ///< "Job 7: 35% of its steps; 3 of 12 shards done, 4 under way"
   std::string brief = {};     ///< Replaces `text` beside a bar that leaves too little room.
   std::string activity = {};  ///< What the work does or waits for; may be empty.
 };

@@ -27,7 +27,7 @@ class Progress(job_kit.JobCase):
         job = self.start_move(source, self.add())
         self.wait_step(job, "catch-up")
         self.assertEqual([self.job(job)[key] for key in ("shards-done", "shards-running", "percent")], [0, 1, 60])
-        self.assertIn(" 60%: 0 of 1, 1 under way ", self.cluster.must("jobs"))
+        self.assertIn(" 60% of steps; 0/1, 1 under way ", self.cluster.must("jobs"))
 
         follow = self.tool("jobs", "show", str(job), "-wait", "50s")
         with Terminal(follow, {"TERM": "xterm"}) as terminal:
@@ -35,12 +35,13 @@ class Progress(job_kit.JobCase):
             fcntl.ioctl(terminal.ours, termios.TIOCSWINSZ, struct.pack("4H", 24, 30, 0, 0))
             self.assertNotIn("\n", terminal.expect(ERASE + "[###..] "))
             terminal.process.send_signal(signal.SIGINT)
-            self.assertEqual(terminal.expect(ERASE), "60%, 0 of 1 done..." + ERASE)
+            self.assertEqual(terminal.expect(ERASE), "60% of steps; 0 ..." + ERASE)
             self.assertEqual(terminal.process.wait(30), -signal.SIGINT)
         with Terminal(follow, {"TERM": "dumb"}) as terminal:
-            self.assertRegex(terminal.expect("\n"), rf"^Job {job}: 60%, 0 of 1 shard, 1 under way, [^\x1b]*$")
+            self.assertRegex(terminal.expect("\n"),
+                             rf"^Job {job}: 60% of its steps; 0 of 1 shard done, 1 under way, [^\x1b]*$")
         logged = self.cluster.ctl("jobs", "show", str(job), "-wait", "600ms")
-        self.assertRegex(logged.stdout, rf"^Job {job}: 60%, .*\n\Z")
+        self.assertRegex(logged.stdout, rf"^Job {job}: 60% of its steps; .*\n\Z")
 
     def test_the_result_replaces_the_bar(self) -> None:
         first, _ = self.begin(copies=2, keys={"move-grace": "300ms"})
@@ -62,7 +63,8 @@ class Progress(job_kit.JobCase):
         self.cluster.must("truncate-shards", "-delay", "25s")
         first.write(job_kit.DATABASE, [f"m v=1i {time.time_ns() + 26 * 10**9}"], consistency="all")
         with Terminal(self.tool("remove-shard", first.tcp, "1"), {"TERM": "xterm"}) as terminal:
-            self.assertRegex(terminal.expect("\n"), r"^Job 1: \d+%, 0 of 1 shard, 1 under way, .*; shard 1: \w")
+            self.assertRegex(terminal.expect("\n"),
+                             r"^Job 1: \d+% of its steps; 0 of 1 shard done, 1 under way, .*; shard 1: \w")
             # Checks of the handoff queues alternate with that wait, so a line may name either.
             self.wait_job(1, "names the end of its wait", lambda job: "; that risk ends at 2" in job["waiting"])
 

@@ -74,9 +74,11 @@ TEST_F(CtlJobs, WaitShowsProgressAndSaysWhyItRanOut) {
          why + "\"");
   const Ran ran = Ctl({"rebalance", "-y", "-wait", "1ms"});
   EXPECT_EQ(ran.status, 1);
-  EXPECT_THAT(ran.out,
-              ::testing::EndsWith("\nJob 7: 6%, 2 of 30 shards, 9 B of 2.0 KiB, about 3m0s left; " +
-                                  why + "\n"));
+  EXPECT_THAT(
+      ran.out,
+      ::testing::EndsWith(
+          "\nJob 7: 6% of its steps; 2 of 30 shards done, 9 B of 2.0 KiB, about 3m0s left; " + why +
+          "\n"));
   EXPECT_THAT(ran.err, ::testing::HasSubstr("job 7 has not finished after 1ms"));
 }
 
@@ -85,7 +87,9 @@ TEST_F(CtlJobs, EntropyShowsProgressAndCountsWhatItCompared) {
   SetJob(R"("state":"running","shards-done":3,"shards-running":4,"percent":10)");
   const Ran waiting = Ctl({"entropy", "show", "-wait", "1ms"});
   EXPECT_EQ(waiting.out, "");
-  EXPECT_THAT(waiting.err, ::testing::StartsWith("Job 7: 10%, 3 of 30 shards, 4 under way, "));
+  EXPECT_THAT(waiting.err,
+              ::testing::StartsWith(
+                  "Job 7: 10% of its steps; 3 of 30 shards done, 4 under way, 2.0 KiB in all"));
   SetJob(R"("finished":"2026-01-01T00:00:00Z","shards-done":30,
             "tasks":[{"shard":1,"result":"differs"},{"shard":2,"result":"unknown-copy"}])");
   EXPECT_THAT(Ctl({"entropy", "show"}).out,

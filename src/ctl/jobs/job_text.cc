@@ -152,8 +152,14 @@ std::string ShardsCell(const boost::json::object& job) {
   if (JsonNumber(job, "shards-running") == 0) {
     return NumberText(job, "shards-done") + "/" + NumberText(job, "shards");
   }
-  return std::to_string(JobPercent(job)) + "%: " + NumberText(job, "shards-done") + " of " +
+  return std::to_string(JobPercent(job)) + "% of steps; " + NumberText(job, "shards-done") + "/" +
          NumberText(job, "shards") + UnderWayText(job);
+}
+
+/// Only finished shards count as done bytes, so a job that has none yet shows only its size.
+std::string JobBytesText(const boost::json::object& job, bool has_ended) {
+  if (!has_ended && JsonNumber(job, "bytes-done") == 0) return SizeText(job, "bytes") + " in all";
+  return SizeText(job, "bytes-done") + " of " + SizeText(job, "bytes");
 }
 
 }  // namespace
@@ -185,10 +191,10 @@ void PrintJobPlan(const boost::json::object& plan, std::ostream& out) {
 std::string ProgressText(const boost::json::object& job) {
   const bool has_ended = !JsonText(job, "finished").empty();
   std::string text = "Job " + NumberText(job, "id") + ": " +
-                     (has_ended ? "" : std::to_string(JobPercent(job)) + "%, ") +
+                     (has_ended ? "" : std::to_string(JobPercent(job)) + "% of its steps; ") +
                      NumberText(job, "shards-done") + " of " +
-                     FormatCount(JsonNumber(job, "shards"), "shard") + UnderWayText(job) + ", " +
-                     SizeText(job, "bytes-done") + " of " + SizeText(job, "bytes");
+                     FormatCount(JsonNumber(job, "shards"), "shard") + (has_ended ? "" : " done") +
+                     UnderWayText(job) + ", " + JobBytesText(job, has_ended);
   for (const char* outcome : {"failed", "cancelled"}) {
     const std::uint64_t count = JsonNumber(job, std::string("shards-") + outcome);
     if (count > 0) text += ", " + std::to_string(count) + " " + outcome;
@@ -200,7 +206,7 @@ Progress ProgressOfJob(const boost::json::object& job) {
   const std::uint64_t percent = JobPercent(job);
   const std::uint64_t failed = JsonNumber(job, "shards-failed");
   return {percent, ProgressText(job),
-          std::to_string(percent) + "%, " + NumberText(job, "shards-done") + " of " +
+          std::to_string(percent) + "% of steps; " + NumberText(job, "shards-done") + " of " +
               NumberText(job, "shards") + " done" + UnderWayText(job) +
               (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") + TimeLeftText(job),
           JsonText(job, "waiting")};

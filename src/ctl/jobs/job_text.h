@@ -24,7 +24,7 @@ void PrintWrapped(std::string_view text, std::ostream& out, std::size_t indent =
 /// The moves, grouped by their reason; the nodes before and after; the refusals.
 void PrintJobPlan(const boost::json::object& plan, std::ostream& out);
 
-/// "Job 7: 35%, 3 of 12 shards, 4 under way, 1.0 GiB of 4.2 GiB, about 6m0s left"
+/// "Job 7: 35% of its steps; 3 of 12 shards done, 4 under way, 1.0 GiB of 4.2 GiB"
 [[nodiscard]] std::string ProgressText(const boost::json::object& job);
 [[nodiscard]] Progress ProgressOfJob(const boost::json::object& job);
 /// "Compared 12 shards: 1 differs", from an ended comparison with all of its notable tasks.
