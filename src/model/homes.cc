@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "model/cluster.h"
+#include "model/planned_owners.h"
 
 namespace almanac::model {
 
@@ -38,16 +39,20 @@ const PlacementRules& RulesOf(const PrivateState& state) {
 
 const PlacementRules& RulesOf(const Cluster& cluster) { return RulesOf(cluster.private_state()); }
 
-bool IsSplit(const Database& database) {
+bool IsSplit(const Database& database) { return IsSplitAfter(database, {}); }
+
+bool IsSplitAfter(const Database& database, const PlannedOwners& planned) {
   bool is_split = false;
   database.retention_policies.ForEach([&](const RetentionPolicy& policy) {
     const ShardOwners* first = nullptr;
     policy.shard_groups.ForEach([&](const Ref<ShardGroup>& group) {
       if (is_split || !group->is_live()) return;
       for (const Shard& shard : group->shards) {
-        if (first == nullptr) first = &shard.owners;
-        is_split = is_split || shard.owners.size() != first->size();
-        for (const ShardOwner& owner : shard.owners) {
+        const auto changed = planned.find(shard.id);
+        const ShardOwners& owners = changed == planned.end() ? shard.owners : changed->second;
+        if (first == nullptr) first = &owners;
+        is_split = is_split || owners.size() != first->size();
+        for (const ShardOwner& owner : owners) {
           is_split = is_split || !first->Contains(owner.node_id);
         }
       }

@@ -182,6 +182,7 @@ class Console(unittest.TestCase):
                     cells = page.texts('[aria-label="Workload"] td[data-label="Points/s"]')
                     return cells and cells[0] not in ("–", "0")
                 page.wait("a rate of points", has_rate, 100)
+                self.assertRegex(cluster.ctl("status").stdout, r"Workload +[\d.]+ points/s \([\d.]+ on all replicas\)")
                 page.wait("its chart", lambda: page.script("return !!document.querySelector('.chart [d^=M]')"))
 
                 for node in lost:
@@ -204,7 +205,7 @@ class Console(unittest.TestCase):
             fill(cluster, "db", 2, 2)
             shard = min(cluster.shards("db"))
             with self.shown(cluster.nodes[0]) as page:
-                page.wait_text(".figure", "Replicas verified", "100%", "2 of 2")
+                page.wait_text(".figure", "Replicas verified", "100%", "of the 2 shards at rest")
                 first.write_shard("db", shard, data_node.points(500, START + DAY // 2))
                 page.wait("the finding", lambda: "1 incomplete" in str(page.texts(".figure")), 120)
                 page.wait_text(".verdict", "warning")

@@ -19,11 +19,11 @@ def commands_in(screen):
 
 
 class Advice(job_kit.JobCase):
-    def screen(self):
+    def screen(self, *flags):
         """What an operator sees whose flags include a path that a shell would split."""
         secret = Path(self.cluster.root, "the operator's secret")
         secret.write_text("not needed here")
-        return self.cluster.ctl("-secret-file", str(secret), "status").stdout
+        return self.cluster.ctl("-secret-file", str(secret), "status", *flags).stdout
 
     def paste(self, command):
         """Runs the line in a shell, and confirms. Only a heal may fail, after it has started what it can."""
@@ -53,7 +53,8 @@ class Advice(job_kit.JobCase):
             stranded = sum(node in each and set(each) <= set(lost) for each in owners)
             self.assertIn(f"{node.tcp} and the points of {stranded} shard", dangerous["loss"])
 
-        ordinary, last_resort = self.screen().split("Note:")[0].split(LAST_RESORT)
+        self.assertNotIn("-force", self.screen(), "the nodes may only be rebooting")
+        ordinary, last_resort = self.screen("-v").split("Note:")[0].split(LAST_RESORT)
         self.assertNotIn("-force", ordinary)
         self.assertEqual(len(commands_in(last_resort)), 2)
         for command in commands_in(ordinary) + commands_in(last_resort):
@@ -65,6 +66,17 @@ class Advice(job_kit.JobCase):
         for command in commands_in(self.screen()):
             self.paste(command)
         wait_status(self.cluster, "ok", lambda found: not codes(found), 90)
+
+    def test_after_a_heal_only_the_removal_is_left(self):
+        _, lost = self.begin(2, {"move-grace": "500ms"})
+        self.add()
+        lost.kill()
+        wait_status(self.cluster, "it is down", lambda found: "data-node-down" in codes(found))
+        self.assertNotIn(LAST_RESORT, self.screen())
+        self.cluster.must("heal", "-y", "-wait", "1m")
+        self.assertNotIn(lost, self.cluster.shards(DATABASE)[1])
+        (removal,) = commands_in(self.screen())
+        self.assertIn(f"remove-data -force {lost.tcp}", removal)
 
     def test_the_strays_of_four_nodes_are_cleared_one_after_another(self):
         """Each merge waits out the grace, so the next command always meets a job on its shard."""

@@ -54,9 +54,7 @@ const metaTable = (nodes, servers, self) => {
 /** @type {(nodes: DataNode[]) => Child} */
 const dataTable = (nodes) => {
   const mostShards = Math.max(...nodes.map((node) => node.shards));
-  /** @type {(node: DataNode) => number} Without _internal, which no job moves. A gauge counts all that is on the disk. */
-  const sizeOf = (node) => (node.user_bytes === undefined ? node.bytes : node.user_bytes);
-  const mostBytes = Math.max(...nodes.map(sizeOf));
+  const mostBytes = Math.max(...nodes.map((node) => node.bytes));
   // Beside a gauge, a bar on another scale would mislead.
   const hasGauges = nodes.some((node) => node.capacity);
   // A data node that was built without a version announces "unknown".
@@ -71,7 +69,7 @@ const dataTable = (nodes) => {
     node.zone ? name(node.zone) : h('span.muted', {}, '–'),
     node.version ? name(node.version) : unknown(),
     bar(node.shards, mostShards, count(node.shards)),
-    node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : sizeOf(node), mostBytes, bytes(sizeOf(node))),
+    node.capacity ? gauge(node.bytes, node.capacity) : bar(hasGauges ? 0 : node.bytes, mostBytes, bytes(node.bytes)),
   ]);
   return table(['Node', 'State', nodes.some((node) => node.zone) && 'Zone', hasVersions && 'Version', 'Shards', 'Size'], rows,
     ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);

@@ -12,7 +12,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
- *            user_bytes?: number, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
+ *            capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
  */
 /**
  * @typedef {{shards: number, bytes: number, seconds?: number, shards_at_rest: number, verified_at_rest_percent: number,
@@ -20,7 +20,8 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
  */
 /**
  * @typedef {{total: number, healthy: number, under_replicated: number, unavailable: number, ownerless: number,
- *            replicated: number, verified: number, incomplete: number, conflicting: number, verified_percent: number}} Shards
+ *            replicated: number, verified: number, incomplete: number, conflicting: number, verified_percent: number,
+ *            'healthy-but-lost'?: number}} Shards
  */
 /**
  * @typedef {{verdict: string, reasons: Cause[], causes?: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
@@ -56,10 +57,11 @@ const verified = ({ shards, verification, 'verification_backlog': backlog }) => 
   const findings = [finding('warn', shards.incomplete, 'incomplete'), finding('warn', shards.conflicting, 'conflicting')];
   if (verification === 'off') return figure('Replicas verified', 'off', findings, h('div', {}, '[shards] verify-interval is 0'));
   if (shards.replicated === 0) return figure('Replicas verified', '–', 'No shard has several owners');
-  return figure('Replicas verified', `${shards.verified_percent}%`, findings,
-    h('div', {}, `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}`),
-    backlog && backlog.shards_at_rest > 0 &&
-      h('div', {}, `${backlog.verified_at_rest_percent}% of the ${count(backlog.shards_at_rest)} at rest`),
+  // The shards at rest lead, because only their share should reach 100%.
+  const atRest = backlog && (backlog.shards_at_rest > 0 ? `${backlog.verified_at_rest_percent}%` : '–');
+  return figure('Replicas verified', atRest || `${shards.verified_percent}%`, findings,
+    h('div', {}, !backlog ? `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}` :
+      backlog.shards_at_rest > 0 ? `of the ${plural(backlog.shards_at_rest, 'shard')} at rest` : 'No replicated shard is at rest'),
     backlog && backlog.shards > 0 && h('div', {}, `${count(backlog.shards)} to compare: ${bytes(backlog.bytes)}`,
       Boolean(backlog.seconds) && `, about ${span(backlog.seconds || 0)}`),
     backlog && backlog.busy_shards > 0 && h('div', {}, `${count(backlog.busy_shards)} recently written`));
@@ -68,9 +70,11 @@ const verified = ({ shards, verification, 'verification_backlog': backlog }) => 
 /** @type {(status: Status) => HTMLElement} */
 const figures = (status) => {
   const { shards, survives, 'last_backup': backup } = status;
+  const lost = shards['healthy-but-lost'] || 0;
   return h('dl.figures', {},
-    figure('Healthy shards', `${count(shards.healthy)} of ${count(shards.total)}`, finding('bad', shards.unavailable, 'unavailable'),
-      finding('bad', shards.ownerless, 'ownerless'), finding('warn', shards.under_replicated, 'under-replicated')),
+    figure('Healthy shards', `${count(shards.healthy - lost)} of ${count(shards.total)}`, finding('bad', lost, 'lost'),
+      finding('bad', shards.unavailable, 'unavailable'), finding('bad', shards.ownerless, 'ownerless'),
+      finding('warn', shards.under_replicated, 'under-replicated')),
     verified(status),
     figure('Survives the loss of', plural(survives.data_nodes, 'data node'), `and ${plural(survives.servers, 'meta server')}`),
     figure('Last backup', backup ? `${span(backup.age_seconds)} ago` : 'none'));

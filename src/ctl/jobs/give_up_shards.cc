@@ -44,13 +44,13 @@ CommandResult RunGiveUpShards(JobClient& client, const CommandFlags& flags,
                                         : "Dry run: nothing was changed\n");
     return {};
   }
-  // Standard output may be redirected.
+  // The list goes to standard error with the question, because standard output may be redirected.
   const bool asks = !flags.yes && invocation.environment().is_interactive();
   PrintLostShards(shards, asks ? invocation.err() : invocation.out());
   if (asks && !invocation.Confirm("Give up the lost points of these shards?", invocation.err())) {
     return NewError({false, "not confirmed; nothing was changed", ""});
   }
-  // Exactly those that were shown, even if more are lost by now.
+  // Give up only the shards that were shown, even if more have been lost since.
   ids.clear();
   for (const auto& shard : shards) ids += (ids.empty() ? "" : ",") + NumberText(shard, "shard");
   reply = client.Post("/give-up-shards", {{"shards", ids}});

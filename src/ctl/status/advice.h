@@ -15,10 +15,10 @@
 
 namespace almanac::ctl {
 
-/// Turns a command of the server's into the one to print.
+/// Adapts a command that the server advises for printing, for example by adding connection flags.
 using CommandAdapter = std::function<std::string(const std::string&)>;
 
-/// The next step, without the commands where the server states them separately.
+/// Returns the next step. It contains no commands, unless the server is too old to separate them.
 [[nodiscard]] std::string AdviceOf(const boost::json::object& reason);
 
 /// Prints the ordinary commands and then, set apart and with what they lose, the dangerous ones: at
@@ -26,7 +26,7 @@ using CommandAdapter = std::function<std::string(const std::string&)>;
 void PrintCommands(const boost::json::object& reason, const CommandAdapter& adapt,
                    std::size_t limit, std::ostream& out);
 
-/// The line that stands for what `status` leaves out.
+/// Returns the line that replaces `count` items which `status` leaves out.
 [[nodiscard]] std::string MoreText(std::size_t count);
 
 }  // namespace almanac::ctl

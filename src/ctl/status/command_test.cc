@@ -143,12 +143,39 @@ TEST_F(CtlStatus, ShowsTheWorkloadWithFailingNodesFirst) {
       {"tcp_address":"d4:8088"}])");
   Serve();
   EXPECT_THAT(Ask().out, HasSubstr(R"(
-Workload     12000 points/s, <0.1 failed writes/s, 2.5 queries/s
+Workload     12000 points/s on all replicas, <0.1 failed writes/s, 2.5 queries/s
   node     points/s  failed writes/s  queries/s  per query  series  handoff
   d2:8088  0         <0.1             0          -          7       2.0 KiB  95 s old
   d1:8088  12000     0                2.5        12 ms      900     0 B
   d3:8088  -         -                -          -          0       0 B
 Shards )"));
+  status_["points-per-second"] = 6000.2;
+  Serve();
+  EXPECT_THAT(Ask().out, HasSubstr("\nWorkload     6000 points/s (12000 on all replicas), <0.1 "));
+  status_["points-per-second"] = 12000.4;
+  Serve();
+  EXPECT_THAT(Ask().out, HasSubstr("\nWorkload     12000 points/s, <0.1 "));
+}
+
+TEST_F(CtlStatus, AFailedTaskIsNotDoneAndALostShardIsNotHealthy) {
+  status_["jobs"].at(0).as_object()["shards-failed"] = 2;
+  status_["shards"].as_object()["healthy-but-lost"] = 1;
+  Serve();
+  const std::string out = Ask().out;
+  EXPECT_THAT(out, HasSubstr("; 1 of 257 shards done, 2 failed, 120 under way"));
+  EXPECT_THAT(out, HasSubstr("\nShards       11 of 12 healthy, 1 lost\n"));
+}
+
+TEST_F(CtlStatus, PrintsAPrematureRemovalOnlyOnRequest) {
+  status_["causes"] = boost::json::parse(R"([{"verdict":"warning","code":"down","text":"d1 is down",
+      "advice":"start it","commands":["mend","wipe"],
+      "dangerous":[{"command":"wipe","loss":"gives up d1","premature":true}]}])");
+  AddReason("warning", "not grouped");
+  EXPECT_THAT(Ask().out,
+              StartsWith("WARNING: d1 is down [down]\n  start it\n      mend\n"
+                         "  -v shows how to remove a node that is lost permanently\n\n"));
+  EXPECT_THAT(Ask({"-v"}).out, HasSubstr("LAST RESORT, cannot be undone:\n"
+                                         "    this gives up d1:\n      wipe\n\n"));
 }
 
 TEST_F(CtlStatus, ShowsTheBacklogOfVerification) {

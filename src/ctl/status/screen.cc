@@ -140,10 +140,16 @@ std::string BacklogText(const boost::json::object& backlog) {
 
 /// The percentage includes the steps of unfinished shards, so it can be high while none is done.
 std::string StatusJobText(const boost::json::object& job) {
+  // `shards_done` counts every task that has ended, whatever its result.
+  const std::uint64_t ended = JsonNumber(job, "shards_done");
+  const std::uint64_t undone =
+      JsonNumber(job, "shards-failed") + JsonNumber(job, "shards-cancelled");
   return "job " + NumberText(job, "id") + " is " + JsonText(job, "state") + ": " +
          (job.contains("percent") ? NumberText(job, "percent") + "% of its steps; " : "") +
-         NumberText(job, "shards_done") + " of " +
+         std::to_string(ended - std::min(ended, undone)) + " of " +
          FormatCount(JsonNumber(job, "shards_total"), "shard") + " done" +
+         CountIfAny(job, "shards-failed", "failed") +
+         CountIfAny(job, "shards-cancelled", "cancelled") +
          CountIfAny(job, "shards_running", "under way") + " (" + JsonText(job, "name") + ")";
 }
 
@@ -151,6 +157,25 @@ std::string OpenRestoreText(const boost::json::object& restore) {
   return "restore " + NumberText(restore, "id") + " of " + JsonText(restore, "backup") +
          (http::JsonFlag(restore, "is_idle") ? " was left open: " : " is running: ") +
          FormatList(http::JsonTexts(restore, "databases"));
+}
+
+/// Takes out of `cause` the commands that remove a node which may only be restarting. Returns
+/// whether there were any.
+bool ErasePrematureCommands(boost::json::object* cause) {
+  std::vector<std::string> commands = http::JsonTexts(*cause, "commands");
+  const StatusItems dangerous = JsonObjects(*cause, "dangerous");
+  boost::json::array kept;
+  for (const boost::json::object& each : dangerous) {
+    if (http::JsonFlag(each, "premature")) {
+      std::erase(commands, JsonText(each, "command"));
+    } else {
+      kept.emplace_back(each);
+    }
+  }
+  const bool has_erased = kept.size() < dangerous.size();
+  (*cause)["commands"] = boost::json::array(commands.begin(), commands.end());
+  (*cause)["dangerous"] = std::move(kept);
+  return has_erased;
 }
 
 class StatusScreen {
@@ -179,7 +204,7 @@ class StatusScreen {
     std::uint64_t bytes = 0;
     for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
     PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
-    PrintWorkload(nodes);
+    PrintWorkload();
     if (const boost::json::object* shards = http::FindJsonObject(status_, "shards"))
       PrintShardCounts(*shards);
     if (const boost::json::object* survives = http::FindJsonObject(status_, "survives")) {
@@ -213,7 +238,8 @@ class StatusScreen {
 
   /// The worst cause is the first line, so that a monitor's notification names it.
   [[nodiscard]] std::string CauseText(const StatusItems& causes, std::size_t at) const {
-    const boost::json::object& cause = causes[at];
+    boost::json::object cause = causes[at];
+    const bool hides_removal = !options_.lists_all && ErasePrematureCommands(&cause);
     const auto text_of = [this](const boost::json::object& reason) {
       return Fit(JsonText(reason, "text"), kReasonColumnsMax) + " [" + JsonText(reason, "code") +
              "]";
@@ -233,6 +259,7 @@ class StatusScreen {
     PrintWrapped(Fit(AdviceOf(cause), kReasonColumnsMax), block, 2);
     PrintCommands(cause, options_.adapt_command,
                   Limit(std::numeric_limits<std::size_t>::max(), kCommandsPerReasonMax), block);
+    if (hides_removal) block << "  -v shows how to remove a node that is lost permanently\n";
     return block.str();
   }
 
@@ -261,8 +288,8 @@ class StatusScreen {
     if (omitted > 0) out_ << "  " << MoreText(omitted) << "\n";
   }
 
-  void PrintWorkload(const StatusItems& nodes) {
-    WorkloadTable table = WorkloadOf(nodes);
+  void PrintWorkload() {
+    WorkloadTable table = WorkloadOf(status_);
     if (const std::size_t count = table.rows.size(); count > 0) {
       Line("Workload", table.total);
       const std::size_t shown = count <= kNodesListedWhole ? count : Limit(count, kFaultyNodesMax);
@@ -295,8 +322,11 @@ class StatusScreen {
   }
 
   void PrintShardCounts(const boost::json::object& shards) {
-    Line("Shards", NumberText(shards, "healthy") + " of " + NumberText(shards, "total") +
-                       " healthy" + CountIfAny(shards, "under_replicated", "under-replicated") +
+    const std::uint64_t healthy = JsonNumber(shards, "healthy");
+    const std::uint64_t lost = std::min(healthy, JsonNumber(shards, "healthy-but-lost"));
+    Line("Shards", std::to_string(healthy - lost) + " of " + NumberText(shards, "total") +
+                       " healthy" + CountIfAny(shards, "healthy-but-lost", "lost") +
+                       CountIfAny(shards, "under_replicated", "under-replicated") +
                        CountIfAny(shards, "unavailable", "unavailable") +
                        CountIfAny(shards, "ownerless", "ownerless"));
     const boost::json::object* backlog = http::FindJsonObject(status_, "verification_backlog");

@@ -47,7 +47,20 @@ TableRow WorkloadRow(const boost::json::object& node) {
           age > kFreshWorkloadSeconds ? std::to_string(age) + " s old" : ""};
 }
 
-std::string WorkloadTotal(const std::vector<boost::json::object>& nodes) {
+/// `stored` is the sum over the nodes, in which a point counts once for each replica. A server of
+/// release 0.3.0 reports only that.
+std::string PointRateText(const boost::json::object& status, std::optional<double> stored) {
+  const boost::json::value* written = status.if_contains("points-per-second");
+  if (written == nullptr || !written->is_number()) {
+    return RateText(stored) + " points/s on all replicas";
+  }
+  const std::string once = RateText(written->to_number<double>());
+  return once + " points/s" +
+         (once == RateText(stored) ? "" : " (" + RateText(stored) + " on all replicas)");
+}
+
+std::string WorkloadTotal(const boost::json::object& status,
+                          const std::vector<boost::json::object>& nodes) {
   const auto sum = [&nodes](std::string_view key) {
     std::optional<double> total;
     for (const boost::json::object& node : nodes) {
@@ -56,7 +69,7 @@ std::string WorkloadTotal(const std::vector<boost::json::object>& nodes) {
     return total;
   };
   if (!sum(kPointsKey)) return "no rates yet; they need two samples";
-  return RateText(sum(kPointsKey)) + " points/s, " + RateText(sum(kFailuresKey)) +
+  return PointRateText(status, sum(kPointsKey)) + ", " + RateText(sum(kFailuresKey)) +
          " failed writes/s, " + RateText(sum(kQueriesKey)) + " queries/s";
 }
 
@@ -71,7 +84,8 @@ std::string RateText(std::optional<double> rate) {
   return text.str();
 }
 
-WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes) {
+WorkloadTable WorkloadOf(const boost::json::object& status) {
+  std::vector<boost::json::object> nodes = http::JsonObjects(status, "data_nodes");
   std::erase_if(nodes, [](const boost::json::object& node) {
     return http::FindJsonObject(node, "workload") == nullptr;
   });
@@ -82,7 +96,7 @@ WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes) {
                       FigureOf(node, kPointsKey).value_or(0));
   });
   WorkloadTable table{
-      WorkloadTotal(nodes),
+      WorkloadTotal(status, nodes),
       {"node", "points/s", "failed writes/s", "queries/s", "per query", "series", "handoff", ""},
       {}};
   table.rows.reserve(nodes.size());

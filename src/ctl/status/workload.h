@@ -17,17 +17,18 @@
 namespace almanac::ctl {
 
 struct WorkloadTable {
-  std::string total;  ///< "1200 points/s, 3.5 queries/s"; empty if no node has a workload.
+  /// The rates of the whole cluster. It is empty if no node has a workload.
+  std::string total;
   TableRow headings;
-  /// One for each node with a workload: those with failed writes first, then those with queued
-  /// handoff, then the busiest.
+  /// Each node with a workload has a row. Those with failed writes come first, then those with
+  /// queued handoff, then the busiest.
   std::vector<TableRow> rows;
 };
 
 /// A rate above zero never prints as 0, and an unknown one prints as "-".
 [[nodiscard]] std::string RateText(std::optional<double> rate);
 
-/// `nodes` are the "data_nodes" of GET /cluster-status.
-[[nodiscard]] WorkloadTable WorkloadOf(std::vector<boost::json::object> nodes);
+/// `status` is the response of GET /cluster-status.
+[[nodiscard]] WorkloadTable WorkloadOf(const boost::json::object& status);
 
 }  // namespace almanac::ctl

@@ -16,7 +16,9 @@ boost::json::object AdviceJson(std::string_view verdict, const HealthReason& rea
   boost::json::object out = FindingJson(verdict, reason);
   boost::json::array dangerous;
   for (const DangerousCommand& each : reason.dangerous) {
-    dangerous.push_back(boost::json::object{{"command", each.command}, {"loss", each.loss}});
+    boost::json::object one{{"command", each.command}, {"loss", each.loss}};
+    if (each.is_premature) one["premature"] = true;
+    dangerous.push_back(std::move(one));
   }
   out["advice"] = reason.advice;
   out["commands"] = boost::json::value_from(reason.AllCommands());

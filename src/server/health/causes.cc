@@ -20,9 +20,10 @@ constexpr std::size_t kCauseNodesNamed = 5;
 /// A row of kNodeFaults. A fault can explain those in later rows, and other reasons about its node.
 struct NodeFault {
   std::string_view code;
-  std::string_view of_several = {};          ///< "2 data nodes ..."; empty: each node is a cause.
-  std::string_view advice_for_several = {};  ///< Empty: that for one node.
-  bool stops_node = false;                   ///< It explains every other reason about the node.
+  /// Completes the sentence "2 data nodes ...". If it is empty, each node is a separate cause.
+  std::string_view of_several = {};
+  std::string_view advice_for_several = {};  ///< If it is empty, the advice for one node applies.
+  bool stops_node = false;                   ///< The fault explains every other reason of the node.
 };
 
 constexpr auto kNodeFaults = std::to_array<NodeFault>({
@@ -44,7 +45,8 @@ constexpr auto kNodeFaults = std::to_array<NodeFault>({
 });
 constexpr NodeFault kStrayFault = {"stray-copies", "hold stray copies, which no query reads"};
 
-/// The nodes that explain a reason about shards. Empty if a shard has another fault as well.
+/// Returns the down owners of the shards that have this health. Returns none if one of those shards
+/// would still be faulty after these owners had returned.
 std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health) {
   std::set<NodeId> absent;
   for (const ShardFault& fault : census.shards->faults) {
@@ -100,7 +102,8 @@ void AddIfNew(const Item& item, std::vector<Item>* items) {
   if (std::ranges::find(*items, item) == items->end()) items->push_back(item);
 }
 
-/// The cause with the best rank among those that together explain every node of `reason`, or null.
+/// If each node of `reason` has a cause that explains the reason, returns the one of those causes
+/// that comes first in kNodeFaults. Otherwise returns null.
 Cause* FindExplanation(const HealthReason& reason, std::vector<Cause>& causes) {
   Cause* best = nullptr;
   for (const NodeId node : reason.nodes) {
@@ -163,7 +166,11 @@ void Reword(const CensusReport& census, Cause* cause) {
     fault.text = NameSeveral(fault, *kind, census);
     if (!kind->advice_for_several.empty()) fault.advice = kind->advice_for_several;
     // Advise one heal for all nodes: a second heal would refuse the shards of the first.
-    if (fault.code == "data-node-down") fault.commands = {"influxd-ctl heal"};
+    if (fault.code == "data-node-down" && !fault.commands.empty()) {
+      fault.commands = {"influxd-ctl heal"};
+    } else if (fault.code == "data-node-down") {
+      fault.advice = "start or restart them; only if they are lost permanently, remove them";
+    }
   }
   bool affects_shards = false;
   for (HealthReason& effect : cause->effects) {

@@ -96,6 +96,15 @@ TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
        "text": "text of shards-under-replicated"}]}])"));
 }
 
+TEST_F(Causes, NodesWhoseReplicasWereReplacedNeedNoHeal) {
+  Stop(1);
+  Stop(2);
+  for (HealthReason& reason : reasons_) reason.commands.clear();
+  const HealthReason fault = GroupByCause(reasons_, census_).at(0).fault;
+  EXPECT_THAT(fault.commands, ::testing::IsEmpty());
+  EXPECT_THAT(fault.advice, ::testing::EndsWith("remove them"));
+}
+
 TEST_F(Causes, AShardThatStartingTheNodeWouldNotRepairKeepsItsAdvice) {
   AddShard(ShardHealth::kUnavailable, {NodeId(1)});
   AddShard(ShardHealth::kUnavailable, {}).missing = {NodeId(3)};

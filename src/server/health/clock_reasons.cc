@@ -20,8 +20,8 @@ constexpr std::size_t kClockReasonsMax = 5;
 
 struct SeenClock {
   std::string name;
-  Duration offset{};            ///< From this server's.
-  std::vector<NodeId> nodes{};  ///< Empty for a server.
+  Duration offset{};            ///< The difference from this server's clock.
+  std::vector<NodeId> nodes{};  ///< It is empty for the clock of a server.
 };
 
 std::vector<SeenClock> SeenClocks(const ClusterFacts& facts) {

@@ -12,7 +12,8 @@
 
 namespace almanac::server {
 
-/// For the status only. A clock that the leader has not read counts as correct.
+/// Only the cluster's status has these reasons. A clock that the leader has not read counts as
+/// correct.
 [[nodiscard]] std::vector<HealthReason> ClockReasons(const ClusterFacts& facts);
 
 }  // namespace almanac::server

@@ -36,6 +36,8 @@ HealthReason PeerDown(const HealthFacts& facts, RaftId id) {
   const auto member = std::ranges::find(facts.members, id, &MemberFact::id);
   if (member != facts.members.end() && !member->raft_address.empty()) {
     reason.dangerous = {ServerRemoval(member->http_address, member->raft_address)};
+    // The leader does not know for how long a member has been down.
+    reason.dangerous.back().is_premature = true;
   }
   return reason;
 }

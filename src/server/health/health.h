@@ -79,6 +79,8 @@ struct HealthFacts {
 struct DangerousCommand {
   std::string command;
   std::string loss;  ///< What it gives up, as a predicate: "deletes the only copy of shard 7".
+  /// The node that it removes may only be restarting, so `status` prints it only with -v.
+  bool is_premature = false;
 };
 
 struct HealthReason {

@@ -13,12 +13,12 @@
 
 namespace almanac::server {
 
-/// `remove-meta -force`, sent to the server `through` if one is named.
+/// Returns the command `remove-meta -force`. It is sent to the server `through`, if one is named.
 [[nodiscard]] DangerousCommand ServerRemoval(const std::string& http_address,
                                              const std::string& raft_address,
                                              const std::string& through = "");
 
-/// `remove-data -force` of a node that is down.
+/// Returns the command `remove-data -force` for a node that is down.
 [[nodiscard]] DangerousCommand DataNodeRemoval(const CensusReport& census,
                                                const DataNodeReport& node);
 

@@ -13,6 +13,7 @@
 #include "base/text/quantities.h"
 #include "model/observations.h"
 #include "server/census/catch_up_watch.h"
+#include "server/census/lost_shards.h"
 #include "server/health/losses.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
@@ -22,10 +23,12 @@ namespace {
 
 /// How long a listing or statistics count as proof that a node works: three census periods.
 constexpr std::chrono::seconds kProofLife{90};
+/// A node that has been down for less than this may only be rebooting.
+constexpr std::chrono::minutes kRebootTimeMax{10};
 
 class NodeReasonList {
  public:
-  /// `node` is the one at fault.
+  /// Adds a reason about the faulty `node`, unless its code has reached kNodeReasonsMax.
   void Add(NodeId node, HealthReason reason) {
     reason.nodes = {node};
     if (++counts_[reason.code] <= kNodeReasonsMax) reasons_.push_back(std::move(reason));
@@ -41,7 +44,8 @@ std::string DataNodeName(const DataNodeReport& node) {
   return "data node " + node.node.tcp_address;
 }
 
-/// "yet" or "for N s" if the proof is too old, else empty. A node that gets an upload is excused.
+/// Returns "yet" if the node has never responded, "for N s" if its last response is too old, and
+/// otherwise an empty text. An upload counts as a response, because it blocks the node.
 std::string LackOfProof(const DataNodeReport& node, std::optional<Instant> proved_at, Instant now) {
   const Instant newest =
       std::max(proved_at.value_or(Instant::min()), node.uploaded_at.value_or(Instant::min()));
@@ -65,19 +69,42 @@ HealthReason HungNodeReason(const CensusReport& census, const DataNodeReport& no
           .hides_points = hides_points};
 }
 
+/// Returns false if `heal` has nothing to copy from other nodes in place of this down node's
+/// replicas: they were replaced already, or each of its shards has points and no readable replica.
+bool CanHealReplace(const CensusReport& census, const DataNodeReport& node) {
+  if (node.shard_count == 0) return false;
+  const auto stranded = std::ranges::count_if(census.shards->faults, [&](const ShardFault& fault) {
+    return fault.standing.health == ShardHealth::kUnavailable &&
+           std::ranges::count(fault.standing.down, node.node.id) > 0 &&
+           HasHadPoints(*census.cluster, fault.shard);
+  });
+  return std::cmp_less(stranded, node.shard_count);
+}
+
+HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& node, Instant now) {
+  HealthReason reason{.code = "data-node-down",
+                      .text = DataNodeName(node) + " is down: " + node.problem,
+                      .advice = "start or restart it; only if it is lost permanently, ",
+                      .dangerous = {DataNodeRemoval(census, node)}};
+  if (CanHealReplace(census, node)) {
+    reason.advice += "restore its replicas and remove it";
+    reason.commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)};
+  } else {
+    reason.advice += node.shard_count == 0 ? "remove it; it owns no shard" : "remove it";
+  }
+  // Once a heal has replaced all its replicas, the removal is the operator's next step.
+  reason.dangerous.back().is_premature =
+      node.shard_count > 0 && now - node.down_since.value_or(now) < kRebootTimeMax;
+  return reason;
+}
+
 void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_leader,
                 NodeReasonList* out) {
   const CensusReport& census = *facts.health.census;
   const NodeId id = node.node.id;
   if (node.state == DataNodeState::kDown) {
     if (node.is_refused || node.is_in_maintenance) return;
-    out->Add(id, {.code = "data-node-down",
-                  .text = DataNodeName(node) + " is down: " + node.problem,
-                  .advice = "start or restart it; only if it is lost permanently, restore its "
-                            "replicas and remove it",
-                  .commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)},
-                  .dangerous = {DataNodeRemoval(census, node)}});
-    return;
+    return out->Add(id, DownNodeReason(census, node, facts.instant));
   }
   if (node.is_hung) return out->Add(id, HungNodeReason(census, node));
   if (!node.problem.empty()) {
@@ -131,7 +158,7 @@ void AddFilling(const ClusterFacts& facts, const DataNodeReport& node, NodeReaso
             .commands = {"influxd-ctl usage"}});
 }
 
-/// "0.03", "2.5" or "120".
+/// Formats the failures per second, as in "0.03", "2.5" or "120".
 std::string FailureRateText(const WriteFault& fault) {
   const double rate =
       static_cast<double>(fault.failures) / std::chrono::duration<double>(fault.span).count();
@@ -142,7 +169,7 @@ std::string FailureRateText(const WriteFault& fault) {
   return {text.begin(), end.ptr};
 }
 
-/// The cause, and the advice.
+/// Returns the cause of the failure in words, and the advice for it.
 std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure cause) {
   constexpr std::string_view kCheckDisk =
       "check its log, and the free space and the permissions of its disk; after a full disk, free "

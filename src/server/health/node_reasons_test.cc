@@ -80,6 +80,27 @@ TEST_F(NodeReasonsTest, FailingWritesNameTheNodeAndTheRate) {
               ::testing::StartsWith("data node a:8088 fails 2.5 writes per second"));
 }
 
+TEST_F(NodeReasonsTest, TheRemovalOfADownNodeIsPrematureWhileItMayBeRebooting) {
+  node_.state = DataNodeState::kDown;
+  node_.shard_count = 1;
+  node_.down_since = facts_.instant - 10min + 1s;
+  EXPECT_TRUE(Assessed().reasons.at(0).dangerous.at(0).is_premature);
+  facts_.instant += 1s;
+  EXPECT_FALSE(Assessed().reasons.at(0).dangerous.at(0).is_premature);
+}
+
+TEST_F(NodeReasonsTest, AfterAHealTheNextStepIsTheRemoval) {
+  node_.state = DataNodeState::kDown;
+  node_.down_since = facts_.instant;
+  node_.shard_count = 1;
+  EXPECT_THAT(Assessed().reasons.at(0).commands, ::testing::ElementsAre("influxd-ctl heal a:8088"));
+  node_.shard_count = 0;
+  const HealthReason healed = Assessed().reasons.at(0);
+  EXPECT_THAT(healed.AllCommands(),
+              ::testing::ElementsAre("influxd-ctl remove-data -force a:8088"));
+  EXPECT_FALSE(healed.dangerous.at(0).is_premature);
+}
+
 TEST_F(NodeReasonsTest, ANodeThatHasJustReturnedIsNotSilentYet) {
   facts_.health.silent_nodes = {"a:8086"};
   node_.returned_at = facts_.instant - 5s;

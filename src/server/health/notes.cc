@@ -7,29 +7,19 @@
 #include <string>
 
 #include "base/go/go_time.h"
-#include "base/text/lists.h"
 #include "base/text/shell_word.h"
-#include "model/events/event.h"
 #include "model/homes.h"
 #include "model/lookups.h"
 #include "model/maintenance.h"
 #include "model/shard_jobs.h"
 #include "server/census/census_report.h"
+#include "server/placement/plan_notes.h"
 
 namespace almanac::server {
 namespace {
 
-constexpr std::size_t kNotedDatabasesNamed = 5;
-/// By default a data node asks for the lease every second.
+/// By default, a data node asks for the lease of continuous queries every second.
 constexpr std::chrono::minutes kQuerierSilenceMax{2};
-
-template <typename Names>
-std::string NameDatabases(const Names& names) {
-  std::vector<std::string> printable;
-  printable.reserve(names.size());
-  for (const std::string& name : names) printable.push_back(model::EventText(name));
-  return NameList("database", printable, kNotedDatabasesNamed);
-}
 
 void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& servers,
                     std::vector<HealthReason>* out) {
@@ -56,19 +46,45 @@ void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& 
   }
 }
 
+/// Returns the newest job that will still change an owner in one of `databases`, or 0 if none will.
+model::JobId JobChangingOwners(const model::Cluster& cluster,
+                               const std::set<std::string>& databases) {
+  model::JobId newest;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      // A refill disowns its node until the copy is complete, and names that node in `replaced`.
+      const bool changes_owner = task.kind == model::TaskKind::kMove ||
+                                 task.kind == model::TaskKind::kAdd ||
+                                 task.kind == model::TaskKind::kDrop || task.replaced != NodeId();
+      if (!changes_owner) return false;
+      const model::ShardView shard = model::FindShard(cluster, task.shard);
+      if (shard && databases.contains(shard.database->name)) newest = job->id;
+      return newest == job->id;
+    });
+  }
+  return newest;
+}
+
 void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const std::vector<std::string>& split = facts.health.census->shards->split;
-  if (split.empty()) return;
+  const std::vector<std::string>& names = facts.health.census->shards->split;
+  if (names.empty()) return;
+  const std::set<std::string> split(names.begin(), names.end());
+  HealthReason& note = out->emplace_back(
+      HealthReason{.code = "databases-split",
+                   .text = "the shards of " + placement::NameDatabases(split) +
+                           " have different owners, so queries can return nothing at random",
+                   .advice = "keep each database together, if it fits on one data node"});
+  if (const model::JobId job = JobChangingOwners(*facts.cluster, split); job != model::JobId()) {
+    const std::string id = std::to_string(job.value());
+    note.advice = "wait for job " + id + ", which is changing the owners";
+    note.commands = {"influxd-ctl jobs show " + id};
+    return;
+  }
   const bool has_rule = std::ranges::all_of(split, [&](const std::string& name) {
     return model::RulesOf(*facts.cluster).IsTogether(name);
   });
-  out->push_back({.code = "databases-split",
-                  .text = "the shards of " + NameDatabases(split) +
-                          " have different owners, so queries can return nothing at random",
-                  .advice = "keep each database together, if it fits on one data node",
-                  .commands = {"influxd-ctl rebalance"}});
-  std::vector<std::string>& commands = out->back().commands;
-  if (!has_rule) commands.insert(commands.begin(), "influxd-ctl placement together");
+  if (!has_rule) note.commands.emplace_back("influxd-ctl placement together");
+  note.commands.emplace_back("influxd-ctl rebalance");
 }
 
 void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
@@ -84,7 +100,7 @@ void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   }
   if (databases.empty()) return;
   out->push_back({.code = "show-waits",
-                  .text = "SHOW statements on " + NameDatabases(databases) +
+                  .text = "SHOW statements on " + placement::NameDatabases(databases) +
                           " wait while a data node receives a shard",
                   .advice = "give them a time condition that leaves out the shard, such as WHERE "
                             "time > now() - 1h"});

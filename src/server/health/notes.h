@@ -12,7 +12,7 @@
 
 namespace almanac::server {
 
-/// `servers` are those of the status.
+/// `servers` is the list that the same status reports in ClusterStatus::servers.
 [[nodiscard]] std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                                                     const std::vector<ServerStatus>& servers);
 

@@ -57,13 +57,18 @@ model::JobId JobOfUnderReplicated(const CensusReport& report) {
 }
 
 /// "; on a new or old disk: a:8088", or nothing.
+std::string OtherDisksText(const std::vector<std::string>& nodes) {
+  return nodes.empty() ? "" : "; on a new or old disk: " + AbridgeList(nodes, kDownNodesNamed);
+}
+
+/// The same for every node that has a displaced copy.
 std::string OtherDisksText(const model::Cluster& cluster) {
   std::vector<std::string> nodes;
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
     const model::NodeDisk* disk = model::DisksOf(cluster).Find(node.id);
     if (disk != nullptr && !disk->displaced.empty()) nodes.push_back(node.tcp_address);
   }
-  return nodes.empty() ? "" : "; on a new or old disk: " + AbridgeList(nodes, kDownNodesNamed);
+  return OtherDisksText(nodes);
 }
 
 HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
@@ -103,7 +108,7 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
     for (const auto& [id, count] : report.shards->displaced) {
       nodes.push_back(report.Find(id)->node.tcp_address);
     }
-    reason->text += "; on a new or old disk: " + AbridgeList(nodes, kDownNodesNamed);
+    reason->text += OtherDisksText(nodes);
     reason->advice = "refill those nodes from the other owners; an old disk is never merged";
   } else if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
     reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
@@ -207,6 +212,16 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
                                                       FormatCount(lost.size(), "shard") +
                                                       " held before the loss; no file is deleted"});
   return {std::move(reason)};
+}
+
+std::size_t CountHealthyButLost(const CensusReport& report) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(LostShards(*report.cluster), [&](ShardId id) {
+        const model::ShardView shard = model::FindShard(*report.cluster, id);
+        return IsKept(*shard.database, *shard.group) &&
+               report.Classify({id, shard.owners->list(), {}}, shard.policy->replica_n).health ==
+                   ShardHealth::kHealthy;
+      }));
 }
 
 HealthReason IdleRestoreReason(const IdleRestore& restore) {

@@ -19,6 +19,10 @@ namespace almanac::server {
 /// For the status only. Empty, or one reason.
 [[nodiscard]] std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster);
 
+/// Counts the lost shards that the census finds healthy, because a later write has created them
+/// again. They still lack their earlier points.
+[[nodiscard]] std::size_t CountHealthyButLost(const CensusReport& report);
+
 [[nodiscard]] HealthReason IdleRestoreReason(const IdleRestore& restore);
 
 }  // namespace almanac::server

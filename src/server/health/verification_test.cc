@@ -7,6 +7,7 @@
 #include <string>
 
 #include "model/observations.h"
+#include "server/health/shard_reasons.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
 #include "testing/kits/verification_test_kit.h"
@@ -118,8 +119,41 @@ TEST(Verification, ALostShardIsCriticalUnderEveryLeaderUntilItIsGivenUp) {
     const ClusterStatus status = StatusOf(world);
     EXPECT_EQ(status.verdict, Severity::kCritical);
     EXPECT_EQ(status.reasons.at(0).dangerous.at(0).command, "influxd-ctl give-up-shards 1");
+    EXPECT_EQ(CountHealthyButLost(*world.TakeCensus()), 1U);
     world.Commit(model::GiveUpShards{{shard}});
     EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
+    EXPECT_EQ(CountHealthyButLost(*world.TakeCensus()), 0U);
+  });
+}
+
+TEST(Verification, HealIsNotAdvisedForADownNodeThatHasOnlyUnreplicatedPoints) {
+  InWorld([](World& world) {
+    AddReplicated(world, {kA}, 100);
+    world.Verify(false);
+    world.RunFor(seconds(2));
+    world.Crash(kA, minutes(1));
+    const std::vector<HealthReason> reasons = StatusOf(world).reasons;
+    const auto down = std::ranges::find(reasons, "data-node-down", &HealthReason::code);
+    ASSERT_NE(down, reasons.end());
+    EXPECT_THAT(down->commands, ::testing::IsEmpty());
+  });
+}
+
+TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const auto commands = [&] {
+      ClusterFacts facts = FactsOf(world);
+      CensusReport report = *facts.health.census;
+      ShardTally tally = *report.shards;
+      tally.split = {"db" + std::to_string(shard.value())};
+      report.shards = std::make_shared<const ShardTally>(tally);
+      facts.health.census = std::make_shared<const CensusReport>(report);
+      return AssessCluster(facts).notes.back().commands;
+    };
+    EXPECT_THAT(commands(), ElementsAre("influxd-ctl placement together", "influxd-ctl rebalance"));
+    StartTask(world, {shard, TaskKind::kRepair, kA, kC, kC});
+    EXPECT_THAT(commands(), ElementsAre("influxd-ctl jobs show 1"));
   });
 }
 

@@ -6,6 +6,7 @@
 // Layer: server/placement. Pure.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,8 +15,11 @@
 
 namespace almanac::server::placement {
 
+/// Returns "database a", or "databases a, b and 3 more". It escapes the names for printing.
+[[nodiscard]] std::string NameDatabases(const std::set<std::string>& names);
+
 /// Names the databases whose owners `tasks` change and that are split afterwards, and those whose
-/// SHOW statements wait for an upload. A pass over the groups of these databases.
+/// SHOW statements wait for an upload. It reads every shard group of these databases.
 [[nodiscard]] std::vector<std::string> NotesOn(const model::Cluster& cluster,
                                                const std::vector<model::ShardTask>& tasks);
 

@@ -17,6 +17,7 @@
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 #include "server/health/advice_json.h"
+#include "server/health/shard_reasons.h"
 #include "server/placement/capacity.h"
 #include "server/shards/job_advance.h"
 #include "server/shards/verify/verifier.h"
@@ -76,9 +77,11 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
   return out;
 }
 
-boost::json::object StatusShardsJson(const ShardTally& tally, const ClusterStatus& status) {
+boost::json::object StatusShardsJson(const CensusReport& census, const ClusterStatus& status) {
+  const ShardTally& tally = *census.shards;
   return {{"total", tally.total},
           {"healthy", tally.total - tally.under_replicated - tally.unavailable - tally.ownerless},
+          {"healthy-but-lost", CountHealthyButLost(census)},
           {"under_replicated", tally.under_replicated},
           {"unavailable", tally.unavailable},
           {"ownerless", tally.ownerless},
@@ -98,6 +101,8 @@ boost::json::array StatusJobsJson(const model::Cluster& cluster) {
                                       {"name", job->description},
                                       {"state", std::string(model::Name(job->state))},
                                       {"shards_done", job->progress().finished},
+                                      {"shards-failed", job->progress().failed},
+                                      {"shards-cancelled", job->progress().cancelled},
                                       {"shards_running", advance.running},
                                       {"percent", advance.percent},
                                       {"shards_total", job->tasks.size()}});
@@ -133,6 +138,17 @@ boost::json::object BacklogJson(const VerificationBacklog& backlog) {
   return out;
 }
 
+/// Adds the rate of all databases but `_internal`. A point counts once, whatever its replicas.
+void AddPointRate(const CensusReport& census, boost::json::object* out) {
+  const auto rates = RatesOfDatabases(census);
+  if (!rates) return;
+  double total = 0;
+  for (const auto& [database, rate] : *rates) {
+    if (database != kMonitorDatabaseName) total += rate;
+  }
+  (*out)["points-per-second"] = total;
+}
+
 void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   const ClusterStatus status = AssessCluster(facts);
   boost::json::object out{
@@ -143,7 +159,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},
       {"data_nodes", StatusNodesJson(facts)},
-      {"shards", StatusShardsJson(*facts.health.census->shards, status)},
+      {"shards", StatusShardsJson(*facts.health.census, status)},
       {"verification", call->context().data.verifier.is_enabled() ? "on" : "off"},
       {"jobs", StatusJobsJson(*facts.cluster)},
       {"survives", boost::json::object{{"servers", status.spare_servers},
@@ -152,6 +168,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   if (const auto backlog = call->context().data.verifier.backlog()) {
     out["verification_backlog"] = BacklogJson(*backlog);
   }
+  if (facts.watches_activity) AddPointRate(*facts.health.census, &out);
   out["statistics"] = facts.watches_activity ? "on" : "off";
   out["unchecked"] = facts.watches_activity
                          ? boost::json::array()
