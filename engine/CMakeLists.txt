@@ -3,7 +3,7 @@
 #
 # The Raft engine: one Rust crate, built by cargo into this build tree.
 #   almanac_engine                  what programs link
-#   almanac_engine_guard_switches   the same with switchable guards and raw messages; tests only
+#   almanac_engine_guard_switches   the same with switchable guards, raw messages and the core's assertions; tests only
 # Debian's own cargo is too old for the lock file; that of cargo-web is not, and has the same name.
 find_program(ALMANAC_CARGO cargo PATHS $ENV{CARGO_HOME}/bin $ENV{HOME}/.cargo/bin REQUIRED)
 # The crate is the same in every preset (no sanitizer reaches into it), so they may share what cargo made.
@@ -12,18 +12,17 @@ file(GLOB engine_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.rs)
 set(engine_manifest ${CMAKE_CURRENT_SOURCE_DIR}/Cargo.toml)
 set(engine_inputs ${engine_sources} ${engine_manifest} ${CMAKE_CURRENT_SOURCE_DIR}/Cargo.lock)
 
-# almanac_engine_library(NAME PROFILE [cargo's arguments...])
-function(almanac_engine_library name profile)
-  set(out ${ALMANAC_ENGINE_DIR}/${profile})
-  set(archive ${out}/${profile}/libalmanac_engine.a)
+# almanac_engine_library(NAME [cargo's arguments...]). Both libraries use one profile and one directory, so that cargo
+# builds their dependencies once. It gives both the same file name, so each is copied before the other is built.
+function(almanac_engine_library name)
+  set(archive ${ALMANAC_ENGINE_DIR}/lib${name}.a)
   add_custom_command(
     OUTPUT ${archive}
-    COMMAND ${ALMANAC_CARGO} build --profile ${profile} --locked --quiet
-            --manifest-path ${engine_manifest} --target-dir ${out} ${ARGN}
-    # cargo leaves an archive alone that would not change.
-    COMMAND ${CMAKE_COMMAND} -E touch ${archive}
+    COMMAND ${ALMANAC_CARGO} build --release --locked --quiet
+            --manifest-path ${engine_manifest} --target-dir ${ALMANAC_ENGINE_DIR} ${ARGN}
+    COMMAND ${CMAKE_COMMAND} -E copy ${ALMANAC_ENGINE_DIR}/release/libalmanac_engine.a ${archive}
     DEPENDS ${engine_inputs}
-    COMMENT "Building the Raft engine (${profile})"
+    COMMENT "Building the Raft engine (${name})"
     VERBATIM)
   add_custom_target(${name}_build DEPENDS ${archive})
   add_library(${name} STATIC IMPORTED GLOBAL)
@@ -33,9 +32,12 @@ function(almanac_engine_library name profile)
   add_dependencies(${name} ${name}_build)
 endfunction()
 
-almanac_engine_library(almanac_engine release)
+almanac_engine_library(almanac_engine)
 if(ALMANAC_TESTS)
-  almanac_engine_library(almanac_engine_guard_switches guard-switches --features guard-switches)
+  almanac_engine_library(almanac_engine_guard_switches --features guard-switches
+    --config profile.release.package.almanac-engine.debug-assertions=true
+    --config profile.release.package.raft.debug-assertions=true)
+  add_dependencies(almanac_engine_guard_switches_build almanac_engine_build)
   target_compile_definitions(almanac_engine_guard_switches INTERFACE ALMANAC_GUARD_SWITCHES)
   add_subdirectory(tests)
 endif()

@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The C surface of the engine, and each of its guards on and off; the crate's own unit tests; the notices.
-almanac_test(engine_surface_test SOURCES surface_test.cc group.cc DEPS almanac_engine_guard_switches)
-almanac_test(engine_guards_test SOURCES guards_test.cc guards_range_test.cc group.cc
+almanac_test(engine_surface_test PROGRAM engine_tests
+  SOURCES surface_test.cc group.cc DEPS almanac_engine_guard_switches)
+almanac_test(engine_guards_test PROGRAM engine_tests
+  SOURCES guards_test.cc guards_range_test.cc group.cc
   DEPS almanac_engine_guard_switches)
 almanac_test(engine_messages_test OPTIMIZED SOURCES messages_test.cc group.cc
   DEPS almanac_engine_guard_switches)
