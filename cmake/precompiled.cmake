@@ -4,9 +4,9 @@
 # The standard library's headers and GoogleTest's, parsed once a build instead of once a file: a third of the time
 # that a full build takes. Nothing of ours is in there, so no change of ours compiles everything again.
 #
-# The debug and asan presets also compile 8 files together (CMAKE_UNITY_BUILD), which saves another third but slows the build after a
-# change. The release preset compiles 32, because each unit instantiates and optimizes the same templates again. So the names of a
-# folder's anonymous namespaces must differ.
+# The debug preset also compiles 8 files together (CMAKE_UNITY_BUILD), which saves another third but slows the build after a
+# change. The release and asan presets compile 32, because each unit instantiates and optimizes the same templates again. So the
+# names in anonymous namespaces must differ within a library, and within a test program.
 #
 # Each file still includes what it uses: the tsan build does without either, and has the warnings that are off here.
 

@@ -5,9 +5,12 @@
 #   One static library a folder; include root is src/.
 # almanac_program(NAME SOURCES ... DEPS ...)
 #   A program in ${CMAKE_BINARY_DIR}/bin.
-# almanac_test(NAME SOURCES ... DEPS ... [LABELS ...] [TIMEOUT seconds] [OPTIMIZED])
-#   A GoogleTest program registered with ctest under its own name. Its own sources are compiled without
-#   optimization, which is much faster; OPTIMIZED is for tests that do heavy work themselves.
+# almanac_test(NAME [PROGRAM program] SOURCES ... DEPS ... [DEFINITIONS ...] [LABELS ...] [TIMEOUT seconds]
+#              [OPTIMIZED] [ALSO_WITH_TLS])
+#   The GoogleTest tests of one subject: a row of ctest and a build target, both with that name. Subjects that name the
+#   same PROGRAM are compiled and linked together, which is much faster than one program each. Tests are compiled
+#   without optimization; OPTIMIZED is for those that do heavy work themselves, and applies to the whole program.
+#   ALSO_WITH_TLS adds the long row M25_NAME, which runs the same tests over TLS.
 
 include(GoogleTest OPTIONAL)
 
@@ -46,11 +49,35 @@ function(almanac_program name)
   target_link_libraries(${name} PRIVATE ${A_DEPS})
 endfunction()
 
+function(almanac_test_program name optimized)
+  add_executable(${name})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_compile_options(${name} PRIVATE ${ALMANAC_WARNINGS})
+  target_link_libraries(${name} PRIVATE almanac_subject_main GTest::gmock GTest::gtest Threads::Threads)
+  if(optimized)
+    almanac_precompile(${name} almanac_optimized_test_headers)
+  else()
+    target_compile_options(${name} PRIVATE -O0)
+    almanac_precompile(${name} almanac_test_headers)
+  endif()
+  if(ALMANAC_MOLD)
+    target_link_options(${name} PRIVATE -fuse-ld=mold)
+  endif()
+endfunction()
+
+# almanac_test_row(NAME LABELS TIMEOUT COMMAND...)
+function(almanac_test_row name labels timeout)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  # GoogleTest exits with 0 when a filter matches nothing.
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout}
+                                          FAIL_REGULAR_EXPRESSION "Running 0 tests from")
+endfunction()
+
 function(almanac_test name)
   if(NOT ALMANAC_TESTS)
     return()
   endif()
-  cmake_parse_arguments(A "OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(A "OPTIMIZED;ALSO_WITH_TLS" "PROGRAM;TIMEOUT" "SOURCES;DEPS;DEFINITIONS;LABELS" ${ARGN})
   if(NOT A_LABELS)
     set(A_LABELS unit)
   endif()
@@ -60,21 +87,40 @@ function(almanac_test name)
   if(ALMANAC_SANITIZE)
     math(EXPR A_TIMEOUT "5 * ${A_TIMEOUT}")
   endif()
-  add_executable(${name} ${A_SOURCES})
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  target_compile_options(${name} PRIVATE ${ALMANAC_WARNINGS})
-  target_link_libraries(${name} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest_main Threads::Threads)
-  if(A_OPTIMIZED)
-    almanac_precompile(${name} almanac_optimized_test_headers)
-  else()
-    target_compile_options(${name} PRIVATE -O0)
-    almanac_precompile(${name} almanac_test_headers)
+  # Without unity builds a shared program saves nothing, and the TSan build would compile subjects that it does not run.
+  set(program ${name})
+  if(A_PROGRAM AND CMAKE_UNITY_BUILD)
+    set(program ${A_PROGRAM})
   endif()
-  if(ALMANAC_MOLD)
-    target_link_options(${name} PRIVATE -fuse-ld=mold)
+  if(NOT TARGET ${program})
+    almanac_test_program(${program} ${A_OPTIMIZED})
   endif()
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES LABELS "${A_LABELS}" TIMEOUT ${A_TIMEOUT})
-  # GoogleTest exits with 0 when a filter matches nothing.
-  set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION "Running 0 tests from")
+  set(command ${program})
+  foreach(source ${A_SOURCES})
+    get_filename_component(source ${source} ABSOLUTE)
+    target_sources(${program} PRIVATE ${source})
+    if(NOT program STREQUAL name)
+      file(RELATIVE_PATH source ${CMAKE_SOURCE_DIR} ${source})
+      list(APPEND command ${source})
+    endif()
+  endforeach()
+  target_link_libraries(${program} PRIVATE ${A_DEPS})
+  target_compile_definitions(${program} PRIVATE ${A_DEFINITIONS})
+  if(NOT program STREQUAL name)
+    add_custom_target(${name})
+    add_dependencies(${name} ${program})
+  endif()
+  set_target_properties(${name} PROPERTIES ALMANAC_PROGRAM ${program})
+  almanac_test_row(${name} "${A_LABELS}" ${A_TIMEOUT} ${command})
+  if(A_ALSO_WITH_TLS)
+    almanac_test_row(M25_${name} "${A_LABELS};long" 360 ${command})
+    set_tests_properties(M25_${name} PROPERTIES ENVIRONMENT ALMANAC_TEST_TLS=1)
+  endif()
 endfunction()
+
+if(ALMANAC_TESTS)
+  # A program with a main function of its own does not take this one.
+  add_library(almanac_subject_main STATIC ${PROJECT_SOURCE_DIR}/src/testing/subject_main.cc)
+  target_compile_options(almanac_subject_main PRIVATE ${ALMANAC_WARNINGS} -O0)
+  target_link_libraries(almanac_subject_main PUBLIC GTest::gmock GTest::gtest)
+endif()

@@ -33,7 +33,7 @@ def configured_sources() -> tuple[dict[str, list[str]], dict[str, str]]:
     """Maps each source that CMake knows to its preprocessor and language flags, and to the unit that compiles it."""
     if not (BUILD / "build.ninja").exists():
         output_of("cmake", "-S", ROOT, "-B", BUILD, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
-                  "-DCMAKE_UNITY_BUILD=ON", "-DALMANAC_PRECOMPILE=OFF")
+                  "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=32", "-DALMANAC_PRECOMPILE=OFF")
     output_of("ninja", "-C", BUILD, "build.ninja")
     generated = re.findall(r"^(gen/\S+\.h): CUSTOM_COMMAND", output_of("ninja", "-C", BUILD, "-t", "targets", "all"),
                            re.M)

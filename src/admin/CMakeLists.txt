@@ -15,4 +15,5 @@ almanac_library(admin
           remove_meta_node.cc
   DEPS almanac almanac_http_client almanac_http_server
   PRIVATE_DEPS almanac_credentials almanac_http_json Boost::json OpenSSL::Crypto)
-almanac_test(admin_test SOURCES login_tokens_test.cc removal_request_test.cc DEPS almanac_admin)
+almanac_test(admin_test PROGRAM foundation_tests
+  SOURCES login_tokens_test.cc removal_request_test.cc DEPS almanac_admin)

@@ -9,7 +9,7 @@ almanac_library(backup
           usage/breakdown.cc usage/distinct_counter.cc usage/usage_reader.cc
   DEPS almanac_base almanac_datanode almanac_model almanac_sha256 almanac_tsm almanac_wire
   PRIVATE_DEPS Boost::json PkgConfig::deflate ZLIB::ZLIB)
-almanac_test(backup_test
+almanac_test(backup_test PROGRAM tool_tests
   SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc restore/precedence_test.cc
           restore/selection_test.cc merge/merge_test.cc usage/usage_test.cc
   DEPS almanac_backup almanac_testing PkgConfig::deflate)

@@ -7,5 +7,7 @@ almanac_library(base
   PRIVATE_DEPS spdlog::spdlog fmt::fmt PkgConfig::xxhash)
 # Apart, so that only its users link OpenSSL.
 almanac_library(sha256 SOURCES os/checksum_file.cc sha256.cc DEPS almanac_base PRIVATE_DEPS OpenSSL::Crypto)
-almanac_test(base_test SOURCES base_test.cc text/base64_test.cc os/event_loop_test.cc go/go_duration_test.cc go/go_flags_test.cc go/go_time_test.cc log_queue_test.cc rope_test.cc DEPS almanac_base)
-almanac_test(file_system_test SOURCES os/file_system_test.cc DEPS almanac_base almanac_testing)
+almanac_test(base_test PROGRAM foundation_tests
+  SOURCES base_test.cc text/base64_test.cc os/event_loop_test.cc go/go_duration_test.cc go/go_flags_test.cc go/go_time_test.cc log_queue_test.cc rope_test.cc DEPS almanac_base)
+almanac_test(file_system_test PROGRAM foundation_tests
+  SOURCES os/file_system_test.cc DEPS almanac_base almanac_testing)

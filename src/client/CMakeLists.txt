@@ -25,7 +25,7 @@ almanac_test(client_test
 # Replaces operator new, so that it stands alone; sanitizers bring their own.
 if(NOT ALMANAC_SANITIZE)
   almanac_test(client_metadata_test
-    SOURCES api/metadata_test.cc
+      SOURCES api/metadata_test.cc
     DEPS almanac_kit_client almanac almanac_base almanac_http almanac_http_client almanac_model almanac_testing
          almanac_wire)
 endif()

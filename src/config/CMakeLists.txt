@@ -5,4 +5,5 @@ almanac_library(server_config
           profiles.cc toml_text.cc
   DEPS almanac_base almanac_tls
   PRIVATE_DEPS tomlplusplus::tomlplusplus)
-almanac_test(config_test SOURCES config_test.cc DEPS almanac_server_config)
+almanac_test(config_test PROGRAM foundation_tests
+  SOURCES config_test.cc DEPS almanac_server_config)

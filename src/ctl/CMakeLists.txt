@@ -22,7 +22,7 @@ almanac_library(ctl
           usage/measurements.cc usage/usage_command.cc usage/usage_text.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
-almanac_test(ctl_test
+almanac_test(ctl_test PROGRAM tool_tests
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           shard_reader_test.cc progress_report_test.cc status/command_test.cc
           jobs/job_commands_test.cc commands/maintenance_test.cc mistakes_test.cc tls_advice_test.cc

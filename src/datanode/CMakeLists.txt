@@ -7,6 +7,8 @@ almanac_library(datanode
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json)
 
-almanac_test(datanode_test SOURCES client_test.cc handoff_test.cc point_encoder_test.cc
+almanac_test(datanode_test PROGRAM tool_tests
+  SOURCES client_test.cc handoff_test.cc point_encoder_test.cc
              DEPS almanac_kit_sockets almanac_test_data_node almanac_datanode LABELS concurrent)
-almanac_test(slow_nodes_test SOURCES slow_nodes_test.cc DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)
+almanac_test(slow_nodes_test PROGRAM tool_tests
+  SOURCES slow_nodes_test.cc DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)

@@ -19,23 +19,21 @@ almanac_library(model
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 
-almanac_test(model_structures_test OPTIMIZED
+almanac_test(model_structures_test PROGRAM property_tests OPTIMIZED
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
-almanac_test(model_event_history_test OPTIMIZED SOURCES events/event_history_test.cc DEPS almanac_model)
-almanac_test(model_rules_test
+almanac_test(model_event_history_test PROGRAM property_tests OPTIMIZED
+  SOURCES events/event_history_test.cc DEPS almanac_model)
+almanac_test(model_rules_test PROGRAM state_tests
   SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc
   DEPS almanac_model)
-almanac_test(model_apply_test OPTIMIZED
+almanac_test(model_apply_test PROGRAM property_tests OPTIMIZED
   SOURCES apply/apply_test.cc apply/scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
-almanac_test(model_exactly_once_test OPTIMIZED
+almanac_test(model_exactly_once_test PROGRAM property_tests OPTIMIZED
   SOURCES apply/exactly_once_test.cc apply/exactly_once_scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
-almanac_test(model_transcript_test
+almanac_test(model_transcript_test PROGRAM state_tests
   SOURCES apply/transcript_test.cc
-  DEPS almanac_kit_transcripts almanac_model)
-if(ALMANAC_TESTS)
-  target_compile_definitions(model_transcript_test PRIVATE
-    ALMANAC_SCRIPTS_DIR="${CMAKE_SOURCE_DIR}/tests/scripts")
-endif()
+  DEPS almanac_kit_transcripts almanac_model
+  DEFINITIONS ALMANAC_SCRIPTS_DIR="${CMAKE_SOURCE_DIR}/tests/scripts")

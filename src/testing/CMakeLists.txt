@@ -6,13 +6,10 @@ almanac_library(testing
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/CMakeLists.txt)
   add_subdirectory(sim)
 endif()
-almanac_test(storage_format_test
+almanac_test(storage_format_test PROGRAM state_tests
   SOURCES storage_format_test.cc
-  DEPS almanac_raft_log almanac_raft_snapshot almanac_store almanac_testing)
-if(ALMANAC_TESTS)
-  target_compile_definitions(storage_format_test
-    PRIVATE ALMANAC_STORAGE_FORMAT="${CMAKE_SOURCE_DIR}/docs/storage_format.md")
-endif()
+  DEPS almanac_raft_log almanac_raft_snapshot almanac_store almanac_testing
+  DEFINITIONS ALMANAC_STORAGE_FORMAT="${CMAKE_SOURCE_DIR}/docs/storage_format.md")
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/CMakeLists.txt)
   add_subdirectory(cluster)
 endif()

@@ -4,6 +4,6 @@ almanac_library(tls
   SOURCES authorities.cc context.cc expiry.cc session.cc settings.cc verification.cc
   DEPS almanac_base
   PRIVATE_DEPS OpenSSL::SSL OpenSSL::Crypto)
-almanac_test(tls_test
+almanac_test(tls_test PROGRAM foundation_tests
   SOURCES tls_test.cc
   DEPS almanac_kit_certificates almanac_tls OpenSSL::SSL OpenSSL::Crypto)

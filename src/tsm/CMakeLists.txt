@@ -5,4 +5,5 @@ almanac_library(tsm
           stream.cc tar.cc tombstones.cc
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate PkgConfig::snappy ZLIB::ZLIB)
-almanac_test(tsm_test SOURCES block_test.cc file_test.cc tar_test.cc tombstones_test.cc DEPS almanac_tsm almanac_testing)
+almanac_test(tsm_test PROGRAM foundation_tests
+  SOURCES block_test.cc file_test.cc tar_test.cc tombstones_test.cc DEPS almanac_tsm almanac_testing)

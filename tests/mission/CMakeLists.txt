@@ -25,7 +25,7 @@ almanac_mission_test(tls_test M25)
 # Rows of the client library: the test cases carry their names.
 if(TARGET almanac)
   almanac_test(mission_client_test
-    SOURCES client_commands_test.cc client_rows_test.cc client_tls_test.cc
+      SOURCES client_commands_test.cc client_rows_test.cc client_tls_test.cc
     DEPS almanac_kit_certificates almanac almanac_test_cluster OpenSSL::Crypto LABELS mission TIMEOUT 240)
   target_include_directories(mission_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
   target_compile_definitions(mission_client_test

@@ -15,7 +15,7 @@ add_test(NAME tidy_format COMMAND ${scripts}/check_format)
 set_tests_properties(tidy_format PROPERTIES LABELS tidy TIMEOUT 120 SKIP_RETURN_CODE 77)
 
 if(TARGET almanac_server_config)
-  almanac_test(sample_conf_test SOURCES sample_conf_test.cc DEPS almanac_server_config LABELS tidy)
-  target_compile_definitions(sample_conf_test
-                             PRIVATE ALMANAC_SAMPLE_CONF="${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf")
+  almanac_test(sample_conf_test PROGRAM state_tests
+    SOURCES sample_conf_test.cc DEPS almanac_server_config LABELS tidy
+    DEFINITIONS ALMANAC_SAMPLE_CONF="${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf")
 endif()

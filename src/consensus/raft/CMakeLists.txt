@@ -9,7 +9,8 @@ foreach(part log snapshot transport node)
     add_subdirectory(${part})
   endif()
 endforeach()
-almanac_test(raft_test SOURCES large_appends_test.cc snapshotting_test.cc write_queue_test.cc
+almanac_test(raft_test PROGRAM consensus_tests
+  SOURCES large_appends_test.cc snapshotting_test.cc write_queue_test.cc
   DEPS almanac_raft almanac_sim)
 if(ALMANAC_TESTS)
   # The same sources with every guard switchable, for the tests that show what each is for.

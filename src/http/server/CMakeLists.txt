@@ -8,17 +8,10 @@ almanac_library(http_server
 # Asio and Beast are compiled once, in boost_sources.cc: each user of theirs would cost seconds more.
 target_compile_definitions(almanac_http_server
   PRIVATE BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
-almanac_test(http_server_test
+almanac_test(http_server_test PROGRAM http_tests ALSO_WITH_TLS
   SOURCES answer_head_test.cc request_reader_test.cc server_limits_test.cc server_stop_test.cc
           server_streaming_test.cc server_test.cc server_tls_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_kit_http_server almanac_http_server OpenSSL::Crypto)
-almanac_test(http_server_attack_test
+almanac_test(http_server_attack_test PROGRAM http_tests ALSO_WITH_TLS
   SOURCES server_attack_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_kit_http_server almanac_http_server OpenSSL::Crypto)
-# Whatever holds for plain connections holds for those with TLS.
-if(ALMANAC_TESTS)
-  foreach(test http_server_test http_server_attack_test)
-    add_test(NAME M25_${test} COMMAND ${test})
-    set_tests_properties(M25_${test} PROPERTIES LABELS "unit;long" TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
-  endforeach()
-endif()

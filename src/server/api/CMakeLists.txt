@@ -17,6 +17,6 @@ almanac_library(server_api
        almanac_server_losses almanac_server_maintenance almanac_server_membership almanac_server_metrics almanac_server_nodes almanac_server_watch almanac_http_server
   PRIVATE_DEPS almanac_wire almanac_http_json)
 
-almanac_test(api_test
+almanac_test(api_test PROGRAM server_tests
   SOURCES expected_nodes_test.cc routes_test.cc shared_question_test.cc access/user_operation_test.cc shards/shards_json_test.cc
   DEPS almanac_server_api)

@@ -5,5 +5,6 @@ almanac_library(server_census
           queue_watch.cc shard_map.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
-almanac_test(census_test SOURCES activity_watch_test.cc catch_up_watch_test.cc census_test.cc disk_identity_test.cc shard_map_test.cc
+almanac_test(census_test PROGRAM shard_tests
+  SOURCES activity_watch_test.cc catch_up_watch_test.cc census_test.cc disk_identity_test.cc shard_map_test.cc
   DEPS almanac_server_census almanac_testing)

@@ -1,4 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_failover SOURCES failover.cc follow_check.cc order_check.cc DEPS almanac_server_watch)
-almanac_test(failover_test SOURCES failover_test.cc DEPS almanac_server_failover)
+almanac_test(failover_test PROGRAM server_tests
+  SOURCES failover_test.cc DEPS almanac_server_failover)

@@ -1,4 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_leases SOURCES leases.cc DEPS almanac_store)
-almanac_test(leases_test SOURCES leases_test.cc DEPS almanac_server_leases almanac_testing)
+almanac_test(leases_test PROGRAM server_tests
+  SOURCES leases_test.cc DEPS almanac_server_leases almanac_testing)

@@ -1,4 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_maintenance SOURCES stop_check.cc DEPS almanac_server_census)
-almanac_test(stop_check_test SOURCES stop_check_test.cc DEPS almanac_server_maintenance)
+almanac_test(stop_check_test PROGRAM shard_tests
+  SOURCES stop_check_test.cc DEPS almanac_server_maintenance)

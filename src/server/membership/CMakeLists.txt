@@ -7,10 +7,13 @@ almanac_library(server_membership
           membership_actions.cc peer/membership_json.cc join/reachability.cc join/readdress.cc remove/removal.cc remove/removal_job.cc remove/retirement.cc
   DEPS almanac_store almanac_http_client almanac_server_auth
   PRIVATE_DEPS almanac_http_identify almanac_http_json)
-almanac_test(peer_api_test SOURCES peer/http_peer_api_test.cc
+almanac_test(peer_api_test PROGRAM server_tests
+  SOURCES peer/http_peer_api_test.cc
   DEPS almanac_server_membership almanac_http_server)
-almanac_test(admission_test SOURCES join/admission_test.cc peer/asking_test.cc catch_up_test.cc join/joiner_test.cc
+almanac_test(admission_test PROGRAM server_tests
+  SOURCES join/admission_test.cc peer/asking_test.cc catch_up_test.cc join/joiner_test.cc
   join/readmission_plan_test.cc join/service_survey_test.cc
   DEPS almanac_server_membership almanac_testing)
-almanac_test(removal_test SOURCES leadership_transfer_test.cc member_test.cc remove/removal_test.cc remove/retirement_test.cc
+almanac_test(removal_test PROGRAM server_tests
+  SOURCES leadership_transfer_test.cc member_test.cc remove/removal_test.cc remove/retirement_test.cc
   DEPS almanac_server_membership almanac_testing)

@@ -4,4 +4,5 @@ almanac_library(server_nodes SOURCES data_nodes.cc
   DEPS almanac_server_membership almanac_server_orders
   PRIVATE_DEPS almanac_http_json)
 
-almanac_test(data_nodes_test SOURCES data_nodes_test.cc DEPS almanac_server_nodes almanac_testing)
+almanac_test(data_nodes_test PROGRAM server_tests
+  SOURCES data_nodes_test.cc DEPS almanac_server_nodes almanac_testing)

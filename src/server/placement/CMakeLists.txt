@@ -7,4 +7,5 @@ almanac_library(server_planner
 almanac_library(server_placement SOURCES capacity.cc layout_of.cc plan_notes.cc recent_rebalances.cc
   DEPS almanac_server_planner almanac_server_census)
 
-almanac_test(planner_test SOURCES homes_test.cc planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_server_placement)
+almanac_test(planner_test PROGRAM shard_tests
+  SOURCES homes_test.cc planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_server_placement)

@@ -18,9 +18,10 @@ if(ALMANAC_TESTS)
     PRIVATE_DEPS tomlplusplus::tomlplusplus)
   almanac_program(almanac-fake-data-node SOURCES main.cc DEPS almanac_fake_data_node)
 endif()
-almanac_test(data_node_test SOURCES data_node_test.cc
+almanac_test(data_node_test PROGRAM tool_tests
+  SOURCES data_node_test.cc
              DEPS almanac_kit_data_node almanac_test_data_node almanac_testing)
-almanac_test(data_node_live_test
+almanac_test(data_node_live_test PROGRAM tool_tests
   SOURCES live_data_node_test.cc
   DEPS almanac_kit_data_node almanac_kit_certificates almanac_test_data_node almanac_test_cluster almanac_testing almanac_datanode OpenSSL::Crypto
   LABELS concurrent)

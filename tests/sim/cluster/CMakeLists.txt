@@ -30,11 +30,12 @@ almanac_test(cluster_teeth_test SOURCES cluster_teeth_test.cc hunt.cc
 # Ordinary test programs, linked again with the planted objects, for the bugs that the simulation does not catch.
 add_executable(planted_cases)
 foreach(test admission_test raft_log_test raft_scenarios_test shard_jobs_test)
-  target_sources(planted_cases PRIVATE $<TARGET_OBJECTS:${test}>)
-  target_link_libraries(planted_cases PRIVATE $<TARGET_PROPERTY:${test},LINK_LIBRARIES>)
+  get_target_property(program ${test} ALMANAC_PROGRAM)
+  target_sources(planted_cases PRIVATE $<TARGET_OBJECTS:${program}>)
+  target_link_libraries(planted_cases PRIVATE $<TARGET_PROPERTY:${program},LINK_LIBRARIES>)
 endforeach()
 target_link_libraries(planted_cases PRIVATE almanac_planted)
-target_link_options(planted_cases PRIVATE $<TARGET_PROPERTY:raft_log_test,LINK_OPTIONS>)
+target_link_options(planted_cases PRIVATE $<TARGET_PROPERTY:raft_scenarios_test,LINK_OPTIONS>)
 set_target_properties(planted_cases PROPERTIES LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_dependencies(cluster_teeth_test planted_cases)
 

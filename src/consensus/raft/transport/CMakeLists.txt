@@ -8,14 +8,8 @@ almanac_library(raft_transport
           snapshot_receiver.cc snapshot_sender.cc tcp_transport.cc
   DEPS almanac_consensus almanac_base almanac_tls
   PRIVATE_DEPS OpenSSL::Crypto)
-almanac_test(raft_transport_test
+almanac_test(raft_transport_test PROGRAM consensus_tests ALSO_WITH_TLS
   SOURCES dial_test.cc frame_test.cc handshake_test.cc snapshot_stream_test.cc tcp_transport_test.cc
           tls_transport_test.cc
   DEPS almanac_kit_certificates almanac_raft_transport OpenSSL::Crypto
   LABELS unit concurrent)
-# Whatever holds between peers over TCP holds over TLS.
-if(ALMANAC_TESTS)
-  add_test(NAME M25_raft_transport_test COMMAND raft_transport_test)
-  set_tests_properties(M25_raft_transport_test PROPERTIES
-    LABELS "unit;concurrent;long" TIMEOUT 360 ENVIRONMENT ALMANAC_TEST_TLS=1)
-endif()

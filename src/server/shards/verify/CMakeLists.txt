@@ -3,4 +3,5 @@
 almanac_library(server_verify
   SOURCES backlog.cc check_schedule.cc loss_watch.cc replica_check.cc shard_ledger.cc verifier.cc verifier_records.cc verifier_repairs.cc
   DEPS almanac_server_census almanac_server_config almanac_server_placement almanac_server_shards)
-almanac_test(verify_test SOURCES verify_test.cc DEPS almanac_server_verify)
+almanac_test(verify_test PROGRAM shard_tests
+  SOURCES verify_test.cc DEPS almanac_server_verify)
