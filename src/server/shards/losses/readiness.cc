@@ -38,7 +38,8 @@ Readiness ReadinessNamed(std::string_view name) {
 }
 
 Readiness DecideReadiness(std::vector<NodeFitness> nodes, NodeId asked) {
-  // So many failures have a common cause, and the remaining nodes could not take all clients.
+  // If several nodes, and at least half, fail writes, ignore those failures. They probably have a
+  // common cause, and the remaining nodes could not serve all clients.
   const auto failing =
       static_cast<std::size_t>(std::ranges::count(nodes, true, &NodeFitness::fails_writes));
   if (failing > 1 && 2 * failing >= nodes.size()) {
@@ -47,7 +48,8 @@ Readiness DecideReadiness(std::vector<NodeFitness> nodes, NodeId asked) {
   const auto best = std::ranges::min_element(nodes, {}, [](const NodeFitness& node) {
     return std::tuple(ReadinessAlone(node), node.lacking, node.node);
   });
-  // If all nodes seem down, the leader's network may be at fault; a new cluster has none. Keep all.
+  // Keep every node ready if all seem down, because the leader's own network may be at fault, and
+  // also if the cluster has no data node yet.
   if (best == nodes.end() || best->is_down) return Readiness::kLast;
   const auto found = std::ranges::find(nodes, asked, &NodeFitness::node);
   if (found == nodes.end()) return Readiness::kUnknown;

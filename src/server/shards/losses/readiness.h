@@ -15,7 +15,8 @@
 
 namespace almanac::server {
 
-/// From kDraining on, a node should get no clients. Those values go from least to most harmful.
+/// A node gets no clients if its value is kDraining or later. Those values are ordered by how much
+/// harm clients would suffer on such a node, least first.
 enum class Readiness : std::uint8_t {
   kOk,
   kLast,       ///< No node is fit, so this one gets clients anyway.
@@ -35,14 +36,14 @@ enum class Readiness : std::uint8_t {
 }
 /// "ok", "last", "undecided" and so on.
 [[nodiscard]] std::string_view Name(Readiness readiness);
-/// kUndecided for any other text.
+/// The inverse of Name(). Returns kUndecided for an unknown name.
 [[nodiscard]] Readiness ReadinessNamed(std::string_view name);
 
 struct NodeFitness {
   NodeId node;
   bool is_draining = false;
   bool is_starting = false;
-  std::size_t lacking = 0;  ///< Shards.
+  std::size_t lacking = 0;  ///< The number of shards that the node lacks until they are refilled.
   bool is_hung = false;
   bool is_down = false;
   bool is_detached = false;  ///< It has lost its list of meta servers.

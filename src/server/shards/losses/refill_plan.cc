@@ -77,7 +77,8 @@ class RefillPlanner {
     std::map<ShardId, std::tuple<bool, bool, model::UnixNanos>> ranks;
     for (const model::ShardTask& task : tasks) {
       const model::ShardGroup& group = *model::FindShard(cluster_, task.shard).group;
-      // A copy that the node has is deleted first, which is safe only before other shards arrive.
+      // Shards of which the node still has a copy come first. That copy must be deleted, which is
+      // safe only before the node receives other shards.
       ranks[task.shard] = {census_.BytesOf(task.destination, task.shard).has_value(),
                            group.start_time <= now.unix_nanos && now.unix_nanos < group.end_time,
                            group.end_time};
@@ -94,7 +95,8 @@ class RefillPlanner {
   }
 
  private:
-  /// Whether the node shows its recorded disk, in a listing from after `changed` was recorded.
+  /// Returns whether the node's listing shows its recorded disk, and was taken after the change of
+  /// disk `changed` was recorded.
   [[nodiscard]] bool IsListedSince(NodeId id, const model::NodeDisk& changed) const {
     const DataNodeReport* node = census_.Find(id);
     if (node == nullptr || !node->is_listed() || node->is_starting) return false;
@@ -115,7 +117,8 @@ class RefillPlanner {
            });
   }
 
-  /// Its source is the owner with the largest sound copy, or 0 if no owner qualifies.
+  /// Returns a refill whose source is the owner with the largest valid copy. The source is 0 if no
+  /// owner qualifies.
   [[nodiscard]] model::ShardTask RefillOf(ShardId shard, const model::NodeDisk& disk) const {
     model::ShardTask task{.shard = shard,
                           .kind = model::TaskKind::kRepair,

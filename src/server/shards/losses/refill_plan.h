@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What to do about the copies that a change of disk has displaced (model/disks.h). The tasks' steps
-// are in steps/refill_steps.cc.
+// Plans the refills of the copies that a change of disk has displaced (model/disks.h). The tasks'
+// steps are in steps/refill_steps.cc.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -18,23 +18,24 @@ namespace almanac::server {
 
 enum class Refiller : std::uint8_t {
   kNobody,    ///< `auto-refill` is off, so the plan has no tasks.
-  kLeader,    ///< It leaves out the disks that another node or cluster has marked.
+  kLeader,    ///< An automatic refill. It skips disks that another node or cluster has marked.
   kOperator,  ///< `heal`.
 };
 
-/// Plans a refill of each displaced copy, and repeats each one that ended because a node failed, if
-/// another owner runs on its recorded disk and lists the shard. The shards that take writes come
-/// first, then the newest. `cluster` may be newer than `census`.
+/// Plans a refill of each displaced copy, and retries the refills that ended because a node failed.
+/// A refill needs another owner that runs on its recorded disk and lists the shard. Shards that
+/// take writes come first, then the newest. `cluster` may be newer than `census`.
 [[nodiscard]] model::SettleCopies PlanRefills(const model::Cluster& cluster,
                                               const CensusReport& census, Refiller refiller,
                                               WallTime now);
 
-/// Adds the refills to the tasks of a `heal`. They replace its repairs of the same shards, which
-/// would merge an old disk. Where no owner is on its recorded disk, it adds a repair of all owners.
+/// Adds refills to the tasks of a `heal`. They replace its repairs of the same shards, because a
+/// repair would merge an old disk and bring back deleted points. If every owner's copy is
+/// displaced, it adds a repair of all owners instead.
 void AddRefills(const model::Cluster& cluster, const CensusReport& census, WallTime now,
                 std::vector<model::ShardTask>* tasks);
 
-/// By node: its refills that have not ended, or will be repeated.
+/// Counts, for each node, the refills that have not ended or that will be retried.
 [[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
 
 }  // namespace almanac::server

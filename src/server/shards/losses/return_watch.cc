@@ -44,7 +44,8 @@ void ReturnWatch::Review() {
                 [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   bool has_changed = false;
   for (const DataNodeReport& node : report->nodes) has_changed = Identify(node) || has_changed;
-  // The plan trusts only listings from after the record, and queries lack points until then.
+  // Refresh at once: refills are planned only from listings taken after the change was recorded,
+  // and queries miss points until then.
   if (has_changed) static_cast<void>(env_.census.Refresh());
   Refill();
 }
@@ -74,7 +75,8 @@ bool ReturnWatch::Identify(const DataNodeReport& node) {
   // A node that creates or deletes a shard during an upload stops all its writes.
   const bool is_receiving = node.uploaded_at > now - kReturnRetryPause;
   if (now < process.next_attempt || (is_receiving && found.kind < DiskKind::kNew)) return false;
-  // Each start gets a new epoch, so that a snapshot from before it is known as an old disk.
+  // Each start of a node gets a new epoch, so that a disk snapshot from before that start is
+  // recognized as an old disk.
   if (shows_marker && found.kind == DiskKind::kSame && (process.is_marked || !node.returned_at)) {
     for (const ListedCopy& marker : node.listing->markers) {
       if (marker.shard == datanode::MarkerOf(found.recorded)) continue;
@@ -159,8 +161,8 @@ std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
 Readiness ReturnWatch::ReadinessOf(std::string_view name) const {
   if (!env_.store.leading_term()) return Readiness::kUndecided;
   const Clock& clock = env_.client.clock();
-  // The report comes first: by the time that it omits a displaced copy, the metadata has its
-  // refill.
+  // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
+  // metadata already has its refill.
   const auto census = env_.census.report();
   const auto cluster = env_.store.cluster();
   std::map<NodeId, std::size_t> lacking = CountOpenRefills(*cluster);
@@ -182,7 +184,8 @@ Readiness ReturnWatch::ReadinessOf(std::string_view name) const {
         report->activity ? report->activity->write_fault : std::nullopt;
     fitness.is_starting = env_.census.HasRestartedSince(*report);
     fitness.is_catching_up = IsHeldForCatchUp(*report, clock.Now());
-    // The later causes are failures to reach another owner.
+    // kTimeout and the causes after it are failures to reach another owner, not faults of this
+    // node.
     fitness.fails_writes = fault && fault->cause < WriteFailure::kTimeout;
     fitness.is_detached = report->is_detached;
     fitness.is_hung = report->is_hung;

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Follows the data nodes that return. On the leader, it marks each node's disk, records a change of
-// disk, starts the refills, and decides which nodes should get clients.
+// Watches for data nodes that restart or come back from an outage. On the leader, it marks each
+// node's disk (census/disk_identity.h), records a change of disk, starts the refills, and decides
+// which nodes should get clients.
 //
 // Layer: server/shards.
 #pragma once
@@ -58,14 +59,15 @@ class ReturnWatch {
     std::string address;
     std::optional<Instant> returned_at;
     bool has_shown_marker = false;
-    bool is_marked = false;   ///< It has got a marker of its own.
-    std::uint64_t epoch = 0;  ///< Of the last attempt to mark it; a retry creates the same marker.
+    bool is_marked = false;  ///< A new marker was created since this process started.
+    /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
+    std::uint64_t epoch = 0;
     Instant next_attempt = Instant::min();
   };
 
   // These run on pool_.
   void Review();
-  /// Returns whether it has recorded another disk.
+  /// Returns whether it has recorded a change of the node's disk.
   [[nodiscard]] bool Identify(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);
   [[nodiscard]] std::optional<WallTime> StartOf(const DataNodeReport& node);
