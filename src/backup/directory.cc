@@ -16,14 +16,15 @@ namespace {
 constexpr std::size_t kStampLength = 16;
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
-/// `path`, or the file that it links to.
+/// Returns `path`, or its target if it is a symbolic link.
 Result<std::string> TargetOf(FileSystem& files, const std::string& path) {
   const Result<FileStatus> status = files.Stat(path);
   if (!status || status->kind != FileKind::kLink) return path;
   return FollowLink(path);
 }
 
-/// Every portable `.meta` file begins with a line feed, the tag of its first field.
+/// Removes a byte-order mark, and changes CRLF back to LF. Every portable `.meta` file begins with
+/// a line feed, the tag of its first field, so a leading CRLF shows that the file was converted.
 void UndoTextConversion(std::string* bytes) {
   if (bytes->starts_with(kByteOrderMark)) bytes->erase(0, kByteOrderMark.size());
   if (!bytes->starts_with("\r\n")) return;
@@ -86,7 +87,8 @@ Status MakeDirectories(FileSystem& files, const std::string& directory) {
   if (!made && made.error().code == ErrorCode::kNotFound && parent.size() < directory.size()) {
     made = MakeDirectories(files, parent).and_then([&] { return files.MakeDirectory(directory); });
   }
-  // The parent may be unreadable. The directory's own sync then has to do.
+  // A failure is ignored, because the parent may be unreadable. The later sync of the directory
+  // itself must then be enough.
   if (made) static_cast<void>(files.SyncDirectory(ThroughLink(files, parent)));
   return !made && made.error().code == ErrorCode::kExists ? Status() : made;
 }

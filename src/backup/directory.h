@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads a backup directory that may have been copied through other systems. It tolerates the files
-// that those add, and symbolic links.
+// Reads a backup directory that may have been copied through other systems. It tolerates symbolic
+// links, and the extra files that such systems add.
 //
 // Layer: backup. Every error names its file.
 #pragma once
@@ -26,37 +26,40 @@ inline constexpr std::string_view kManifestEnding = ".manifest";
 /// The largest metadata that a client accepts.
 inline constexpr std::uint64_t kMetaFileBytesMax = std::uint64_t{1} << 30;
 
-/// The time with which a file's name begins, as in "20261224T081400Z.s3.tar.gz".
+/// Parses the time at the start of a file name such as "20261224T081400Z.s3.tar.gz".
 [[nodiscard]] std::optional<WallTime> TimeOfName(std::string_view name);
 
-/// `files` follows no symbolic link. Returns a path that opens `directory` even if it is one.
+/// Returns a path that opens `directory` even if it is a symbolic link, which FileSystem does not
+/// follow by itself.
 [[nodiscard]] std::string ThroughLink(FileSystem& files, const std::string& directory);
-/// Follows a symbolic link.
+/// Opens the file for reading, and follows it if it is a symbolic link.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenToRead(FileSystem& files, const std::string& path);
 /// Creates the directory and its parents, unless they exist.
 [[nodiscard]] Status MakeDirectories(FileSystem& files, const std::string& directory);
 
-/// The names of the manifests, sorted. It leaves out hidden files, directories, second names such
-/// as "<time> (1).manifest", and links such as "latest.manifest" to another of the manifests.
-/// `directory` may be a link to a directory.
+/// Returns the sorted names of the manifests. It skips hidden files, directories, duplicates such
+/// as "<time> (1).manifest", and links such as "latest.manifest" that point to another listed
+/// manifest. `directory` may be a link to a directory.
 [[nodiscard]] Result<std::vector<std::string>> ListManifests(FileSystem& files,
                                                              const std::string& directory);
-/// kNotFound, with what a directory without manifests holds instead, and the way forward.
+/// Returns the kNotFound error for a directory without manifests. The message says what the
+/// directory holds instead, and what the user can do.
 [[nodiscard]] Error ExplainMissingManifests(FileSystem& files, const std::string& directory);
 
-/// InfluxDB's manifest can omit a shard's database and policy; those come from the `.meta` file.
+/// Reads and parses a manifest. If it omits a shard's database and policy, as InfluxDB's can, they
+/// are taken from the `.meta` file.
 [[nodiscard]] Result<Manifest> ReadManifest(FileSystem& files, const std::string& directory,
                                             const std::string& name);
-/// The manifest's `.meta` file, checked against its SHA-256, for wire::DecodePortableBackup. If a
-/// copy has treated the file as text, its changes are undone.
+/// Reads the manifest's `.meta` file for wire::DecodePortableBackup, and checks its SHA-256. If the
+/// file was copied as text, the added byte-order mark and carriage returns are removed.
 [[nodiscard]] Result<std::string> ReadMetaFile(FileSystem& files, const std::string& directory,
                                                const MetaEntry& meta);
 
-/// How copying has converted the binary file that begins with `start`, and what to do about it;
-/// empty if `start` shows no conversion.
+/// Detects from `start`, the first bytes of a binary file, that it was converted to text or
+/// decompressed while it was copied. Returns a message with the remedy, or else an empty string.
 [[nodiscard]] std::string DescribeConversion(std::string_view start);
 
-/// Where the metadata has a shard. The pointers are into the metadata.
+/// The database, policy and group that contain a shard. The pointers point into the metadata.
 struct SavedShard {
   const model::Database* database = nullptr;
   const model::RetentionPolicy* policy = nullptr;

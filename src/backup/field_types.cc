@@ -12,7 +12,7 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::size_t kConflictsNamedMax = 10;
-/// By the numbers of tsm::ValueType.
+/// The names are indexed by the numeric value of tsm::ValueType.
 constexpr std::array<std::string_view, 5> kValueTypeNames{"float", "integer", "boolean", "string",
                                                           "unsigned"};
 
@@ -54,7 +54,7 @@ Status ForEachKey(const HeldFile& file, const std::function<void(const tsm::Inde
 
 Result<std::set<tsm::ValueType>> FieldTypes::Add(const HeldFile& file) {
   std::set<tsm::ValueType> foreign;
-  auto measurement = measurements_.end();  // Of the previous key.
+  auto measurement = measurements_.end();  // The measurement of the previous key.
   const auto add = [&](const tsm::IndexReader& index) {
     const tsm::ValueType type = index.type();
     const auto parts = datanode::KeyParts::Of(index.key());

@@ -22,7 +22,7 @@
 
 namespace almanac::backup {
 
-/// As InfluxQL spells it, such as "float".
+/// Returns the name that InfluxQL uses for the type, such as "float".
 [[nodiscard]] std::string NameOfType(tsm::ValueType type);
 [[nodiscard]] std::optional<tsm::ValueType> TypeNamed(std::string_view name);
 
@@ -36,16 +36,17 @@ struct TypeConflict {
   std::vector<std::string> others;  ///< Names of types.
 };
 
-/// A field keeps the first type that it is seen with. Thread-compatible.
+/// Tracks the type of each field across TSM files. The first type that is seen for a field is its
+/// kept type, and any other type conflicts with it. Thread-compatible.
 class FieldTypes {
  public:
-  /// Returns the types of the file's keys that are foreign.
+  /// Records the fields of the file. Returns the types of those of its keys that conflict.
   [[nodiscard]] Result<std::set<tsm::ValueType>> Add(const HeldFile& file);
-  /// Whether the key's field keeps another type.
+  /// Returns whether the key's field is known, and has a kept type other than `type`.
   [[nodiscard]] bool IsForeign(std::string_view key, tsm::ValueType type) const;
-  /// Makes each field keep the last type that it was seen with. Returns whether that changes any.
+  /// Makes the last type that was seen for each field its kept type. Returns whether any changed.
   [[nodiscard]] bool KeepLatest();
-  /// The first ten.
+  /// Returns the first ten fields that have conflicting types.
   [[nodiscard]] std::vector<TypeConflict> Conflicts() const;
 
  private:

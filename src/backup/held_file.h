@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Holds a file for rereading: in memory while it is small, and otherwise in a temporary file.
+// Stores a streamed file so that it can be read again: in memory while it is small, and otherwise
+// in a temporary file.
 //
 // Layer: backup.
 #pragma once
@@ -20,7 +21,7 @@ namespace almanac::backup {
 
 struct ShardFileOptions {
   FileSystem& files;
-  /// Needs room for a shard's largest file (2 GB), and twice that if the file has deletes.
+  /// It needs room for a shard's largest file (2 GB), and twice that if the file has tombstones.
   std::string scratch_directory;
   tsm::CheckDepth depth = tsm::CheckDepth::kChecksums;
   tsm::TimeRange keep = {};
@@ -29,23 +30,24 @@ struct ShardFileOptions {
 };
 
 /// Opens a temporary file and unlinks it at once, so that it disappears however the process ends.
-/// Never kNotFound, which would pass for a missing archive.
+/// It never fails with kNotFound, which callers would mistake for a missing archive.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Thread-compatible.
 class HeldFile {
  public:
-  /// `options` outlive it.
+  /// `options` must outlive this object.
   explicit HeldFile(const ShardFileOptions& options) : options_(options) {}
 
-  /// Optional. `size` is what is expected; a rewritten file can turn out larger.
+  /// Prepares for a file of about `size` bytes. The call is optional, and the file may grow larger.
   [[nodiscard]] Status Begin(std::uint64_t size);
   [[nodiscard]] Status Append(std::string_view bytes);
   [[nodiscard]] tsm::Sink sink();
 
   [[nodiscard]] Result<tsm::FileReader> OpenAsTsm() const;
   [[nodiscard]] std::unique_ptr<tsm::Source> ReadFrom(std::uint64_t offset) const;
-  /// Of the TSM file that takes `size` bytes from `begin` on. The result counts from `begin`.
+  /// Returns the offset of the index in the TSM file that occupies `size` bytes starting at
+  /// `begin`. The offset is relative to `begin`.
   [[nodiscard]] Result<std::uint64_t> ReadIndexOffset(std::uint64_t begin,
                                                       std::uint64_t size) const;
   [[nodiscard]] bool is_on_disk() const { return disk_ != nullptr; }

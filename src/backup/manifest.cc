@@ -21,7 +21,7 @@ namespace {
 
 namespace json = boost::json;
 
-/// The checksum covers everything after its comma.
+/// Begins the JSON object with a checksum of `rest`, the text that follows the checksum's comma.
 std::string WithChecksum(std::string_view rest) {
   return R"({"checksum":")" + Sha256::Of(rest) + "\"," + std::string(rest);
 }
@@ -87,7 +87,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   const Selection& selection = manifest.selection;
   const tsm::TimeRange all;
   json::object root;
-  // A string, because many readers of JSON keep only 53 bits of a number.
+  // The id is written as a string, because many JSON parsers keep only 53 bits of a number.
   root["clusterID"] = std::to_string(manifest.cluster_id.value_or(0));
   root["meta"] = json::object{{"fileName", manifest.meta.file_name},
                               {"size", manifest.meta.bytes},
@@ -107,7 +107,8 @@ std::string EncodeManifest(const Manifest& manifest) {
   root["unseenQueues"] = json::array(manifest.unseen_queues.begin(), manifest.unseen_queues.end());
   root["unconfirmedNodes"] =
       json::array(manifest.unconfirmed_nodes.begin(), manifest.unconfirmed_nodes.end());
-  // The entries are serialized one by one, because a document takes several times its text.
+  // The entries are serialized one by one, because a JSON tree takes several times as much memory
+  // as its text.
   std::string rest = json::serialize(root).substr(1);
   rest.pop_back();
   rest += R"(,"files":[)";

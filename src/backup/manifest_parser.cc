@@ -22,11 +22,12 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::size_t kManifestChunkBytes = 64 << 10;
-/// Estimates of what the allocator and a tree add to an object.
+/// Estimates of the memory overhead of one heap allocation, and of one node of a std::map.
 constexpr std::size_t kAllocationBytes = 24;
 constexpr std::size_t kTreeNodeBytes = 40;
 
-/// Reads typed values, and remembers the first key whose value is wrong. Null is absence.
+/// Reads typed values, and remembers the first key whose value is invalid. A JSON null counts as a
+/// missing value.
 class ManifestFields {
  public:
   template <typename Number>
@@ -103,7 +104,7 @@ ArchiveEntry EntryOf(const json::value& object, ManifestFields& fields) {
                                                         fields.Time(copy, "lastModified")};
   }
   if (entry.shard == ShardId()) fields.Reject("shardID");
-  // A kind of proof that only a later release knows counts as none.
+  // An unknown value of "proof", as a later release might write, is read as Proof::kNone.
   const auto proof = std::ranges::find(kProofNames, fields.Text(object, "proof"));
   entry.proof =
       proof == kProofNames.end() ? Proof::kNone : static_cast<Proof>(proof - kProofNames.begin());
@@ -148,25 +149,25 @@ std::size_t MemoryOf(const ArchiveEntry& entry) {
   std::size_t bytes = sizeof(entry) + HeapBytesOf(entry.database) + HeapBytesOf(entry.policy) +
                       HeapBytesOf(entry.file_name) + HeapBytesOf(entry.sha256) +
                       entry.copies.size() * (kTreeNodeBytes + sizeof(CopyStamps::value_type));
-  // The vector can have twice the room that it uses.
+  // Each entry's size is counted twice, because the vector's capacity can be twice its size.
   for (const ArchiveEntry& part : entry.set_aside) bytes += sizeof(part) + MemoryOf(part);
   return bytes;
 }
 
 Result<json::value> ParseManifestPiece(std::string_view text) {
   json::parse_options options;
-  options.allow_invalid_utf8 = true;  // The names of databases are any bytes.
+  options.allow_invalid_utf8 = true;  // A database name can contain any bytes.
   json::error_code error;
   json::value value = json::parse(text, error, {}, options);
   if (!error && value.is_object()) return value;
   return Fail(ErrorCode::kCorrupt, "the file is truncated, or is not a backup manifest");
 }
 
-/// Holds the result and one piece of the text, never the whole text.
+/// Parses a manifest piece by piece, so that the whole text is never in memory.
 class ManifestParser {
  public:
-  /// The memory budget is 2.75 times the text. The most that a real manifest needs is 2.6 times,
-  /// for one of InfluxDB's without indentation.
+  /// The result may take 2.75 times as much memory as the text. The worst real case, a manifest
+  /// that InfluxDB wrote without indentation, takes 2.6 times as much.
   explicit ManifestParser(std::uint64_t size) : budget_(size * 11 / 4 + (8 << 20)), size_(size) {}
 
   Status Add(std::string_view bytes) { return splitter_.Add(bytes); }
@@ -221,7 +222,7 @@ class ManifestParser {
                 "the file is not a backup manifest: it has too many entries for its size");
   }
 
-  /// This and AddDoubt return the memory that they take.
+  /// This function and AddDoubt() return the bytes of memory that the new entry takes.
   std::size_t AddArchive(const json::value& object) {
     // Reserves for the most entries that the text can have, because a growing vector briefly holds
     // them twice. Reserved pages take no memory until they are used.
@@ -248,10 +249,10 @@ class ManifestParser {
   ManifestSplitter splitter_{std::bind_front(&ManifestParser::AddElement, this)};
 };
 
-/// Passes the text on as UTF-8, without a byte-order mark.
+/// Passes the text to the parser as UTF-8, without a byte-order mark.
 Status FeedManifest(tsm::Source& source, std::uint64_t size, ManifestParser& parser) {
   std::string chunk;
-  std::string mark;  // Of UTF-16, for the chunks after the first.
+  std::string mark;  // The byte-order mark of a UTF-16 file, which is put before each later chunk.
   for (std::uint64_t left = size; left > 0;) {
     const bool is_first = left == size;
     const auto read = [&](std::uint64_t count) {

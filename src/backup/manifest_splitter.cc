@@ -5,7 +5,7 @@
 namespace almanac::backup {
 namespace {
 
-/// The name of the list that begins after `before`, if its elements are visited.
+/// Returns "files" or "doubts" if `before` ends with that key and a colon, and otherwise "".
 std::string_view VisitedListAfter(std::string_view before) {
   for (const char last : {':', '"'}) {
     if (before.ends_with(' ')) before.remove_suffix(1);

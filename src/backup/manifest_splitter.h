@@ -17,7 +17,8 @@
 
 namespace almanac::backup {
 
-/// For one archive, one doubt, and the rest of the manifest. Each has a few hundred bytes.
+/// The size limit of one piece: an element of "files" or "doubts", or the rest of the manifest. A
+/// real piece has a few hundred bytes.
 inline constexpr std::size_t kManifestPieceBytesMax = 512 << 10;
 
 /// Thread-compatible.
@@ -28,13 +29,15 @@ class ManifestSplitter {
 
   explicit ManifestSplitter(Visitor visit) : visit_(std::move(visit)) {}
 
-  /// kCorrupt for a piece past the limit. An error of the visitor is returned unchanged.
+  /// Consumes the next bytes of the manifest. Fails with kCorrupt if a piece exceeds the size
+  /// limit. An error of the visitor is returned unchanged.
   [[nodiscard]] Status Add(std::string_view bytes);
 
   /// The document without the visited elements.
   [[nodiscard]] const std::string& rest() const { return rest_; }
-  /// The SHA-256 of what follows the first member, as Almanac writes it: without white space
-  /// between tokens, and with one line feed at the end. Call it once.
+  /// Returns the SHA-256 of the text after the first JSON member, which holds the checksum. The
+  /// text is hashed as Almanac writes it: without white space between tokens, and with one final
+  /// line feed. Call it only once.
   [[nodiscard]] std::string FinishChecksum();
 
  private:

@@ -18,16 +18,18 @@
 namespace almanac::backup {
 namespace {
 
-/// A transfer holds about 20 MB.
+/// This limit bounds the memory, because each transfer holds about 20 MB.
 constexpr std::size_t kLanesAtOnceMax = 8;
-/// A node lists nothing while it receives a shard.
+/// How long a listing is retried. A node does not list its shards while it receives an upload.
 constexpr std::chrono::seconds kListingPatience{60};
-/// The same, once the backup is under way and has more to lose.
+/// The same limit for the later steps of a backup, when giving up would waste more work.
 constexpr std::chrono::minutes kUploadPatience{5};
-/// A response costs a node with 2,000 shards 0.3 s and 6 MB, so the pause doubles up to the limit.
+/// The pause between checks of the handoff queues doubles up to a limit, because each response
+/// costs a node with 2,000 shards 0.3 s and 6 MB.
 constexpr std::chrono::seconds kFirstQueuePause{1};
 constexpr std::chrono::seconds kQueuePauseMax{15};
-/// For a whole backup, so that one long delete does not cost the wait for each empty copy.
+/// The most pauses for running deletes in a whole backup. The limit is shared, so that one long
+/// delete does not cause a full wait for each empty copy.
 constexpr int kDeletePausesMax = 300;
 constexpr std::chrono::milliseconds kDeletePause{100};
 

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The data nodes as one backup sees them, and work that runs on all of them at once.
+// A backup's access to the data nodes: their lists of shards, their handoff queues, and which of
+// them are down. It also runs tasks on several nodes in parallel.
 //
 // Layer: backup.
 #pragma once
@@ -24,24 +25,25 @@
 
 namespace almanac::backup {
 
-/// For a datanode::Witness.
+/// Returns the nodes' addresses in the form that a datanode::Witness needs.
 [[nodiscard]] std::vector<datanode::NodeAddresses> AddressesOf(
     const std::vector<model::Node>& nodes);
 
-/// Tasks, grouped by the data node that they send requests to. One node's tasks are a lane.
+/// Tasks, grouped by the data node to which they send requests.
 using Lanes = std::map<NodeId, std::vector<std::function<void()>>>;
-/// Runs each lane's tasks in order, and up to eight lanes at once. Returns when all have run.
+/// Runs each node's tasks in order, for up to eight nodes at once. Returns when all have run.
 void RunLanes(const Lanes& lanes);
 
 struct QueueDoubts {
+  /// For each shard, a message about each handoff queue that did not drain.
   std::map<ShardId, std::vector<std::string>> doubts;
-  std::map<std::string, std::string> unseen;  ///< By node: why it did not show its queues.
+  std::map<std::string, std::string> unseen;  ///< By node address: why its queues were unreadable.
 };
 
 /// Thread-safe, except that List and AwaitQueues must run alone.
 class Nodes {
  public:
-  /// `probe` outlives it.
+  /// `probe` must outlive this object.
   Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
         const std::vector<model::Node>& nodes);
 
@@ -50,30 +52,35 @@ class Nodes {
     return nodes_.at(node).tcp_address;
   }
 
-  /// A node whose listing has failed once is not asked again, so that it costs one timeout.
+  /// Asks every node for its list of shards. A node that has failed to list them is not asked again
+  /// by later calls, so that it costs only one timeout.
   [[nodiscard]] Listings List();
 
-  /// Waits until each present handoff queue of `shards` has been seen absent once, which proves
-  /// that its earlier writes were delivered. It does not wait for a queue whose target is down.
-  /// Before each pause it calls `on_wait`, which may remove shards that no longer matter.
+  /// Waits until each existing handoff queue of `shards` has disappeared at least once, which
+  /// proves that the writes queued before this call were delivered. It does not wait for a queue
+  /// whose target is down. Before each pause it calls `on_wait`, which may remove shards from the
+  /// set.
   [[nodiscard]] QueueDoubts AwaitQueues(std::set<ShardId> shards, Duration patience,
                                         const std::function<void(std::set<ShardId>*)>& on_wait);
 
-  /// Runs `call` unless the node is down. After a failure, a node that no longer responds counts
-  /// as down, so that it costs one timeout and not one for each of its shards.
+  /// Runs `call` with the node's address, unless the node is known to be down. If the call fails
+  /// and the node no longer responds, the node is marked as down. It then costs one timeout in
+  /// total, instead of one for each of its shards.
   [[nodiscard]] Status Call(NodeId node, const std::function<Status(const std::string&)>& call);
 
-  /// Tries a flush, without a proof.
+  /// Asks the node to flush the copy's cache, and does not check that the flush happened.
   [[nodiscard]] Status Flush(const std::string& address, ShardId shard);
-  /// The stream may end early without an error; only Confirm tells.
+  /// Opens a stream of the copy's files. The stream can end early without an error, so check it
+  /// with Confirm().
   [[nodiscard]] Result<std::unique_ptr<datanode::ShardStream>> Open(
       const std::string& address, const datanode::ShardPath& shard,
       datanode::StreamOptions options);
-  /// For Confirm, right after Open. Nothing for a cold copy, whose listing is enough.
+  /// Reads the node's counters of the copy for Confirm(); call it right after Open(). Returns
+  /// nothing for a cold copy, because its listed size is enough to confirm a stream.
   [[nodiscard]] std::optional<datanode::ShardCounters> ReadCounters(const std::string& address,
                                                                     ShardId shard);
-  /// Whether `files` are all that the copy had at the last List, or since. A copy that is still as
-  /// it was listed costs no request.
+  /// Checks that `files` are all the files that the copy had at the last List() or at a later time.
+  /// It sends no request if they agree with that listing.
   [[nodiscard]] Result<datanode::Testimony> Confirm(
       const ShardWork& shard, NodeId node, const datanode::FileTally& files,
       const std::optional<datanode::ShardCounters>& counters = std::nullopt);
@@ -83,8 +90,9 @@ class Nodes {
   [[nodiscard]] std::map<NodeId, datanode::HandoffQueues> ListQueues(
       const std::set<NodeId>& asked) const;
   [[nodiscard]] bool Responds(const std::string& address) const;
-  /// Repeats a call to the witness while a running delete keeps it from reopening a copy, or
-  /// an upload keeps the node from listing. A node that still lists nothing then counts as down.
+  /// Calls `ask`, which uses the witness, and retries it while the node is busy: a running delete
+  /// prevents the reopening of a copy, and an upload delays listings. A node that still times out
+  /// at the end is marked as down.
   template <typename Ask>
   [[nodiscard]] auto Patiently(const std::string& address, const Ask& ask);
   [[nodiscard]] Status GuardFlush(const std::string& address, ShardId shard);

@@ -20,11 +20,12 @@
 
 namespace almanac::backup {
 
-/// The largest size of a copy that may have no points: creating a shard leaves a few bytes in its
-/// write-ahead log. Every TSM file is larger, but a log with one point need not be.
+/// The largest listed size at which a copy may have no points: creating a shard leaves a few bytes
+/// in its write-ahead log. Every TSM file is larger than this, but a log with one point can be as
+/// small.
 inline constexpr std::uint64_t kEmptyCopyBytesMax = 31;
 
-/// One data node's shards.
+/// The shards that one data node reports that it has.
 struct Listing {
   std::string address;
   std::string failure;  ///< Why the node could not be listed; empty if it was.
@@ -33,55 +34,62 @@ struct Listing {
 };
 using Listings = std::map<NodeId, Listing>;
 
+/// What the backup has to do for a shard.
 enum class Need : std::uint8_t {
   kNothing,  ///< The earlier archive is current, or there is no copy to read.
-  /// The copies may hold nothing new: only their times differ, as after a restart, or they are as
-  /// small as empty ones, or an earlier release's archive has the size of one.
+  /// The copies must be streamed to find out whether they hold anything new. This applies if only
+  /// their modification times changed, as after a restart; if they are as small as empty copies; or
+  /// if the archive is from an earlier release and has the size of one copy.
   kRecheck,
-  /// An earlier release's archive agrees with one of the copies. It is current if they are equal.
+  /// The archive is from an earlier release and matches one of the copies. It is current if a
+  /// comparison shows that all copies are equal.
   kComparison,
   kCopy,
 };
 
-/// A shard on its way into the backup.
+/// The state of one shard during a backup.
 struct ShardWork {
   datanode::ShardPath path;
   std::vector<NodeId> owners;  ///< Sorted.
-  /// What the manifest will list. At first, the earlier archive.
+  /// The archive that the manifest will list. It starts as the previous backup's archive, if any.
   std::optional<ArchiveEntry> archive = {};
-  /// Whether an earlier `archive` may be kept if the shard is unchanged. False, as with -full: it
-  /// is kept only if no copy can be read.
+  /// Whether the previous `archive` may be kept if the shard is unchanged. If false, as with -full,
+  /// that archive is kept only if no copy can be read.
   bool may_reuse = false;
-  CopyStamps copies = {};  ///< Of the owners that list it.
+  CopyStamps copies = {};  ///< The size and modification time on each owner that lists the shard.
   Need need = Need::kNothing;
-  /// Of a shard without known points, the owners that do not list it. They have never written it,
-  /// or it failed to open.
+  /// The owners that do not list the shard, if it is not known to have points. Such an owner has
+  /// either never written the shard or failed to open it.
   std::vector<NodeId> unlisted = {};
   /// A comparison has shown that each copy has all values.
   bool are_copies_equal = false;
   bool has_conflicts = false;  ///< Copies have different values for a key and time.
   bool was_copied = false;
+  /// Doubts are the reasons why the backup may lack acknowledged points of this shard.
   std::vector<std::string> doubts = {};
   /// The owners that could not confirm that they had sent all files.
   std::set<NodeId> unconfirmed = {};
 };
 
-/// The shards of the groups that the metadata has not deleted, expired or not, by rising id.
-/// `_internal` is left out unless `selection` names it.
+/// Returns the selected shards in ascending order of id. It includes expired groups, but not
+/// deleted ones. `_internal` is left out unless `selection` names it.
 [[nodiscard]] std::vector<ShardWork> SelectShards(const model::PublicState& state,
                                                   const Selection& selection);
 /// kNotFound if `selection` names something that does not exist.
 [[nodiscard]] Status CheckSelection(const model::PublicState& state, const Selection& selection);
 
-/// Sets `copies`, `need` and `unlisted`. Returns the doubts that the listings raise.
+/// Sets the shard's `copies`, `need` and `unlisted` from the listings. Returns the doubts that the
+/// listings raise.
 [[nodiscard]] std::vector<std::string> Assess(const Listings& listings, ShardWork* shard);
 
-/// Keeps the shard's archive, once confirmed streams have shown that it holds the present copies.
+/// Keeps the shard's previous archive. Call it once confirmed streams have shown that the archive
+/// holds everything in the present copies.
 void ReuseArchive(ShardWork* shard);
 
-/// Whether the owner's copy must be reopened before it counts as empty. That is too costly for each
-/// copy that was never written, which is known by the empty write in its log: a flush of points
-/// would have deleted that log.
+/// Returns whether the owner's copy may have files that the node failed to load, so that it must be
+/// reopened before it counts as empty. Reopening is too slow to do for every copy that was never
+/// written. Such a copy is recognized by the empty write that is still in its write-ahead log,
+/// because a flush of points would have deleted that log.
 [[nodiscard]] bool MayHaveFiles(const ShardWork& shard, NodeId owner);
 
 /// Whether an owner that responded lacks the copy that it should have, or cannot open it.

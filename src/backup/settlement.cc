@@ -15,14 +15,14 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::chrono::milliseconds kFirstDropPause{100};
-/// The wait after creating copies. A DROP that had just deleted their files needs this long to
-/// appear in the metadata, and nothing else reveals it.
+/// How long to wait after creating copies. A DROP that had just deleted their files needs this long
+/// to appear in the metadata, and there is no other way to detect it.
 constexpr std::chrono::seconds kDropCommitLag{1};
 
 /// Removes a copy that was created during a DROP DATABASE. Such a copy can stay listed after the
 /// node has deleted its directory and its record of the database, and removing it then crashes the
-/// node. A copy in that state cannot be streamed. For it, a spare shard is created first, which
-/// brings the record back.
+/// node. That state is recognized because the copy cannot be streamed. In that case a temporary
+/// shard is created first, which makes the node create the database's record again.
 Status RemoveCopyOfDropped(const datanode::Client& client, const std::string& address,
                            const datanode::ShardPath& path) {
   const Result<bool> is_whole = datanode::StreamsShard(client, address, path.id);
@@ -79,7 +79,8 @@ class Settlement {
     return {};
   }
 
-  /// Lists the nodes, and reads the metadata until it explains each missing copy.
+  /// Lists the nodes' shards. Then rereads the metadata until the shard of each missing copy is
+  /// deleted or has moved, or until the time is up.
   Status AwaitDrops() {
     listings_ = env_.nodes.List();
     const Deadline deadline = clock_.Now() + env_.patience;
@@ -99,8 +100,8 @@ class Settlement {
     }
   }
 
-  /// No other request tells a shard that was never written from one that failed to open. Returns
-  /// whether there were any.
+  /// Asks the owners that do not list a shard to create it. No other request distinguishes a shard
+  /// that was never written from one that failed to open. Returns whether it sent any request.
   bool CreateUnlistedCopies() {
     Lanes lanes;
     for (ShardWork& shard : shards_) {
@@ -126,7 +127,8 @@ class Settlement {
     }
   }
 
-  /// The nodes delete the copies of a deleted group themselves, as long as the metadata lists it.
+  /// Removes the newly created copies whose shards have vanished from the metadata. A group that is
+  /// still listed, but marked as deleted, needs no help: the nodes delete its copies themselves.
   void RemoveCreatedCopiesOfDropped() {
     const std::map<ShardId, SavedShard> listed = SavedShardsOf(state_);
     for (const auto& [path, owners] : created_) {
@@ -135,7 +137,7 @@ class Settlement {
         const Listing& listing = listings_.at(owner);
         const auto copy = listing.copies.find(path.id);
         if (copy == listing.copies.end() || copy->second.bytes > kEmptyCopyBytesMax) continue;
-        // A copy that remains is reported as a stray.
+        // A failure is ignored, because `influxd-ctl strays` reports the copy that remains.
         static_cast<void>(RemoveCopyOfDropped(env_.nodes.client(), listing.address, path));
       }
     }

@@ -3,8 +3,8 @@
 //
 // The last step of a backup: checks its shards against the current metadata.
 //
-// Layer: backup. Blocking. A shard is gone only when the metadata says so. A DROP deletes the files
-// first and changes the metadata last, so a missing copy may mean that one is under way.
+// Layer: backup. Blocking. A shard counts as deleted only when the metadata says so. A DROP deletes
+// the files first and changes the metadata last, so a missing copy may mean that a DROP is running.
 #pragma once
 
 #include <chrono>
@@ -18,10 +18,10 @@
 
 namespace almanac::backup {
 
-/// How long a missing copy may precede the deletion of its shard from the metadata.
+/// How long to wait, after a copy is found missing, for the metadata to show its shard as deleted.
 inline constexpr std::chrono::seconds kDropPatience{10};
 
-/// Borrowed.
+/// The referenced objects belong to the caller.
 struct SettlementEnvironment {
   Nodes& nodes;
   const Selection& selection;
@@ -30,10 +30,11 @@ struct SettlementEnvironment {
   Duration patience = kDropPatience;
 };
 
-/// Removes from `shards` those that have been deleted, and returns their ids. Adds a doubt where
-/// the owners have changed. To tell an unwritten shard from a broken one, it has each owner in
-/// `unlisted` create its copy, which fails if the owner has one that it cannot open. If the shard
-/// is dropped meanwhile, it removes that copy again. Fails only as `read_metadata` does.
+/// Removes the deleted shards from `shards`, and returns their ids. Adds a doubt to each shard
+/// whose owners have changed. To distinguish a shard that was never written from a broken one, it
+/// asks each owner in `unlisted` to create its copy, which fails if the owner has a copy that it
+/// cannot open. If the shard is dropped meanwhile, the new copy is removed again. The function
+/// fails only if `read_metadata` fails.
 [[nodiscard]] Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
                                                   std::vector<ShardWork>& shards);
 

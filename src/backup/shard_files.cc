@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Holds, checks and cuts the TSM files of a tar stream, one at a time.
+// Stores, checks and filters the TSM files of a tar stream, one at a time.
 //
 // Layer: backup.
 #include "backup/shard_files.h"
@@ -22,7 +22,8 @@ namespace {
 /// A generous limit: a data node begins a new TSM file at 2 GB.
 constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 
-/// Visits the file that `rewrite` makes of `original` and finishes, unless that is empty.
+/// Builds a new file from `original` with `rewrite`, which must finish the writer and return the
+/// new size. Visits the new file unless it is empty.
 Status VisitRewritten(
     const HeldFile& original, const ShardFileOptions& options,
     const std::function<Result<std::uint64_t>(tsm::FileReader&, tsm::FileWriter&)>& rewrite,
@@ -38,7 +39,7 @@ Status VisitRewritten(
       .and_then([&](std::uint64_t size) { return size == 0 ? Status() : visit(cut); });
 }
 
-/// The name of a TSM or tombstone file; nothing for an entry to skip.
+/// Returns the name of a TSM or tombstone file, or nothing for a tar entry that should be skipped.
 Result<std::optional<tsm::FileName>> NameInShard(const tsm::TarEntry& entry,
                                                  const std::string& shard_path) {
   if (!entry.is_file) return std::nullopt;
@@ -79,7 +80,7 @@ Status VisitRemainder(const tsm::FileName& name, const HeldFile& original,
   return VisitRewritten(original, options, cut, visit);
 }
 
-/// Adds the file's keys to `*types`.
+/// Records the file's fields in `*types`, and fails if a field has two types.
 Status CheckTypes(const HeldFile& file, FieldTypes* types) {
   return types->Add(file).and_then([&](const std::set<tsm::ValueType>& foreign) -> Status {
     if (foreign.empty()) return {};
@@ -90,7 +91,7 @@ Status CheckTypes(const HeldFile& file, FieldTypes* types) {
   });
 }
 
-/// Cleans the TSM files of one archive, and checks their types.
+/// Removes the deleted values from the TSM files of one archive, and checks their field types.
 struct ArchiveCleaner {
   const ShardFileOptions& options;
   const FileVisitor& visit;
@@ -206,7 +207,8 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
   ArchiveCleaner cleaner{options, visit, newer};
   tsm::FileName last;
   std::set<tsm::FileName> files;
-  std::map<tsm::FileName, tsm::Tombstones> tombstones;  // Without `newer`, only the unused ones.
+  // If `newer` is null, this keeps only the tombstones whose TSM file has not been read yet.
+  std::map<tsm::FileName, tsm::Tombstones> tombstones;
   while (true) {
     const Result<std::optional<tsm::TarEntry>> next = reader.Next();
     if (!next) return tl::unexpected(next.error());

@@ -4,8 +4,8 @@
 // Turns a shard's tar stream, from a data node or an archive, into checked TSM files without
 // tombstones.
 //
-// Layer: backup. A file's index comes last, so each file is held until it has been checked: in
-// memory if it is small, and otherwise in a temporary file that has no name.
+// Layer: backup. A TSM file's index is at its end, so each file is stored until it has been
+// checked: in memory if it is small, and otherwise in an unlinked temporary file.
 #pragma once
 
 #include <cstddef>
@@ -31,53 +31,57 @@ namespace almanac::backup {
 using FileVisitor =
     std::function<Status(const tsm::FileName& name, std::uint64_t size, tsm::Source& content)>;
 
-/// "<database>/<policy>/<id>/", with which every path in a shard's tar begins.
+/// Returns "<database>/<policy>/<id>/", the prefix of every path in a shard's tar.
 [[nodiscard]] std::string ShardPath(std::string_view database, std::string_view policy,
                                     ShardId shard);
 
 using HeldVisitor = std::function<Status(const HeldFile& file)>;
 
-/// Reads one TSM file of `size` bytes from `content`, checks it, and applies `deleted` and
-/// `options.keep`. Visits it unless no value is left.
+/// Reads one TSM file of `size` bytes from `content` and checks it. Removes the values that
+/// `deleted` covers or that lie outside `options.keep`, and visits the result unless it is empty.
 [[nodiscard]] Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
                                const tsm::Tombstones& deleted, const ShardFileOptions& options,
                                const HeldVisitor& visit);
 
-/// Receives the values that fit the shard without a type, and foreign values with theirs.
+/// Receives one part of a split file. The type is unset for the main part, and otherwise is the
+/// conflicting type that all values of the part have.
 using PartVisitor = std::function<Status(std::optional<tsm::ValueType>, const HeldFile& part)>;
 
-/// Adds the file's keys to `*types`, and visits each part of it that has values, as a TSM file.
+/// Records the file's fields in `*types`, and splits the file into a main part and one part for
+/// each conflicting type. Visits each part that has values, as a TSM file.
 [[nodiscard]] Status SplitByType(const HeldFile& file, FieldTypes* types,
                                  const ShardFileOptions& options, const PartVisitor& visit);
 
-/// The archives of a shard that have one file unchanged. The newest archive has the age 0.
+/// The newest and the oldest archive that contain a file with the same content. An archive's age is
+/// its position when counting back from the shard's newest archive, which has age 0.
 struct ArchiveAges {
   std::size_t least = 0;
   std::size_t greatest = 0;
 };
 
-/// What the newer archives of a shard mean for its older ones. An archive made with `-since` has
-/// only the files that changed, and can have a tombstone without its TSM file.
+/// The files, tombstones and field types of the archives read so far, while a shard's archives are
+/// read from newest to oldest. They also apply to the older archives: one made with `-since` has
+/// only the files that changed, and can have a tombstone whose TSM file is in an older archive.
 class NewerArchives {
  public:
-  /// A newer archive has a file of that name, which replaces this one.
+  /// Returns whether a newer archive has a file of this name, which then replaces the older file.
   [[nodiscard]] bool Has(const tsm::FileName& file) const { return files_.contains(file); }
   /// Adds to `*deleted` what the newer archives delete from `file`. The tombstones of files with
   /// greater names count too: such a file may be a compaction of this one, and a write after the
   /// delete would be in a file with a still greater name.
   void AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const;
-  /// Adds to `*deleted` the keys of `file` whose field has another type in a newer archive. A
-  /// field changes its type only after all its values were deleted, and a node would hide the new
-  /// ones behind the old.
+  /// Adds to `*deleted` the keys of `file` whose field has a different type in a newer archive. A
+  /// field can change its type only after all of its values were deleted. If the old values were
+  /// restored, a node would show them and hide the new ones.
   [[nodiscard]] Status AddRetypedKeys(const HeldFile& file, tsm::Tombstones* deleted) const;
-  /// The first file that has a tombstone and is in none of the archives.
+  /// Returns the first TSM file for which a tombstone was seen, but which is in no archive.
   [[nodiscard]] std::optional<tsm::FileName> FindMissing() const;
   [[nodiscard]] ArchiveAges AgesOf(const tsm::FileName& file) const { return files_.at(file).ages; }
   [[nodiscard]] const FieldTypes& types() const { return types_; }
 
   /// Records a file of the archive that is being read. It reads `size` bytes of `content`.
   [[nodiscard]] Status AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content);
-  /// Ends an archive. `types` include those of the newer ones.
+  /// Finishes the current archive. `types` must include the field types of the newer archives.
   void EndArchive(std::map<tsm::FileName, tsm::Tombstones> tombstones, FieldTypes types);
 
  private:
@@ -86,7 +90,7 @@ class NewerArchives {
     ArchiveAges ages;
   };
 
-  std::size_t age_ = 0;  ///< Of the archive that is being read.
+  std::size_t age_ = 0;  ///< The age of the archive that is being read.
   FieldTypes types_;
   std::map<tsm::FileName, SeenFile> files_;
   std::map<tsm::FileName, tsm::Tombstones> tombstones_;  ///< By the name of the TSM file.
@@ -96,8 +100,8 @@ class NewerArchives {
 /// of names. Other kinds of file are skipped. kCorrupt for damage, for a field with two types, and
 /// for a path outside `shard_path`. An error of `visit` is returned unchanged.
 ///
-/// With `newer`, it reads `tar` as the next older archive, and adds it to them. Without, a
-/// tombstone that lacks its file is kCorrupt.
+/// If `newer` is set, `tar` is read as the next older archive of the shard, and is then recorded in
+/// `*newer`. Otherwise a tombstone without its TSM file is a kCorrupt error.
 [[nodiscard]] Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
                                     const ShardFileOptions& options, const FileVisitor& visit,
                                     NewerArchives* newer = nullptr);

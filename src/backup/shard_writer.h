@@ -1,9 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the archive of one shard, and those of the values that it sets aside.
+// Writes the archive of one shard. If a field has several types, the values of each extra type are
+// set aside in a separate archive.
 //
-// Layer: backup. A file has a temporary name until it is whole.
+// Layer: backup. A file has a temporary name until it is complete.
 #pragma once
 
 #include <cstdint>
@@ -25,13 +26,15 @@ inline constexpr std::string_view kPendingEnding = ".pending";
 /// Thread-compatible. Its destructor deletes the unfinished files.
 class ShardWriter {
  public:
-  /// The files' names begin with `stamp`. `blank` gives the shard and the time.
+  /// The files' names begin with `stamp`. `blank` is the template for their manifest entries, with
+  /// the shard and the time filled in.
   ShardWriter(FileSystem& files, std::string directory, std::string stamp, ArchiveEntry blank);
   ~ShardWriter();
   ShardWriter(const ShardWriter&) = delete;
   ShardWriter& operator=(const ShardWriter&) = delete;
 
-  /// With `set_aside`, the file has only values of that type, and goes into an archive of its own.
+  /// Adds a TSM file to the main archive. If `set_aside` is set, the file has only values of that
+  /// type, and goes into that type's archive instead.
   [[nodiscard]] Status Add(std::optional<tsm::ValueType> set_aside, const tsm::FileName& name,
                            std::uint64_t size, tsm::Source& content);
   /// Syncs and renames the files. The directory is not synced.

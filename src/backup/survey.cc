@@ -14,9 +14,10 @@
 namespace almanac::backup {
 namespace {
 
-/// File times lag the clock by a kernel tick. After this pause, a new file is later than any stamp.
+/// File times lag the clock by up to a kernel tick. After this pause, a new file has a later time
+/// than any that was listed before it.
 constexpr std::chrono::milliseconds kFileTimeLag{20};
-/// For the first write of a shard to reach all of its owners.
+/// The time that the first write to a shard is given to reach all of its owners.
 constexpr std::chrono::milliseconds kFirstWriteLag{500};
 /// A stream rounds the times of its files to the nearest second.
 constexpr std::int64_t kFileTimeRoundingNs = 500'000'000;
@@ -30,7 +31,8 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
     if (shard.need != Need::kCopy) continue;
     for (const auto& copy : shard.copies) {
       lanes[copy.first].emplace_back([&nodes, node = copy.first, id = shard.path.id] {
-        // The transfer proves its own flush, and reports a failure.
+        // A failure is ignored here. The transfer flushes again, checks that flush, and reports
+        // errors.
         static_cast<void>(
             nodes.Call(node, [&](const std::string& address) { return nodes.Flush(address, id); }));
       });
@@ -46,7 +48,8 @@ struct UnchangedCopy {
   datanode::Testimony testimony;
 };
 
-/// Whether the node sends a file or a tombstone that is newer than `time`. It may hide one.
+/// Returns whether the node sends a file or a tombstone that is newer than `time`. A false result
+/// is no proof, because a node can end a stream early without an error.
 Result<bool> ShowsChange(Nodes& nodes, const std::string& address, const ShardWork& shard,
                          WallTime time) {
   const auto stream = nodes.Open(address, shard.path, {.since = time.unix_nanos});
@@ -56,8 +59,9 @@ Result<bool> ShowsChange(Nodes& nodes, const std::string& address, const ShardWo
   });
 }
 
-/// Nothing if the copy has changed. Only a stream of all files can be confirmed, but it is enough
-/// to read up to the header of the last one, which a tombstone would precede.
+/// Checks that the copy holds nothing that the archive lacks, and returns nothing if it may. It
+/// opens a stream of all files, because only that can be confirmed. It can stop at the header of
+/// the last TSM file, because a tombstone comes before its file.
 Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throttle& throttle,
                                                    const ShardWork& shard, NodeId node) {
   const std::string& address = nodes.AddressOf(node);
@@ -65,7 +69,8 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
   std::optional<WallTime> saved;  // The archive holds the files up to this time.
   if (shard.archive && now.bytes > kEmptyCopyBytesMax) {
     saved = shard.archive->copies.at(node).modified;
-    // An earlier release advanced a stamp on the word of one stream.
+    // Earlier releases updated the recorded time after one unconfirmed stream, so it may be too
+    // late.
     if (shard.archive->proof == Proof::kUnrecorded)
       saved = std::min(*saved, shard.archive->copied_at);
     const Result<bool> has_changed = ShowsChange(nodes, address, shard, *saved);
@@ -96,7 +101,8 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
   });
 }
 
-/// After any failure the shard is copied, and the transfer reports what persists.
+/// Decides the need of a shard in the state kRecheck by streaming its copies. After any failure the
+/// shard is copied, and the transfer reports the error if it occurs again.
 void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
   shard.need = Need::kCopy;
   const bool is_unrecorded = shard.archive && shard.archive->proof == Proof::kUnrecorded;
@@ -145,7 +151,8 @@ Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
     listings = nodes.List();
     assess();
   }
-  // The nodes are listed at slightly different moments, and a shard may begin between them.
+  // The nodes are listed at slightly different moments, so a new shard may appear on only some of
+  // its owners. Such shards are listed again after a pause.
   std::vector<ShardWork*> uneven;
   for (ShardWork& shard : shards) {
     if (!shard.archive && !shard.copies.empty() && LacksCopy(listings, shard)) {

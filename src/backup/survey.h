@@ -14,9 +14,9 @@
 
 namespace almanac::backup {
 
-/// Gives each shard its copies, its first doubts, and a need other than kRecheck. `listings` are
-/// current. `throttle` limits the bytes that it reads. Returns the listings on which the result
-/// rests.
+/// Sets each shard's `copies`, its initial `doubts`, and its `need`, which is never left at
+/// kRecheck. `listings` must be current. `throttle` limits the rate at which copies are read.
+/// Returns the listings on which the result is based, which may be newer than the given ones.
 [[nodiscard]] Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
                               datanode::Throttle& throttle);
 

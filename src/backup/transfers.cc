@@ -21,19 +21,22 @@ namespace {
 
 /// From this size on, a copy that takes writes is likely to change during its stream.
 constexpr std::uint64_t kLongStreamBytes = 32 << 20;
-/// For a compaction to end, or for the node to close some files.
+/// The pause before a stream that disagreed with the node's reports is retried. It gives a
+/// compaction time to end, or the node time to close some files.
 constexpr std::chrono::milliseconds kContradictionPause{200};
 
-/// A stream that a compaction or the network has cut is retried. Damage and deletion are permanent,
-/// and the client has already retried a failed flush.
+/// Returns how often to try a copy that fails with `error`. A stream that a compaction or the
+/// network interrupted is retried. Damage and deletion are permanent, and the client has already
+/// retried a failed flush.
 int AttemptsFor(const Error& error) {
   const bool is_final = error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kNotFound ||
                         error.code == ErrorCode::kPrecondition;
   return is_final ? 1 : 4;
 }
 
-/// The owners with a copy. Of equal copies, that of `preferred` is last, or else that of the least
-/// loaded node. Otherwise the largest is last, so that its values win in a restore.
+/// Returns the owners that have a copy, with the best one last. If the copies are equal, that is
+/// `preferred`, or else the least loaded node. If they differ, it is the owner of the largest copy,
+/// so that its values win in a restore.
 std::vector<NodeId> OrderCopies(const ShardWork& shard, NodeId preferred,
                                 std::map<NodeId, std::uint64_t>& load) {
   std::vector<NodeId> copies;
@@ -61,12 +64,12 @@ struct Transfers::Attempt {
   bool may_change_types = true;
 
   ArchiveEntry entry{};
-  std::uint64_t generation = 0;  ///< Of the last file.
+  std::uint64_t generation = 0;  ///< The generation of the last file that was added.
   std::vector<std::string> doubts{};
   std::set<NodeId> unconfirmed{};
 
-  // After a failure:
-  NodeId failed{};  ///< 0: the fault is on this machine.
+  // The remaining fields describe a failure.
+  NodeId failed{};  ///< The node that failed; 0 if the fault is on this machine.
   bool is_contradicted = false;
   bool has_changed_types = false;
 };
@@ -116,7 +119,7 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
       failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
                          written.error().message);
       std::erase(copies, node);
-      // The comparison may have read a cut stream too.
+      // The comparison that found the copies equal may also have read an incomplete stream.
       if (attempt.is_contradicted) shard.are_copies_equal = false;
     } else if (attempt.is_contradicted) {
       SleepFor(clock_, (attempts[node] - 1) * kContradictionPause);
@@ -149,8 +152,8 @@ Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
   if (shard.archive) {
     entry.copied_at = std::max(entry.copied_at, {shard.archive->copied_at.unix_nanos + 1});
   }
-  // The next backup skips a copy whose recorded stamp is unchanged, so the entry keeps only the
-  // stamps of copies whose values are all in the archive.
+  // The next backup skips a copy whose recorded size and time are unchanged, so the entry records
+  // them only for copies whose values are all in the archive.
   entry.copies = shard.copies;
   std::erase_if(entry.copies, [&](const auto& copy) {
     return shard.has_conflicts ||
@@ -179,7 +182,8 @@ Result<datanode::Testimony> Transfers::AddCopies(const ShardWork& shard, Attempt
     if (!read) return tl::unexpected(read.error());
   }
   attempt.failed = NodeId();
-  // The preferred copy comes last. If its types have lost, the archive is written once more.
+  // If the copies disagree on a field's type, the preferred copy should win, but it is read last.
+  // In that case its types are adopted, and the caller writes the archive once more.
   attempt.has_changed_types = attempt.may_change_types && attempt.types.KeepLatest();
   if (attempt.has_changed_types) return Fail(ErrorCode::kRejected, "the copies differ in a type");
   return weakest;
@@ -203,14 +207,15 @@ Result<datanode::Testimony> Transfers::AddCopy(const ShardWork& shard, NodeId no
   }
   if (Status added = AddFiles(**stream, attempt, writer); !added)
     return tl::unexpected(added.error());
-  // Such a stamp, of a copy that has been reopened since, would later pass for an emptied copy's.
+  // The copy was listed as empty, but has files now that it was reopened. Its listed size is not
+  // recorded, because a later backup could not tell it from that of a copy that was emptied.
   if (listed_bytes <= kEmptyCopyBytesMax && (*stream)->tally().count > 0)
     attempt.entry.copies.clear();
   return env_.nodes.Confirm(shard, node, (*stream)->tally(), counters);
 }
 
 Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, ShardWriter& writer) {
-  // The generations of a later copy follow those of the earlier ones.
+  // The files of each copy are renumbered to follow those of the copies before it.
   const std::uint64_t base = attempt.generation;
   bool has_stream_failed = false;
   tsm::FunctionSource content([&](std::span<char> out) {

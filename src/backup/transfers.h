@@ -29,16 +29,16 @@ struct TransferProgress {
   Duration elapsed{};
 };
 
-/// Borrowed. The callbacks run on any thread, one at a time.
+/// The referenced objects belong to the caller. The callbacks run on any thread, one at a time.
 struct TransferEnvironment {
   Nodes& nodes;
   Repository& repository;
   ShardFileOptions file_options;
-  std::stop_source& stop;  ///< Of the nodes' client.
+  std::stop_source& stop;  ///< The source of the stop token that the nodes' client obeys.
   datanode::Throttle& throttle;
   std::function<void(const ShardWork&, const std::vector<std::string>& sources, Duration)> on_saved;
   std::function<void(const TransferProgress&)> on_progress;
-  NodeId preferred_node{};  ///< Among equal copies; 0: none.
+  NodeId preferred_node{};  ///< The node to read if the copies are equal; 0 for no preference.
 };
 
 /// Thread-compatible.
@@ -53,10 +53,11 @@ class Transfers {
  private:
   struct Attempt;
 
-  /// `copies` ends with the preferred one.
+  /// Writes the shard's archive, with retries. The preferred node is the last one in `copies`.
   void Save(ShardWork& shard, std::vector<NodeId> copies);
   [[nodiscard]] Status WriteArchive(const ShardWork& shard, Attempt& attempt);
-  /// Returns the weakest testimony about the attempt's sources.
+  /// Adds the copy of each of the attempt's sources. The result says that the streams are whole
+  /// only if that was confirmed for every source.
   [[nodiscard]] Result<datanode::Testimony> AddCopies(const ShardWork& shard, Attempt& attempt,
                                                       ShardWriter& writer);
   [[nodiscard]] Result<datanode::Testimony> AddCopy(const ShardWork& shard, NodeId node,

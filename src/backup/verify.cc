@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::size_t kFaultsNamedMax = 1000;
 
-/// By the archive's name, SHA-256 and shard.
+/// The result for each archive that was checked, keyed by its name, SHA-256 and shard.
 using ArchiveVerdicts = std::map<std::string, Status>;
 
 Status VerifyArchives(const std::string& directory, const ShardFileOptions& options,
@@ -37,8 +37,8 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
     const std::string key = entry.file_name + "/" + entry.sha256 + "/" +
                             ShardPath(entry.database, entry.policy, entry.shard);
     const auto known = verdicts->find(key);
-    // With `none`, a tombstone may lack its TSM file, as in InfluxDB's backups with -since. Only
-    // Almanac's backups share archives, so only their results are kept.
+    // Passing `none` allows a tombstone without its TSM file, as in InfluxDB's backups with -since.
+    // Only Almanac's backups share archives, so only their results are cached.
     NewerArchives none;
     Status status = known != verdicts->end()
                         ? known->second

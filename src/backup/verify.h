@@ -18,16 +18,19 @@
 namespace almanac::backup {
 
 struct VerifiedBackup {
-  std::string manifest;  ///< Of a backup of only the metadata, its `.meta` file.
+  /// The manifest's name, or that of the `.meta` file for a metadata-only backup.
+  std::string manifest;
   std::uint64_t shards = 0;
   std::uint64_t doubts = 0;
-  std::vector<std::string> faults;  ///< Each names a file; after 1,000, one counts the others.
+  /// Each message names a file. After 1,000, a last message gives the number of the others.
+  std::vector<std::string> faults;
 };
 
-/// Checks checksums and types, and decodes every block. An archive that several backups share is
-/// read once. `check_meta` receives the bytes and the path of each manifest's `.meta` file. A
-/// backup of only the metadata counts if it has a checksum. Fails only if the check cannot be made,
-/// as without a backup of a known format or without room for temporary files.
+/// Checks checksums and field types, and decodes every block. An archive that several backups share
+/// is read once. `check_meta` receives the bytes and the path of each manifest's `.meta` file. A
+/// metadata-only backup is included if it has a checksum file. Damage is reported in `faults`; the
+/// call fails only if it cannot check, for example if it finds no backup of a known format or has
+/// no room for temporary files.
 [[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyDirectory(
     const std::string& directory, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta);

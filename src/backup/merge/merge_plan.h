@@ -1,7 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a merge would write, and where. It is worked out from the archives before anything changes.
+// The plan of `restore -merge`: which values it would write, and into which shards. The plan is
+// computed from the archives before anything changes. "Live" means in the running cluster, as
+// opposed to in the backup.
 //
 // Layer: backup. Blocking.
 #pragma once
@@ -16,27 +18,28 @@
 
 namespace almanac::backup {
 
-/// The values for one live policy.
+/// The values that go into one live retention policy.
 struct PolicyMerge {
   std::uint64_t values = 0;
-  std::uint64_t values_without_group = 0;  ///< Their shard groups have to be created.
-  tsm::TimeRange times{model::kMaxTime, model::kMinTime};  ///< Of the first and the last value.
+  std::uint64_t values_without_group = 0;  ///< No live shard group covers these yet.
+  tsm::TimeRange times{model::kMaxTime, model::kMinTime};  ///< The range of the values' times.
 };
 
 struct MergePlan {
-  std::vector<MergeSource> sources;  ///< Those with selected values.
+  std::vector<MergeSource> sources;  ///< The backup's shards that have selected values.
   std::map<std::string, PolicyMerge> policies;
-  std::set<ShardId> shards;                 ///< The live ones that get values.
-  std::set<ShardGroupId> truncated_groups;  ///< Live ones that span selected times.
-  Rejections rejections;                    ///< Those that are known without a write.
-  std::uint64_t values = 0;                 ///< Without the rejected ones.
+  std::set<ShardId> shards;                 ///< The live shards that receive values.
+  std::set<ShardGroupId> truncated_groups;  ///< Live truncated groups that overlap the values.
+  Rejections rejections;                    ///< The rejections that are known before any write.
+  std::uint64_t values = 0;                 ///< The count excludes rejected values.
 };
 
 /// Reads and checks the archives of `source`, and adds its values to `*plan`.
 [[nodiscard]] Status AddToMergePlan(MergeReader& reader, const MergeSource& source,
                                     const model::RetentionPolicy* live_policy, MergePlan* plan);
 
-/// The group to which a data node sends a point at `time`; null if it would have to create one.
+/// Returns the shard group to which a data node would send a point at `time`, or null if that group
+/// does not exist yet.
 [[nodiscard]] const model::ShardGroup* FindGroupToWrite(const model::RetentionPolicy* policy,
                                                         model::UnixNanos time);
 

@@ -21,20 +21,21 @@
 namespace almanac::backup {
 
 struct MergeSelection {
-  Selection saved;          ///< By the names in the backup. It names a database.
+  Selection saved;          ///< What to read, by the names in the backup. It must name a database.
   std::string measurement;  ///< Not escaped; empty for all.
-  std::string database;     ///< The live one that gets the values.
-  std::string policy;       ///< The same; empty if each policy keeps its name.
+  std::string database;     ///< The live database that receives the values.
+  std::string policy;       ///< The live policy; empty if each policy keeps its name.
 };
 
 /// A shard of the backup.
 struct MergeSource {
   ShardId shard;
   const ShardArchives* archives = nullptr;  ///< Null if the backup has none.
-  std::string policy;                       ///< The live one that gets the values.
+  std::string policy;                       ///< The live policy that receives the values.
 };
 
-/// The shards that can hold selected values, by rising id. They point into `saved`.
+/// Returns the backup's shards that can hold selected values, in ascending order of id. The results
+/// point into `saved`.
 [[nodiscard]] std::vector<MergeSource> SelectMergeSources(const SavedBackup& saved,
                                                           const MergeSelection& selection);
 
@@ -47,7 +48,8 @@ struct MergeSource {
 [[nodiscard]] const model::Shard& ShardOfSeries(const model::ShardGroup& group,
                                                 std::string_view series);
 
-/// Values of one field of one series, by rising time. Valid during the visit.
+/// Values of one field of one series, in time order. The references are valid only during the call
+/// to the visitor.
 struct SelectedValues {
   std::string_view series;  ///< Escaped.
   const std::string& measurement;
@@ -61,21 +63,24 @@ class MergeReader {
  public:
   using Visitor = std::function<Status(const SelectedValues&)>;
 
-  /// The references outlive it. The durations of the policies in `live` count from `now`.
+  /// The referenced arguments must outlive the reader. `now` is the time from which it computes
+  /// whether a value is older than the duration of its policy in `live`.
   MergeReader(const SavedBackup& saved, const MergeSelection& selection,
               const ShardFileOptions& options, const model::PublicState& live, WallTime now)
       : saved_(saved), selection_(selection), options_(options), live_(live), now_(now) {}
 
-  /// Visits the source's selected values as ReadShardValues does, once its archives have been
-  /// checked, and adds to `*rejections` those that no node would store.
+  /// Checks the source's archives, and then visits its selected values as ReadShardValues does.
+  /// Values that no data node would store are added to `*rejections` instead.
   [[nodiscard]] Status Read(const MergeSource& source, Rejections* rejections,
                             const Visitor& visit);
 
-  /// Some of the measurements that it has seen, including those that resemble the selected one.
+  /// Returns a bounded sample of the measurements read so far, for suggestions after a typing
+  /// error. The sample favors names that resemble the selected one.
   [[nodiscard]] const std::set<std::string>& measurements() const { return measurements_; }
 
  private:
-  /// Receives selected values of a key, whose measurement is in `measurement_`.
+  /// Receives the selected values of a key. During the call, `measurement_` is the key's
+  /// measurement.
   using ColumnVisitor = std::function<Status(std::string_view key, tsm::Column& column)>;
 
   [[nodiscard]] Status ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit);

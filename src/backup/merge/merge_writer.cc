@@ -14,18 +14,19 @@
 namespace almanac::backup {
 namespace {
 
-// The size of one request.
+// The size limits of one write request.
 constexpr std::size_t kMergeBatchPointsMax = 5000;
 constexpr std::size_t kMergeBatchBytesMax = 512 << 10;
-/// With a rate, a request takes at most this part of a second's bytes.
+/// If a rate is set, each second's bytes are spread over at least this many requests.
 constexpr std::uint64_t kMergeBatchesPerSecond = 4;
-/// One shard of the backup can map to thousands of live ones, each with a batch.
+/// The limit for all batches together. One shard of the backup can map to thousands of live shards,
+/// each with its own batch.
 constexpr std::size_t kMergeBufferBytesMax = 16 << 20;
 /// A node refuses writes for a moment while its cache is full, or while it reopens the shard.
 constexpr int kMergeWriteAttempts = 6;
 constexpr std::chrono::seconds kMergeWritePause{1};
 
-/// Whether the node may have stored some of the points, and refuses the others for good.
+/// Returns whether the node may have stored some of the points, and permanently refuses the others.
 bool IsPartlyStored(const Status& written) {
   return !written && (written.error().code == ErrorCode::kInvalid ||
                       written.error().code == ErrorCode::kExhausted);

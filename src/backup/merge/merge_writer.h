@@ -28,7 +28,7 @@ class MergeWriter {
   using GroupCreator =
       std::function<Result<model::PublicState>(const std::string& policy, model::UnixNanos time)>;
 
-  /// `bytes_per_second` limits the points that one replica gets; 0 is unlimited.
+  /// `bytes_per_second` limits the rate of writes to each replica; 0 means no limit.
   MergeWriter(datanode::Client client, std::string database, model::PublicState live,
               std::uint64_t bytes_per_second, GroupCreator create_group)
       : client_(std::move(client)),
@@ -37,18 +37,20 @@ class MergeWriter {
         create_group_(std::move(create_group)),
         throttle_(client_.clock(), bytes_per_second) {}
 
-  /// The values may wait for Flush(). Those of one shard are written in the order of the calls.
+  /// Adds the values to a batch, which may not be sent until Flush(). The values of one shard are
+  /// written in the order of the calls.
   [[nodiscard]] Status Add(const std::string& policy, const SelectedValues& values);
-  /// Call it after each source, because a node refuses a request that gives a field two types.
+  /// Sends all batches. Call it after each shard of the backup: two shards can give a field
+  /// different types, and a node refuses a request that has both.
   [[nodiscard]] Status Flush();
 
-  /// Fails if a shard that got values is gone from `live`, or has other owners there. A node
-  /// reports success for a write to a copy that it has deleted.
+  /// Fails if a shard that received values is missing from `live`, or has different owners there.
+  /// The check is needed because a node reports success for a write to a copy that it has deleted.
   [[nodiscard]] Status CheckOwners(const model::PublicState& live) const;
-  /// Fails unless the owners list each shard that got values.
+  /// Fails unless every shard that received values is listed by all of its owners.
   [[nodiscard]] Status CheckCopies() const;
 
-  /// The values that every owner has stored.
+  /// Returns the number of values that all of their owners have stored.
   [[nodiscard]] std::uint64_t written() const { return written_; }
   [[nodiscard]] std::size_t shard_count() const { return targets_.size(); }
   [[nodiscard]] Rejections& rejections() { return rejections_; }
@@ -58,7 +60,8 @@ class MergeWriter {
   using Field = std::tuple<std::string, std::string, tsm::ValueType>;
   struct FieldPoints {
     std::vector<std::string> points;
-    std::vector<std::size_t> block_starts;  ///< In `points`. Each series has at least one.
+    /// The indexes in `points` at which a block of one series begins.
+    std::vector<std::size_t> block_starts;
   };
   struct Target {
     datanode::ShardPath path;
@@ -69,7 +72,7 @@ class MergeWriter {
     std::size_t batch_points = 0;
     std::size_t batch_bytes = 0;
   };
-  /// What one owner did not store of one field's points.
+  /// The points of one field that an owner did not store.
   struct Dropped {
     std::uint64_t values = 0;
     RejectionCause cause = RejectionCause::kNodeLimit;
@@ -78,7 +81,8 @@ class MergeWriter {
 
   [[nodiscard]] Result<const model::ShardGroup*> FindOrCreateGroup(const std::string& policy,
                                                                    model::UnixNanos time);
-  /// Creates the copies of a shard at its first use.
+  /// Returns the shard of `group` that holds `series`. The first call for a shard creates its
+  /// copies on the owners.
   [[nodiscard]] Result<Target*> Open(const std::string& policy, const model::ShardGroup& group,
                                      std::string_view series);
   [[nodiscard]] Status Send(Target& target);

@@ -21,13 +21,14 @@ enum class RejectionCause : std::uint8_t {
   kRetention,  ///< The values are older than the live policy's duration.
   kNodeLimit,  ///< A node dropped them, as at its limit on series or tag values.
   kEncoding,   ///< No write can express them.
-  kSetAside,   ///< The backup keeps them apart, because their field had two types.
+  kSetAside,   ///< The backup has them in a separate archive, because their field had two types.
 };
-/// For JSON, in the order of RejectionCause.
+/// The names of the causes in JSON output, in the order of RejectionCause.
 inline constexpr std::array<std::string_view, 5> kRejectionCauseNames{
     "field-type", "retention", "node-limit", "encoding", "set-aside"};
 
-/// Further groups of values are only counted, which bounds the memory and the output.
+/// The most subjects that are reported by name. The values of further subjects are only counted,
+/// which bounds the memory and the output.
 inline constexpr std::size_t kRejectionsNamedMax = 100;
 
 /// Thread-compatible.
@@ -42,7 +43,7 @@ class Rejections {
   };
   struct Tally {
     std::uint64_t values = 0;
-    std::string reason;  ///< The first one that was given.
+    std::string reason;  ///< The first reason that was given for the subject.
   };
 
   void Add(const Subject& subject, std::uint64_t values, std::string_view reason) {

@@ -19,7 +19,7 @@ class ValueCursor {
  public:
   explicit ValueCursor(PreparedShard::OpenFile file) : file_(std::move(file)) {}
 
-  /// The first one that has not been decoded; null at the end of the file.
+  /// Returns the next block to decode, or null at the end of the file.
   [[nodiscard]] const tsm::Block* block() const { return block_; }
   [[nodiscard]] bool is_at(std::string_view key) const {
     return block_ != nullptr && block_->key == key;
@@ -30,7 +30,7 @@ class ValueCursor {
 
   [[nodiscard]] bool has_value() const { return at_ < column_.size(); }
   [[nodiscard]] std::int64_t time() const { return column_.times[at_]; }
-  /// Afterwards it has a value, unless the key has no more within `times`.
+  /// Decodes blocks until a value is available, or until the key has no more values within `times`.
   [[nodiscard]] Status Fill(std::string_view key, tsm::TimeRange times) {
     while (!has_value() && is_at(key)) {
       if (times.Overlaps(block_->times)) {
@@ -54,7 +54,7 @@ class ValueCursor {
       out->Add(time(), column_.values[at_]);
     }
   }
-  /// Only directly after Fill().
+  /// Consumes all decoded values at once. Call it only directly after Fill().
   [[nodiscard]] tsm::Column& TakeColumn() {
     at_ = column_.size();
     return column_;
@@ -75,7 +75,8 @@ Status ReadKeyOfOneFile(std::string_view key, ValueCursor& cursor, const ValueQu
   }
 }
 
-/// `holders` are in rising order of precedence.
+/// Merges the values of `key` from several files in time order. If files have the same time, the
+/// value of the one that is last in `holders` wins.
 Status JoinKey(std::string_view key, const std::vector<ValueCursor*>& holders,
                const ValueQuery& query) {
   tsm::Column joined;

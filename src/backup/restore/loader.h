@@ -20,14 +20,14 @@
 
 namespace almanac::backup {
 
-/// Something that a restore has left out.
+/// A copy of a shard that a restore has left out.
 struct SkippedCopy {
-  const ArchiveEntry* archive = nullptr;  ///< The shard's newest.
-  std::string node;                       ///< Empty: the archive is unusable, so all copies are.
+  const ArchiveEntry* archive = nullptr;  ///< The shard's newest archive.
+  std::string node;  ///< Empty if the archive is unusable, so that all copies are left out.
   std::string reason;
 };
 
-/// Whether the error of reading an archive means that no repetition can load it.
+/// Returns whether an error from reading an archive is permanent, so that a retry cannot help.
 [[nodiscard]] inline bool IsArchiveFault(const Error& error) {
   return error.code == ErrorCode::kCorrupt || error.code == ErrorCode::kNotFound;
 }
@@ -36,24 +36,25 @@ struct ShardToLoad {
   const ShardArchives* archives = nullptr;
   datanode::ShardPath path;
   std::vector<std::string> owners;  ///< TCP addresses of the nodes that need a copy.
-  /// Its archives are unusable, so LoadShards() only removes what an earlier run has loaded.
+  /// If set, the archives are unusable, and LoadShards() only removes what an earlier run loaded.
   bool is_skipped = false;
   bool is_empty = false;  ///< Set by LoadShards(): it has no points to load.
 };
 
 struct LoadProgress {
   std::size_t shards = 0;
-  std::uint64_t bytes = 0;  ///< Of the archives' tars.
+  std::uint64_t bytes = 0;  ///< The size of the loaded archives before compression.
 };
 
-/// Called several times a second on the caller's thread. It returns when the hold ends: until then
-/// no other process may work on this restore. An error stops the load.
+/// LoadShards() calls this several times a second on its caller's thread. It returns the time until
+/// which this process has the exclusive right to work on the restore. An error stops the load.
 using LoadSupervisor = std::function<Result<Deadline>(const LoadProgress&)>;
 
-/// Replaces any copy that an owner already has. Stops at the first copy that fails repeatedly,
-/// and at once if a node hangs. kCorrupt only for a damaged archive, and kPrecondition if a node
-/// refuses a copy. With `skipped`, it adds to that list and continues if an archive is unusable, or
-/// if a node refuses a copy and has removed it.
+/// Uploads each shard to its owners, and replaces any copy that an owner already has. It stops at
+/// the first copy that fails repeatedly, and at once if a node hangs. The error is kCorrupt only
+/// for a damaged archive, and kPrecondition if a node refuses a copy. If `skipped` is not null, two
+/// failures are added to it and do not stop the load: an unusable archive, and a copy that a node
+/// has refused and removed.
 [[nodiscard]] Status LoadShards(const datanode::Client& client, const std::string& directory,
                                 const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
                                 const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped);

@@ -18,7 +18,7 @@
 namespace almanac::backup {
 namespace {
 
-/// Fields of a retention policy since InfluxDB 1.12.
+/// The protobuf field numbers of two settings that retention policies have since InfluxDB 1.12.
 constexpr std::uint64_t kFutureWriteLimitField = 7;
 constexpr std::uint64_t kPastWriteLimitField = 8;
 
@@ -72,7 +72,7 @@ class OmissionSearch {
     for (const model::Command& extra : saved_.metadata.extras) {
       const auto* access = std::get_if<model::RestoreAccess>(&extra);
       if (access == nullptr) continue;
-      // The grants of a user with an account include what its roles give.
+      // The account replaces the user's record, whose grants also include those from its roles.
       for (const model::Grantee& account : access->accounts) users[account.name] = account;
       for (const model::Grantee& role : access->roles) {
         AddGrants("role", role, HasRole(live_roles, role.name));

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a backup has, or should have, that a restore does not bring back.
+// Finds the shards, grants and settings that a restore does not bring back, so that the tool can
+// report them.
 //
 // Layer: backup. Pure.
 #pragma once
@@ -31,14 +32,15 @@ struct SavedMembership {
 };
 
 struct Omissions {
-  /// Shards of the restored policies that may have had points. By their ids in the backup.
+  /// The backup's ids of shards in the restored policies that have no archive, although they may
+  /// have had points.
   std::vector<ShardId> shards;
   std::vector<SavedGrant> grants;
   std::vector<SavedMembership> memberships;
   std::vector<std::string> others;  ///< Phrases, such as "database x, of which ...".
 };
 
-/// `live` and `live_roles` are those of the cluster before the restore.
+/// `live` and `live_roles` describe the cluster before the restore.
 [[nodiscard]] Omissions FindOmissions(const SavedBackup& saved, const RestoreSelection& selection,
                                       const model::PublicState& live,
                                       const std::vector<model::Grantee>& live_roles);

@@ -16,7 +16,7 @@ namespace {
 /// A time, and the bits of its value or the hash of its string.
 using TimedValue = std::pair<std::int64_t, std::uint64_t>;
 
-/// Reads a member key by key.
+/// Reads one of the spooled TSM files key by key.
 class MemberCursor {
  public:
   Status Open(const HeldFile& bytes, const HeldMember& member) {
@@ -32,7 +32,7 @@ class MemberCursor {
         });
   }
 
-  /// Empty at the end.
+  /// Returns the next key, or an empty string at the end of the file.
   [[nodiscard]] std::string next_key() const { return std::string(block_ ? block_->key : ""); }
 
   /// Moves past `key`, and appends its values.
@@ -65,7 +65,8 @@ class MemberCursor {
   tsm::Column column_;
 };
 
-/// Whether `inputs` have every value of `file`, as they do if it is their compaction.
+/// Returns whether `inputs` contain every value of `file`, as they do if `file` is the result of
+/// compacting them.
 Result<bool> IsRewriteOf(const HeldFile& bytes, const HeldMember& file,
                          const std::vector<HeldMember>& inputs) {
   MemberCursor cursor;
@@ -98,7 +99,7 @@ Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
   };
   std::vector<HeldMember> by_age = *members;
   std::ranges::stable_sort(by_age, std::greater(), first_age);
-  // The files that the node had deleted, and the age of the archive that shows it.
+  // The files that the node must have deleted, each with the age of the archive that proves it.
   std::map<tsm::FileName, std::size_t> deleted;
   for (const HeldMember& file : by_age) {
     std::vector<HeldMember> inputs;

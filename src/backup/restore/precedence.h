@@ -1,12 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which file's value counts when a shard is united from several archives.
+// Decides which file's value wins when `restore -unite` combines several archives of one shard.
 //
-// Layer: backup. A node lets the file with the greater name win. That is wrong if the shard has
-// started its generations again between two backups, which it does after its last files were
-// deleted. Letting the newer archive win would be wrong too: it can hold a compaction of old values
-// that an unchanged file in the older archive has overwritten.
+// Layer: backup. On a data node, the file with the greater name wins. That gives the wrong value if
+// the shard restarted its generation numbers between two backups, which happens after all of its
+// files were deleted. Letting the newer archive always win would be wrong too: it can hold a
+// compacted file with old values, which an unchanged file in the older archive overwrites.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +19,16 @@
 
 namespace almanac::backup {
 
-/// A TSM file within a HeldFile.
+/// The name and position of one TSM file within a SpooledFile that holds several.
 struct HeldMember {
   tsm::FileName name;
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
 };
 
-/// `*members` are sorted by name, before and after. If one of them has values that the older
-/// archives lack, and yet a lower name than files of those archives, all are renamed so that it
-/// wins.
+/// Renumbers the files if their names would let old values win. That is the case if a file has
+/// values that the older archives lack, but a lower name than files of those archives. `*members`
+/// must be sorted by name, and is sorted by name afterwards.
 [[nodiscard]] Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
                                         std::vector<HeldMember>* members);
 

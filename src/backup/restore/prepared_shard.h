@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checked TSM files of one shard. An upload holds a lock on its node, so it must not wait for
-// decompression, and it must not begin with an archive that later turns out to be damaged.
+// The TSM files of one shard, decompressed and checked before their upload begins. An upload holds
+// a lock on its data node, so it must not wait for decompression or run into a damaged archive.
 //
 // Layer: backup.
 #pragma once
@@ -23,10 +23,11 @@ namespace almanac::backup {
 /// Thread-compatible.
 class PreparedShard {
  public:
-  /// `options` outlive it.
+  /// `options` must outlive this object.
   explicit PreparedShard(const ShardFileOptions& options) : options_(options), bytes_(options) {}
 
-  /// Call it once. kCorrupt if an archive is damaged; kClosed after a stop.
+  /// Reads and checks the archives; call it only once. Fails with kCorrupt if an archive is
+  /// damaged, and with kClosed if `stop` is requested.
   [[nodiscard]] Status Read(const std::string& directory, const ShardArchives& archives,
                             const std::stop_token& stop);
 
@@ -39,7 +40,8 @@ class PreparedShard {
     tsm::FileReader reader;  ///< Reads the two sources.
   };
   [[nodiscard]] std::size_t file_count() const { return members_.size(); }
-  /// The values of a file with a greater `position` win. The shard outlives the result.
+  /// Opens one file. If files overlap, the values of the one with the greater `position` win. This
+  /// object must outlive the result.
   [[nodiscard]] Result<OpenFile> Open(std::size_t position) const;
 
  private:

@@ -16,7 +16,8 @@ Id CounterAbove(Id live, Id backup, std::uint64_t gap) {
   return Id(has_room ? highest + gap : highest);
 }
 
-/// The shards keep their present owners, so the databases keep their present homes.
+/// A restore leaves the shards with their present owners. Each database that is kept together
+/// therefore also keeps its present homes, the nodes that hold its shards.
 void KeepPresentHomes(const model::PlacementRules& live, model::PlacementRules* saved) {
   for (model::DatabaseHomes& each : saved->databases) {
     const model::DatabaseHomes* present = live.Find(each.database);

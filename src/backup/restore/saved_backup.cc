@@ -28,7 +28,9 @@ Result<wire::PortableBackup> ReadSavedMetadata(FileSystem& files, const std::str
   });
 }
 
-/// InfluxDB's manifest has no checksum, but the files of one run share the start of their names.
+/// Warns of archives that belong to the manifest's backup but are not listed in it. InfluxDB's
+/// manifest has no checksum that would reveal an edit, but the files of one run share a name
+/// prefix.
 void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Manifest& manifest,
                             SavedBackup* saved) {
   const std::string& meta = manifest.meta.file_name;
@@ -48,7 +50,8 @@ void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Ma
       "; an unlisted archive is not restored, so check whether the manifest was edited");
 }
 
-/// InfluxDB writes a run's metadata first and its manifest last.
+/// Warns of each `.meta` file that has no manifest. InfluxDB writes a backup's `.meta` file first
+/// and its manifest last, so an interrupted backup has only the former.
 void WarnOfRunsWithoutManifest(const std::vector<DirectoryEntry>& entries, SavedBackup* saved) {
   for (const DirectoryEntry& entry : entries) {
     if (!entry.name.ends_with(".meta") || entry.name.starts_with('.')) continue;
@@ -60,7 +63,7 @@ void WarnOfRunsWithoutManifest(const std::vector<DirectoryEntry>& entries, Saved
   }
 }
 
-/// The shards and databases of which one run of InfluxDB's backup has archives.
+/// The shards and databases for which one run of `influxd backup` has archives.
 struct RunCoverage {
   explicit RunCoverage(const Manifest& manifest) : name(manifest.name) {
     for (const ArchiveEntry& entry : manifest.files) {
@@ -71,7 +74,7 @@ struct RunCoverage {
   std::string name;
   std::set<ShardId> shards;
   std::set<std::string> databases;
-  std::set<ShardId> skipped;  ///< Of these databases, and in an earlier run.
+  std::set<ShardId> skipped;  ///< Shards of these databases that only an earlier run has.
 };
 
 void WarnOfSkippedShards(const std::vector<RunCoverage>& runs, SavedBackup* saved) {
@@ -168,7 +171,8 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
   }
   auto names = ListManifests(files, choices.directory);
   if (!names) return tl::unexpected(names.error());
-  // A manifest that is not named by its time, such as a copy, must not pass for the newest.
+  // A manifest whose name has no time, such as a renamed copy, is sorted first so that it is not
+  // mistaken for the newest.
   std::ranges::stable_partition(*names, [](const std::string& name) { return !TimeOfName(name); });
   if (const auto found = std::ranges::find(*names, chosen); found != names->end()) {
     names->erase(found + 1, names->end());

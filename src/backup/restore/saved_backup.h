@@ -22,39 +22,41 @@ struct SavedBackup {
   std::string directory;
   Manifest manifest;
   wire::PortableBackup metadata;
-  /// By the shard's id in the backup. Only shards that the metadata lists.
+  /// The archives by shard id in the backup, only for shards that the backup's metadata lists.
   std::map<ShardId, ShardArchives> archives;
   std::vector<std::string> warnings;
   ShardId only_shard{};  ///< Set by SelectShard().
 };
 
-/// The manifests that `path` stands for, oldest first: all of a directory, or those up to the
-/// manifest that it names.
+/// The manifests that a path selects, oldest first. A directory selects all of its manifests, and a
+/// manifest selects itself and the older ones.
 struct BackupChoices {
   std::string directory;
   std::vector<std::string> manifests;  ///< Not empty.
 };
 [[nodiscard]] Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path);
 
-/// Which of a shard's archives count, if several backups of InfluxDB have one.
+/// Which archives are restored if several of InfluxDB's backups hold the same shard: only the
+/// newest, or all of them combined (-unite).
 enum class Repetition : std::uint8_t { kNewest, kUnited };
 
-/// Reads the last of `choices`. A manifest of InfluxDB lists only the shards of one run, so earlier
-/// ones supply the other shards, as in `influxd restore`. kUnited is refused for Almanac's backups,
-/// and for backups of several servers.
+/// Reads the last manifest of `choices`. A manifest that InfluxDB wrote lists only the shards of
+/// one run, so the earlier manifests supply the other shards, as in `influxd restore`. kUnited is
+/// refused for Almanac's backups, and for backups that come from different servers.
 [[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
                                                   Repetition repetition);
 
-/// Replaces each shard's archive with that of its set-aside values of one type, if it has one.
-/// kNotFound if no shard has.
+/// If a field has several types in a shard, a backup sets the values of each extra type aside in a
+/// separate archive. This keeps only those archives for `type`, in place of the main ones. Fails
+/// with kNotFound if no shard has one.
 [[nodiscard]] Status SelectSetAside(tsm::ValueType type, SavedBackup* saved);
 
-/// Keeps only the archives of `shard`, and names its database in `*options`. kNotFound if it has
-/// none, or if `*options` name another database or policy.
+/// Keeps only the archives of `shard`, and sets its database in `*options`. Fails with kNotFound if
+/// the shard has no archive, or if `*options` names another database or policy.
 [[nodiscard]] Status SelectShard(ShardId shard, SavedBackup* saved, RestoreOptions* options);
 
-/// Checks the archives' SHA-256, or every block if they have none. Also checks the types of their
-/// fields, unless the backup has done that.
+/// Checks the archives against their SHA-256, or decodes every block if they have no checksum. It
+/// also checks that no field has two types, unless the backup has already checked that.
 [[nodiscard]] Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
                                         ShardFileOptions options);
 

@@ -10,7 +10,7 @@
 namespace almanac::backup {
 namespace {
 
-/// The length, type and count of blocks that go with a key in an index.
+/// The bytes that an index stores with each key: its length, its type and its number of blocks.
 constexpr std::size_t kIndexKeyOverheadBytes = 5;
 /// An estimate of the memory for a name, besides its text: in a map, and later in the report.
 constexpr std::size_t kNameOverheadBytes = 300;
@@ -69,7 +69,7 @@ std::vector<MeasurementUsage> Breakdown::Measurements() const {
   list.reserve(measurements_.size());
   for (const auto& [name, sums] : measurements_) {
     MeasurementUsage usage{name, sums.bytes, sums.index_bytes, sums.series.Count()};
-    // An estimate can exceed that of the series, although a tag never has more values.
+    // A tag cannot have more values than there are series, but its estimate can be higher.
     for (const auto& [key, values] : sums.tags) {
       usage.tags.push_back({datanode::UnescapeName(key), std::min(values.Count(), usage.series)});
     }

@@ -27,8 +27,9 @@ struct TagUsage {
 
 struct MeasurementUsage {
   std::string name;
-  std::uint64_t bytes = 0;        ///< Of its blocks of values.
-  std::uint64_t index_bytes = 0;  ///< Of its keys in the files' indexes. It grows with the series.
+  std::uint64_t bytes = 0;  ///< The size of its blocks of values.
+  /// The size of its keys in the files' indexes, which grows with the number of series.
+  std::uint64_t index_bytes = 0;
   std::uint64_t series = 0;
   std::vector<TagUsage> tags{};  ///< Those with the most values first.
 };
@@ -36,15 +37,16 @@ struct MeasurementUsage {
 /// Its memory is bounded. Thread-compatible.
 class Breakdown {
  public:
-  /// Enough for about 200,000 small measurements, or 2,000 counts above 4,096.
+  /// The default limit. It is enough for about 200,000 small measurements, or for 2,000 counters of
+  /// series or tag values that each exceed 4,096.
   static constexpr std::size_t kMemoryBytes = 128 << 20;
 
   explicit Breakdown(std::size_t memory_bytes_max = kMemoryBytes)
       : memory_bytes_max_(memory_bytes_max) {}
 
-  /// Takes one key of a file's index.
+  /// Adds one key of a TSM file's index, with the entries of its blocks.
   void Add(std::string_view key, std::span<const tsm::IndexEntry> blocks);
-  /// The largest first.
+  /// Returns the measurements, the largest first.
   [[nodiscard]] std::vector<MeasurementUsage> Measurements() const;
   /// True once the memory is used up. From then on it counts no more series or tag values, and the
   /// bytes of further measurements go to unnamed_bytes().
@@ -59,7 +61,8 @@ class Breakdown {
     std::map<std::string, DistinctCounter, std::less<>> tags;  ///< By escaped key.
   };
 
-  /// Null for a new measurement once the memory is used up.
+  /// Counts the series and its tags, and returns the sums of its measurement. Returns null for a
+  /// new measurement once the memory is used up.
   [[nodiscard]] Sums* AddSeries(std::string_view series);
   void CountText(std::string_view text, DistinctCounter* counter);
 

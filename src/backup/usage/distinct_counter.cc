@@ -16,7 +16,7 @@ namespace {
 constexpr unsigned kRegisterBits = 16;
 constexpr std::size_t kRegisters = std::size_t{1} << kRegisterBits;
 constexpr std::size_t kRankMax = 64 - kRegisterBits + 1;
-/// They take as much memory as the registers.
+/// This many hashes take as much memory as the HyperLogLog registers that then replace them.
 constexpr std::size_t kHashesMax = kRegisters / sizeof(std::uint64_t);
 
 void RemoveDuplicates(std::vector<std::uint64_t>* hashes) {
@@ -32,7 +32,7 @@ void DistinctCounter::Add(std::string_view text) {
   if (!hashes_.empty() && hashes_.back() == hash) return;
   hashes_.push_back(hash);
   if (hashes_.size() < hashes_.capacity()) return;
-  // Keep half of the room free, so that the sorting costs little for each text.
+  // Keep half of the capacity free, so that the vector is rarely sorted.
   RemoveDuplicates(&hashes_);
   if (2 * hashes_.size() <= hashes_.capacity()) return;
   if (hashes_.capacity() < kHashesMax) return hashes_.reserve(2 * hashes_.capacity());

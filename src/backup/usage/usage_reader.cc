@@ -31,7 +31,8 @@ OfferedCopy OfferOf(const datanode::Client& client, datanode::NodeFigures& figur
   if (held.size_bytes <= datanode::kBytesWithoutAPointMax) return {};
   const ChosenCopy copy{shard, address, held.size_bytes, held.state == "cold"};
   if (copy.is_cold) return {copy};
-  // A copy also counts as hot until it is fully compacted. Only its statistics show its cache.
+  // A copy is listed as hot until it is fully compacted, even if its cache is empty. Only the
+  // node's statistics show the size of the cache.
   const auto statistics = figures.Read(client, address, since);
   const bool is_flushed = statistics && (*statistics)->shards.contains(shard.id) &&
                           (*statistics)->shards.at(shard.id).cache_bytes == 0;

@@ -29,16 +29,18 @@ struct ChosenCopy {
 
 struct ChosenCopies {
   std::vector<ChosenCopy> copies;
-  /// Left out, because every replica may have cached points, which a stream would flush.
+  /// The shards that are left out because every replica may have cached points, which reading it
+  /// would flush.
   std::vector<ChosenCopy> busy;
-  /// Left out, because no owner lists them and one that may have them has failed. With the reason.
+  /// The shards that are left out because no owner lists a usable copy, and at least one owner
+  /// failed. The value is that owner's error.
   std::map<ShardId, std::string> unread;
 };
 
-/// Thread-compatible. It borrows all its arguments.
+/// Thread-compatible. The constructor's arguments must outlive it.
 class UsageReader {
  public:
-  /// `on_read` gets the size of each piece that was read. Its error ends the reading.
+  /// `on_read` is called with the size of each chunk that is read. If it fails, the reading stops.
   UsageReader(const ShardFileOptions& options, const std::function<Status(std::uint64_t)>& on_read,
               Breakdown* breakdown)
       : options_(options), on_read_(on_read), breakdown_(*breakdown) {}
@@ -57,8 +59,8 @@ class UsageReader {
   Breakdown& breakdown_;
 };
 
-/// Chooses the largest replica of each shard, among those without cached points unless `may_flush`.
-/// It skips the shards that were never written.
+/// Chooses the largest replica of each shard. Unless `may_flush` is set, it considers only replicas
+/// without cached points. It skips the shards that were never written.
 [[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client,
                                         datanode::NodeFigures& figures,
                                         const std::vector<model::Node>& nodes,
