@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The values of the commands' own flags.
+// The parsed values of the flags that belong to a command, as opposed to the global flags.
 //
 // Layer: ctl.
 #pragma once

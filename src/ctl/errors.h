@@ -15,19 +15,23 @@
 
 namespace almanac::ctl {
 
-/// An error in the arguments, which is printed as it is, or of the operation, which follows
-/// "operation exited with error". `next` is the step to take, on a line of its own.
+/// A usage error is a mistake in the arguments, and is printed as it is. Any other error is printed
+/// after "operation exited with error". `next` is the step that the user should take, and gets a
+/// line of its own.
 struct CommandError {
   bool is_usage = false;
   std::string message;
   std::string next;
-  /// The reference has this error too, so its form applies. False: no prefix, and 2 for usage.
+  /// Whether the reference's tool has this error too, so that it is printed in the reference's
+  /// format. If false, it has no prefix, and a usage error exits with status 2.
   bool is_recorded = true;
-  bool is_next_quiet = false;  ///< Only a terminal and -o json get `next`; the reference has none.
-  std::string node = {};       ///< The server that refused or did not respond; may be empty.
-  int status = 0;              ///< Of its response; 0: there was none.
-  bool names_node = false;     ///< `message` needs no prefix that names `node`.
-  int exit_status = 0;         ///< 0: 2 for usage, and otherwise 1.
+  /// Whether `next` is shown only on a terminal and with -o json, because the reference prints no
+  /// such line.
+  bool is_next_quiet = false;
+  std::string node = {};    ///< The server that refused or did not respond; may be empty.
+  int status = 0;           ///< The HTTP status of the response; 0 if there was none.
+  bool names_node = false;  ///< Whether `message` needs no prefix that names `node`.
+  int exit_status = 0;      ///< If 0, the exit status is 2 for a usage error and otherwise 1.
 };
 using CommandResult = tl::expected<void, CommandError>;
 
@@ -37,7 +41,7 @@ using CommandResult = tl::expected<void, CommandError>;
 [[nodiscard]] inline tl::unexpected<CommandError> OperationError(std::string message) {
   return tl::unexpected<CommandError>(CommandError{false, std::move(message), ""});
 }
-/// A refusal whose message names the next step itself.
+/// Returns the error for a refusal whose message already names the next step.
 [[nodiscard]] inline CommandError ExplainedError(const Refusal& refusal) {
   return {.message = refusal.message,
           .next = "",
@@ -45,19 +49,22 @@ using CommandResult = tl::expected<void, CommandError>;
           .status = refusal.status,
           .names_node = true};
 }
-/// A request that failed. Without `next`, the step is chosen by the kind of refusal.
+/// Returns the error for a failed request. If `next` is empty, the next step is chosen by the kind
+/// of refusal.
 [[nodiscard]] tl::unexpected<CommandError> Failed(const Invocation& invocation,
                                                   const Refusal& refusal, std::string next = "");
-/// Failed() for a request to add the node at `address`. If that is the wrong port for `wanted`, the
-/// error says so.
+/// Like Failed(), for a request to add the node at `address`. If that is the wrong port for
+/// `wanted`, the error says so.
 [[nodiscard]] tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation,
                                                        const Refusal& refusal,
                                                        const std::string& address,
                                                        http::Service wanted);
-/// The next step after an unknown outcome. A command that shows the change follows it.
+/// The start of the advice after an unknown outcome. The caller appends a command that shows
+/// whether the change was applied.
 inline constexpr std::string_view kMayHaveBeenDone =
     "the change may have been applied; check before you retry: ";
-/// `error` in the form for what the reference lacks: with the node, and always with the next step.
+/// Marks `error` as one that the reference's tool does not have. Such an error is printed with the
+/// node's address, and always with the next step.
 [[nodiscard]] tl::unexpected<CommandError> NewError(CommandError error);
 /// Prints `error` after the name of the command, and returns the exit status.
 [[nodiscard]] int PrintError(const Invocation& invocation, std::string_view command,

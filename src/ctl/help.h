@@ -19,7 +19,7 @@ struct CommandGroup {
   std::vector<std::string_view> names;
 };
 
-/// By task. Every command is in exactly one group.
+/// Returns the commands, grouped by task. Every command is in exactly one group.
 [[nodiscard]] const std::vector<CommandGroup>& CommandGroups();
 
 /// Null if no command has that name.

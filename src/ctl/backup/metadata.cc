@@ -27,7 +27,8 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
   }
   const auto extras = ReadBackupExtras(invocation, *current);
   if (!extras) return tl::unexpected(extras.error());
-  // The extras go first, because a truncated file is detected only if the metadata lacks its end.
+  // The extras, the state that only Almanac has, go first. Truncation of the file can be detected
+  // only if it cuts into the metadata, which must therefore be last.
   current->bytes.insert(0, *extras);
   if (!current->is_confirmed) {
     invocation.Warn(current->server + " knows no leader, so its metadata may be out of date");
@@ -35,7 +36,7 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
   return current;
 }
 
-// Outdated metadata could lack a shard, which the backup would then omit without a doubt.
+// Outdated metadata could lack a shard, which the backup would then omit without reporting it.
 tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
                                                            const backup::Selection& selection) {
   auto metadata = FetchMetadata(invocation);

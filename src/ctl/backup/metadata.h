@@ -13,15 +13,18 @@
 
 namespace almanac::ctl {
 
-/// Its `bytes` are a backup file. An error if password hashes are missing.
+/// Reads the metadata. The result's `bytes` are the content of a metadata backup file. Fails if the
+/// server has left out password hashes.
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation);
 
-/// Also an error unless it is known to be current, and has what `selection` names.
+/// Like FetchMetadata(), but also fails if the metadata may be out of date, or lacks something that
+/// `selection` names.
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchForPoints(
     Invocation& invocation, const backup::Selection& selection);
 
-/// The shards that the cluster has recorded as lost, which a data node cannot tell from new ones.
-/// Empty for a server that records none, and after a failure, which causes a warning.
+/// Returns the shards that the cluster has recorded as lost. On a data node they look like shards
+/// that were never written. The result is empty if the server keeps no such record, or if the
+/// request fails, which prints a warning.
 [[nodiscard]] std::set<ShardId> ReadLostShards(Invocation& invocation,
                                                const CurrentMetadata& metadata);
 

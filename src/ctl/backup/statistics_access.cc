@@ -11,7 +11,8 @@
 namespace almanac::ctl {
 namespace {
 
-/// An idle connection could take a node's last file descriptor, and lock the backup out.
+/// Closes the connection after each request. An idle connection could take a node's last file
+/// descriptor, so that the backup could not connect to it.
 class ClosingSender final : public http::Sender {
  public:
   explicit ClosingSender(std::unique_ptr<http::Sender> sender) : sender_(std::move(sender)) {}

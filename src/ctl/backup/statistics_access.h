@@ -23,7 +23,8 @@ struct StatisticsAccess {
 [[nodiscard]] Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation,
                                                             const CommandFlags& flags);
 
-/// The reasons of datanode::HandoffProbe name the settings of a server. This names the flags.
+/// Rewrites a message of datanode::HandoffProbe for the tool: advice to change a server's settings
+/// becomes advice to add the equivalent flags.
 [[nodiscard]] std::string WithToolsFlags(std::string reason);
 
 }  // namespace almanac::ctl

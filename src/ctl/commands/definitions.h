@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The definitions of the commands in this folder. Only their files and the table include this.
+// The definitions of the commands in this folder. Only the commands' source files and the command
+// table include this header.
 //
 // Layer: ctl.
 #pragma once

@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // influxd-ctl maintenance start|end: takes a node out of service for a reboot, and back into it.
-// The leader decides each step of POST /maintenance; this repeats the steps and keeps the time.
+// The leader decides each step in POST /maintenance. This command repeats a step until it succeeds,
+// and enforces the timeout and the delays.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -24,7 +25,8 @@
 namespace almanac::ctl {
 namespace {
 
-/// Each step reads the statistics of every data node, which must not happen more often than this.
+/// The pause between requests. Each one reads the statistics of every data node, so they must not
+/// be more frequent.
 constexpr std::chrono::seconds kMaintenanceStepPause{1};
 /// Enough for several elections.
 constexpr std::chrono::seconds kMaintenanceLeaderPatience{15};
@@ -84,7 +86,8 @@ class MaintenanceRun {
       step = Await("confirm");
     }
     if (!step) {
-      // A mark that an earlier run has set may protect a node that is down now.
+      // Undo only a maintenance that this run began. One that an earlier run began may protect a
+      // node that is down now.
       if (may_be_marked && !before->contains("until")) RemoveMark(&step.error());
       return tl::unexpected(step.error());
     }
@@ -141,7 +144,7 @@ class MaintenanceRun {
     }
     boost::json::error_code error;
     boost::json::value value = boost::json::parse(*answer, error);
-    // A response without the list must not pass for one without obstacles.
+    // A response that lacks the list must not be mistaken for one without obstacles.
     if (!value.is_object() || !value.get_object().contains("obstacles")) {
       return OperationError("the response is not that of POST /maintenance");
     }
@@ -180,7 +183,7 @@ class MaintenanceRun {
     return tl::unexpected(std::move(error));
   }
 
-  /// Only data nodes stand behind load balancers.
+  /// Waits for -delay so that load balancers notice the change. Only data nodes are behind them.
   void Delay(const boost::json::object& step, std::string_view purpose) {
     if (!IsDataNodeStep(step) || flags_.delay == Duration()) return;
     invocation_.out() << "Waiting " << FormatGoDuration(flags_.delay) << " for " << purpose
@@ -211,7 +214,8 @@ class MaintenanceRun {
   const std::string node_;
   LeaderClient leader_;
   bool is_leaderless_ = false;  ///< The last request failed for lack of a leader.
-  bool is_refused_ = false;     ///< The last wait ended with obstacles, and the node has no mark.
+  /// The last wait ended with obstacles, and the node is not in maintenance.
+  bool is_refused_ = false;
 };
 
 CommandResult CheckMaintenanceUsage(const MaintenanceFlags& flags, const Arguments& arguments) {

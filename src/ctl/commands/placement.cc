@@ -31,7 +31,7 @@ std::string ListOrDash(const boost::json::object& object, std::string_view key) 
   return items.empty() ? "-" : FormatList(items, ",");
 }
 
-/// Names the databases that need a command, and that command.
+/// Prints a note about the databases that are misplaced or split, with the command that fixes them.
 void PrintPlacementNotes(Invocation& invocation, const boost::json::object& reply) {
   std::vector<std::string> misplaced;
   std::vector<std::string> spread;

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests for the leader that continue through an election. Any member redirects to the leader, so
-// a request that fails for lack of one is repeated at the next member.
+// Sends requests to the leader, and retries them during an election. Any member redirects to the
+// leader, so a request that fails because there is no leader is repeated at the next member.
 //
 // Layer: ctl.
 #pragma once
@@ -19,27 +19,28 @@ namespace almanac::ctl {
 inline constexpr std::chrono::milliseconds kLeaderRetryPause{250};
 
 struct RetryRule {
-  /// From the first failure on. -timeout replaces it.
+  /// How long to retry after the first failure. The flag -timeout overrides it.
   Duration patience{};
   /// Whether a later attempt may succeed after this failure.
   bool (*may_pass)(const Refusal& refusal) = nullptr;
-  /// The same if the server of -bind names no other member, which usually means that -bind is wrong
-  /// or that its server is down. Null: never.
+  /// A further condition for a retry if the server given by -bind names no other member, which
+  /// usually means that -bind is wrong or that the server is down. If null, there is no retry then.
   std::function<bool(const Refusal& refusal)> may_pass_alone = nullptr;
-  /// Which failure is returned when the patience ends. False: the first, unless a later one leaves
-  /// the outcome unknown.
+  /// Whether the last failure is returned when `patience` runs out. If false, the first failure is
+  /// returned, unless a later one leaves the outcome unknown.
   bool reports_last_failure = false;
 };
 
-/// Every request must be repeatable. The client sets its address. Thread-compatible.
+/// Every request must be safe to repeat. The client fills in the request's address.
+/// Thread-compatible.
 class LeaderClient {
  public:
   LeaderClient(Invocation& invocation, RetryRule rule)
       : invocation_(invocation), rule_(std::move(rule)), servers_(invocation.flags().bind) {}
 
-  /// Repeats the request as the rule says.
+  /// Sends the request, and retries it according to the RetryRule.
   [[nodiscard]] Answer Ask(const Question& question);
-  /// Sends it once. After a failure that may pass, the next request goes to another server.
+  /// Sends the request once. After a transient failure, the next request goes to another server.
   [[nodiscard]] Answer Attempt(Question question);
 
   /// When the last attempt began.

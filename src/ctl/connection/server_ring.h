@@ -20,10 +20,11 @@ class ServerRing {
   explicit ServerRing(std::string first) : current_(std::move(first)) {}
 
   [[nodiscard]] const std::string& current() const { return current_; }
-  /// 0 until SetMembers().
+  /// Returns the number of members, which is 0 until SetMembers() is called.
   [[nodiscard]] std::size_t size() const { return members_.size(); }
 
-  /// The current server stays current. If it is not among `members`, their first one follows it.
+  /// Sets the servers to ask, without changing the current one. If that is not among `members`,
+  /// Advance() continues with the first member.
   void SetMembers(std::vector<std::string> members) {
     members_ = std::move(members);
     const auto found = std::ranges::find(members_, current_);

@@ -15,10 +15,12 @@
 
 namespace almanac::ctl {
 
-/// Tells this process from others that work on the same restore.
+/// Returns a random nonzero id that distinguishes this process from others that work on the same
+/// restore.
 [[nodiscard]] std::uint64_t NewRestoreRunner();
 
-/// Removes the copies of the restore that `meta` holds, and ends it.
+/// Deletes the loaded copies from the data nodes, and aborts the restore. `meta` must already have
+/// begun the restore or taken it over.
 [[nodiscard]] CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
                                           RestoreClient& meta);
 

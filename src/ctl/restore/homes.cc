@@ -30,7 +30,8 @@ struct SizedDatabase {
   std::uint64_t bytes = 0;
 };
 
-/// The nodes of a response to GET /placement that have listed their shards.
+/// Returns the possible homes in a response to GET /placement, with their free space. It skips the
+/// nodes that did not list their shards.
 std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
                                             const backup::TargetNodes& nodes) {
   std::vector<PossibleHome> homes;
@@ -69,7 +70,8 @@ std::vector<SizedDatabase> SizeTogetherDatabases(const backup::SavedBackup& save
   return sized;
 }
 
-/// Reserves room on the emptiest nodes of different zones. Empty if too few nodes have room.
+/// Reserves room for the database on the nodes with the most free space, in different zones if
+/// possible. Returns those nodes, or none if too few have room.
 std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<PossibleHome>& nodes) {
   const std::size_t replicas = std::min(database.replicas, nodes.size());
   std::vector<PossibleHome*> fitting;
@@ -101,7 +103,7 @@ std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<Poss
 CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
                                     const backup::RestoreSelection& selection,
                                     const RestoreTarget& target, RestoreReview* review) {
-  // A repeated restore has its owners already.
+  // If this run resumes an open restore, the owners of its shards have already been chosen.
   if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
   const std::vector<SizedDatabase> databases =
       SizeTogetherDatabases(saved, selection, target.rules);
@@ -109,7 +111,7 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
   const JsonReply reply = JobClient(invocation_).Get("/placement");
   if (!reply) return tl::unexpected(reply.error());
   std::vector<PossibleHome> nodes = ReadPossibleHomes(*reply, target.nodes);
-  // If no choice can overfill a node, the cluster chooses as for any new database.
+  // If every node has room for the whole restore, the cluster chooses as for any new database.
   const auto has_room = [&](const PossibleHome& node) { return node.free_bytes >= review->bytes; };
   if (std::ranges::all_of(nodes, has_room)) return {};
   for (const SizedDatabase& database : databases) {

@@ -1,8 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds room for the restored databases that are kept together. The meta servers do not know the
-// size of a backup, so the tool stores homes, or the rule spread, before the restore begins.
+// Chooses data nodes with enough room for each restored database whose placement rule is
+// `together`. Those nodes are the database's homes. The meta servers do not know the size of a
+// backup, so before the restore begins the tool stores the homes, or the rule `spread` if the
+// database does not fit.
 //
 // Layer: ctl.
 #pragma once
@@ -20,21 +22,23 @@ class RestoredHomes {
  public:
   explicit RestoredHomes(Invocation& invocation) : invocation_(invocation) {}
 
-  /// Changes nothing, and adds a warning to `review` for each database that fits on no node.
+  /// Chooses the homes without storing them. Adds a warning to `review` for each database for which
+  /// too few nodes have room.
   [[nodiscard]] CommandResult Choose(const backup::SavedBackup& saved,
                                      const backup::RestoreSelection& selection,
                                      const RestoreTarget& target, RestoreReview* review);
-  /// Before the restore begins.
+  /// Stores the choices in the cluster. Call it before the restore begins.
   [[nodiscard]] CommandResult Store();
-  /// Gives the databases their earlier rules again. If the restore has begun, they keep their
-  /// homes, and one that fits on no node stays spread. A failure is only a warning.
+  /// Resets the databases to the rules that they had before Store(). If the restore has begun, they
+  /// keep their homes, and a database that did not fit stays spread. A failure only prints a
+  /// warning.
   void Release(bool has_begun);
 
  private:
   struct Choice {
     std::string database;
     model::PlacementRule earlier = model::PlacementRule::kUnset;
-    std::vector<NodeId> homes = {};  ///< Empty: it fits on no node.
+    std::vector<NodeId> homes = {};  ///< Empty if too few nodes have room.
   };
 
   [[nodiscard]] CommandResult Post(const std::string& database, model::PlacementRule rule,

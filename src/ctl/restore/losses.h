@@ -17,17 +17,17 @@
 namespace almanac::ctl {
 
 struct RestoreLoss {
-  std::string kind;  ///< What the summary counts it as, such as "database dropped".
+  std::string kind;  ///< The category in the summary, such as "database dropped".
   std::string text;  ///< A phrase, such as "drop database x".
 };
 
-/// One for each thing in `live` that the backup removes or changes. Data nodes and owners that
-/// return are included, because they may hold no data.
+/// Returns one entry for each object in `live` that restoring the backup removes or changes. It
+/// also lists data nodes and owners that the backup brings back, because they may hold no data.
 [[nodiscard]] std::vector<RestoreLoss> RestoreLosses(const model::PublicState& live,
                                                      const model::PublicState& backup);
 
-/// How often each kind of change occurs, also the harmless ones: objects that return, and owners
-/// and data nodes that stay.
+/// Counts the changes of each kind. It includes the harmless ones: objects that the backup brings
+/// back, and owners and data nodes that are kept.
 [[nodiscard]] std::map<std::string, std::size_t> SummarizeRestore(
     const model::PublicState& live, const backup::KeptOwners& kept,
     const std::vector<RestoreLoss>& losses);

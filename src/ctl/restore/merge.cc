@@ -248,7 +248,8 @@ class MergeRun {
     return std::move(*live);
   }
 
-  /// Keeps the error of a meta server, which the library's Error cannot carry.
+  /// Saves a meta server's CommandError for the final report, and returns a plain Error for the
+  /// backup library, whose type cannot carry those details.
   tl::unexpected<Error> Remember(const CommandError& error) {
     meta_failure_ = error;
     return Fail(ErrorCode::kUnavailable, error.message);
@@ -262,7 +263,7 @@ class MergeRun {
   const std::uint64_t bytes_per_second_;
   const backup::ShardFileOptions file_options_;
   MergeClient meta_;
-  model::PublicState planned_;  ///< The metadata on which the plan rests.
+  model::PublicState planned_;  ///< The metadata from which the plan was made.
   backup::MergePlan plan_;
   MergeTarget target_;
   std::optional<CommandError> meta_failure_;

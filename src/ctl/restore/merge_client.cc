@@ -17,7 +17,8 @@ namespace {
 
 /// Enough for several elections.
 constexpr std::chrono::seconds kMergeLeaderPatience{30};
-/// A column takes at most two bytes, and a server accepts 4096.
+/// The recorded selection is cut to this display width. A column takes at most two bytes, and a
+/// server accepts 4096 bytes.
 constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
 
 }  // namespace
@@ -66,7 +67,7 @@ MergeClient::Reply<std::map<ShardId, std::uint64_t>> MergeClient::FindJobs(
   if (!list) return tl::unexpected(list.error());
   std::map<ShardId, std::uint64_t> holders;
   for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
-    // A comparison changes no copy, and the leader starts one by itself at any time.
+    // Comparisons are ignored: they change no copy, and the leader can start one at any time.
     if (!http::JsonText(listed, "finished").empty() ||
         http::JsonText(listed, "kind") == "compare") {
       continue;

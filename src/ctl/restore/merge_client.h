@@ -17,7 +17,7 @@
 
 namespace almanac::ctl {
 
-/// What the events of a merge record.
+/// The details that the cluster's event history records when a merge begins and ends.
 struct MergeRecord {
   std::string database;
   std::string backup;
@@ -38,9 +38,10 @@ class MergeClient {
   /// Fails unless the caller has the rights of a restore.
   [[nodiscard]] CommandResult CheckRights();
   [[nodiscard]] Reply<model::PublicState> ReadMetadata();
-  /// For each of `shards` that a job has yet to copy, repair or remove, the id of that job.
+  /// Returns those of `shards` that a job still has to copy, repair or remove, each with the job's
+  /// id.
   [[nodiscard]] Reply<std::map<ShardId, std::uint64_t>> FindJobs(const std::set<ShardId>& shards);
-  /// Succeeds also if a group covers `time` already.
+  /// Creates the shard group for `time`. It also succeeds if a group already covers that time.
   [[nodiscard]] CommandResult CreateGroup(const std::string& database, const std::string& policy,
                                           model::UnixNanos time);
   [[nodiscard]] CommandResult Record(const MergeRecord& record);

@@ -15,7 +15,7 @@
 namespace almanac::ctl {
 namespace {
 
-/// Of the measurements, shards or groups in one message.
+/// The most measurements, shards or groups that one message names.
 constexpr std::size_t kMergeNamesShownMax = 10;
 
 void FindPolicyObstacles(const backup::MergeSelection& selection, const backup::MergePlan& plan,
@@ -41,7 +41,8 @@ void FindPolicyObstacles(const backup::MergeSelection& selection, const backup::
   }
 }
 
-/// The planned shards that each owner keeps from getting all values.
+/// The owners that cannot take the merge's writes, each with the affected shards. They either do
+/// not respond or have no working copy.
 struct UnreadyOwners {
   std::map<NodeId, std::vector<ShardId>> silent;
   std::map<NodeId, std::vector<ShardId>> without_copy;
@@ -63,7 +64,8 @@ struct UnreadyOwners {
         without_copy[owner.node_id].push_back(shard.id);
       }
     }
-    // A write would create the copy, which would then count as a replica without the other points.
+    // A missing copy matters only if another owner has points. The merge would create that copy,
+    // and it would then count as a replica although it lacks those points.
     if (!has_points) return;
     for (const NodeId node : lacking) without_copy[node].push_back(shard.id);
   }

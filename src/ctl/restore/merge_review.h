@@ -19,27 +19,30 @@
 
 namespace almanac::ctl {
 
-/// The cluster as a merge finds it.
+/// The state of the cluster into which a merge writes.
 struct MergeTarget {
   model::PublicState state;
   backup::TargetNodes nodes;
-  std::map<ShardId, std::uint64_t> jobs;  ///< The job that holds each shard.
+  /// The id of the unfinished job, for each shard that has one.
+  std::map<ShardId, std::uint64_t> jobs;
 };
 
-/// As flags that a shell accepts, such as "-db telegraf -measurement cpu".
+/// Formats the selection as flags, quoted for a shell, such as "-db telegraf -measurement cpu".
 [[nodiscard]] std::string DescribeMergeSelection(const backup::MergeSelection& selection);
 
-/// The error for a selection without values. `measurements` are those of the selected shards.
+/// Returns the error for a selection that matches no values. `measurements` are the names found in
+/// the selected shards, from which it suggests one.
 [[nodiscard]] CommandError ExplainEmptySelection(const backup::MergeSelection& selection,
                                                  const std::set<std::string>& measurements);
 
-/// Phrases that follow "Would" or "Will".
+/// Describes the plan in phrases that the caller prints after "Would" or "Will".
 [[nodiscard]] std::vector<std::string> DescribeMergePlan(const backup::MergeSelection& selection,
                                                          const backup::MergePlan& plan);
-/// Empty if the plan has no truncated group.
+/// Returns a warning that points may be duplicated, or an empty string if the plan touches no
+/// truncated shard group.
 [[nodiscard]] std::string WarnOfTruncatedGroups(const backup::MergePlan& plan);
 
-/// The reasons why the plan would not reach every replica now.
+/// Returns the reasons why the merge could not write to every replica now.
 [[nodiscard]] std::vector<CommandError> FindMergeObstacles(const Invocation& invocation,
                                                            const backup::MergeSelection& selection,
                                                            const backup::MergePlan& plan,
@@ -47,7 +50,7 @@ struct MergeTarget {
 
 struct RejectionReport {
   std::vector<std::string> phrases;  ///< Such as "20 values of field ...: the field is float ...".
-  std::string json;                  ///< A list.
+  std::string json;                  ///< The same as a JSON array.
 };
 [[nodiscard]] RejectionReport DescribeRejections(const std::string& database,
                                                  const backup::Rejections& rejections);

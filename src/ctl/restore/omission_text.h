@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the plan and the result of a restore name what it leaves out.
+// Describes what a restore leaves out, for its plan and its final report.
 //
 // Layer: ctl.
 #pragma once
@@ -14,12 +14,12 @@
 
 namespace almanac::ctl {
 
-/// `ReadData on database "db" to user ann`
+/// Returns a phrase such as `ReadData on database "db" to user ann`.
 [[nodiscard]] std::string SavedGrantText(const backup::SavedGrant& grant);
 [[nodiscard]] std::string GrantCommand(const Invocation& invocation,
                                        const backup::SavedGrant& grant);
 
-/// One phrase for each omission, with the command that makes up for it.
+/// Returns one phrase for each item, with the command that adds it afterwards if there is one.
 [[nodiscard]] std::vector<std::string> OmissionTexts(const Invocation& invocation,
                                                      const backup::Omissions& omissions);
 

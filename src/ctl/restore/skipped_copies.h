@@ -21,11 +21,11 @@ inline constexpr std::string_view kSkipErrorsAdvice =
 
 struct SkippedReport {
   std::vector<std::string> phrases;  ///< Such as "shard 3 of db.rp (... to ...): <reason>".
-  std::string json;                  ///< A list.
+  std::string json;                  ///< The same as a JSON array.
   CommandResult verdict;             ///< Fails with exit status 3 unless nothing was skipped.
 };
 
-/// Names the shards as the backup does.
+/// Describes the skipped copies, with the ids and names that their shards have in the backup.
 [[nodiscard]] SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
                                             std::vector<backup::SkippedCopy> skipped);
 

@@ -12,7 +12,7 @@
 
 namespace almanac::ctl {
 
-// Each prints its report even if a shard cannot be read, and then fails.
+// If a shard cannot be read, these functions print their report without it, and then fail.
 
 [[nodiscard]] CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given,
                                              const BackupOptions& options);

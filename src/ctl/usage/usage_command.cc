@@ -45,7 +45,7 @@ void SortBySize(boost::json::array* sizes) {
                    });
 }
 
-/// It reads only the manifest. The sizes are those of the archives before compression.
+/// Prints the sizes in a backup, from its manifest alone. They are the sizes before compression.
 CommandResult ListBackupUsage(Invocation& invocation, const backup::SavedBackup& saved) {
   std::map<std::string, std::map<std::string, std::uint64_t>> sizes;
   for (const auto& [shard, archives] : saved.archives) {
@@ -98,7 +98,8 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
 
 CommandResult ReportUsage(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments) {
-  // The flags mean what they mean for a backup, whose directory is required.
+  // The flags are parsed like those of `backup`. That parser requires a directory, so it gets an
+  // empty one if none was given.
   const auto options = ParseBackupOptions(flags, arguments.empty() ? Arguments{""} : arguments);
   if (!options) return tl::unexpected(options.error());
   if (flags.database.empty() &&

@@ -15,13 +15,14 @@
 
 namespace almanac::ctl {
 
-/// `usage` has the form of GET /usage. A column whose figure no database has is left out.
+/// Prints `usage`, which has the format of a response to GET /usage. A column is left out if the
+/// databases have no value for it.
 void PrintDatabaseUsage(const boost::json::object& usage, std::ostream& out);
 
 /// Without `prints_all`, it prints only the largest measurements and those with the most series.
 void PrintMeasurementUsage(const std::vector<backup::MeasurementUsage>& measurements,
                            bool prints_all, std::ostream& out);
-/// The JSON array.
+/// Returns the measurements as a JSON array.
 [[nodiscard]] std::string MeasurementUsageJson(
     const std::vector<backup::MeasurementUsage>& measurements);
 
