@@ -20,16 +20,17 @@
 
 namespace almanac::datanode {
 
-/// As `since`, it selects no file.
+/// A value for `since` that is so late that the response contains no file.
 inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::max();
 
-/// "shard 7 on data node a:8088".
+/// Returns a phrase such as "shard 7 on data node a:8088".
 [[nodiscard]] std::string ShardOn(ShardId shard, const std::string& address);
 
-/// The bytes of one response. Reading past its end is an error: a whole tar has an end mark.
+/// The bytes of one response. Reading past its end is an error, because the reader of a complete
+/// tar stops at the end mark.
 class BackupResponse final : public tsm::Source {
  public:
-  /// Null if the node closes the connection without a byte.
+  /// Sends the request. Returns null if the node closes the connection without sending a byte.
   [[nodiscard]] static Result<std::unique_ptr<BackupResponse>> Request(const Client& client,
                                                                        const std::string& address,
                                                                        ShardId shard,
@@ -43,7 +44,8 @@ class BackupResponse final : public tsm::Source {
     return ReadNames().map([](const auto&) {});
   }
 
-  /// Whether the response began so soon that the node cannot have skipped its flush.
+  /// Whether the response began within a second. That proves a flush, because a node waits longer
+  /// than that before it skips one.
   [[nodiscard]] bool is_quick() const { return is_quick_; }
 
  private:
@@ -54,7 +56,8 @@ class BackupResponse final : public tsm::Source {
   bool is_quick_ = false;
 };
 
-/// A response that is not null, and that satisfies `options`. Errors are those of shard_stream.h.
+/// Requests the shard's files, and first proves that its cache was flushed if `options` asks for
+/// that. The response is never null. The errors are described in shard_stream.h.
 [[nodiscard]] Result<std::unique_ptr<BackupResponse>> RequestFlushed(const Client& client,
                                                                      const std::string& address,
                                                                      ShardId shard,

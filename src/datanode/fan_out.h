@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// One call to each of many data nodes, in parallel, so that slow nodes do not add up.
+// Calls many data nodes in parallel, so that the delays of slow nodes do not add up.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -20,7 +20,7 @@ inline constexpr std::size_t kCallsAtOnce = 16;
 void CallInParallel(std::size_t count, std::size_t at_once,
                     const std::function<void(std::size_t)>& call);
 
-/// The results of `ask(node)`, in the order of `nodes`.
+/// Runs `ask(node)` for all nodes in parallel, and returns the results in the order of `nodes`.
 template <typename Node, typename Ask>
 [[nodiscard]] auto AskEach(const std::vector<Node>& nodes, const Ask& ask,
                            std::size_t at_once = kCallsAtOnce) {

@@ -10,8 +10,8 @@
 
 namespace almanac::datanode {
 
-/// The database in which each data node keeps its own statistics, without replicas. The rules that
-/// protect points do not apply to it.
+/// The database in which each data node keeps its own statistics. It is not replicated, and the
+/// checks that guard against losing points do not apply to it.
 inline constexpr std::string_view kMonitorDatabaseName = "_internal";
 
 /// The error of RemoveShard on a node that has no copy.

@@ -1,10 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Proves that a shard's cache is in its files. BackupShard tries a flush, but silently skips it
-// while another runs. So two flushes must end after the proof begins; the first may be an older
-// one. A quick response is evidence of a flush. On a slow node, so is a newly flushed file that the
-// previous response did not have.
+// Proves that a shard's cached points have been flushed to its files. BackupShard tries a flush,
+// but silently skips it while another one runs. The proof therefore needs two flushes to end after
+// it begins, because the first may have started earlier. A quick response shows that a flush has
+// ended. On a slow node, so does a newly flushed file that the previous response did not have.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -66,9 +66,9 @@ class FlushProof {
   [[nodiscard]] Status AwaitFlushes(int count) const {
     const Deadline deadline = client_.clock().Now() + kSlowWorkMax;
     const std::int64_t since = client_.clock().WallNow().unix_nanos - kFlushClockMargin.count();
-    std::optional<std::uint64_t> newest;  // The generation, of the earlier responses.
+    std::optional<std::uint64_t> newest;  // The highest generation in the earlier responses.
     for (int requests = 0; count > 0; ++requests) {
-      // The deadline applies only after the least number of requests that a proof needs.
+      // The deadline applies only once the minimum number of requests for a proof has been sent.
       if (requests > kFlushesNeeded && client_.clock().Now() >= deadline) {
         return Fail(ErrorCode::kTimeout, "data node " + address_ +
                                              " is too slow to confirm a flush of shard " +

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The empty shard by which the leader marks a data node's disk. Its id holds the disk's epoch, and
-// its database is not in the metadata, so no query reads it and retention leaves it alone.
+// A marker is an empty shard that the leader creates on a data node in order to recognize its disk
+// later. The marker's id encodes the disk's epoch, the number by which the leader knows the disk.
+// Its database is not in the metadata, so no query reads it and retention does not delete it.
 //
 // Layer: datanode. Pure.
 #pragma once
@@ -16,7 +17,7 @@ namespace almanac::datanode {
 
 inline constexpr std::string_view kMarkerDatabase = "_almanac";
 inline constexpr std::string_view kMarkerPolicy = "disk";
-/// Epochs are below this, and the ids of markers begin here.
+/// A marker's id is this number plus the epoch. Every epoch is smaller than this number.
 inline constexpr std::uint64_t kFirstMarkerId = std::uint64_t{1} << 62U;
 
 [[nodiscard]] constexpr bool IsMarker(ShardId shard) { return shard.value() / kFirstMarkerId == 1; }

@@ -9,7 +9,7 @@
 namespace almanac::datanode {
 namespace {
 
-/// A restart takes longer than the first of these, and longer than the second for each shard.
+/// Lower bounds on the time that a node needs to restart: in total, and for each of its shards.
 constexpr Duration kRestartTimeMin = std::chrono::milliseconds(250);
 constexpr Duration kShardOpeningTimeMin = std::chrono::milliseconds(1);
 constexpr std::chrono::milliseconds kLeasePollInterval{10};
@@ -63,7 +63,7 @@ Instant NodeFigures::SameProcessSince(const Clock& clock, const std::string& add
   const std::lock_guard lock(mutex_);
   const Node& node = nodes_[address];
   const auto shards = node.listing.value ? std::ssize(*node.listing.value) : 0;
-  // A restart would have ended the upload.
+  // A restart would have ended a running upload, so the process is at least as old as the upload.
   const Instant alive_since = node.uploads > 0 ? node.upload_began : clock.Now();
   return alive_since - std::max(kRestartTimeMin, shards * kShardOpeningTimeMin);
 }

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The listings and statistics of data nodes, shared among the readers of their shards. The cost of
-// either response grows with the node's shards, so one request for each stream would be quadratic.
+// Caches each data node's two reports, its list of shards and its statistics, for all readers of
+// its shards. Both grow with the number of shards, so requesting them for every stream would take
+// quadratic time.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -31,32 +32,34 @@ using NodeDirectory = std::function<std::vector<NodeAddresses>()>;
 class NodeFigures {
  public:
   using Listing = std::map<ShardId, HeldShard>;
-  /// Ends when it is destroyed, which must happen before the NodeFigures is.
+  /// A lease ends when it is destroyed. It must not outlive the cache.
   using Lease = std::shared_ptr<void>;
 
-  /// As `since`, it forces a new request.
+  /// A value for `since` that forces a new request.
   static constexpr Instant kNow = Instant::max();
 
-  /// `probe` outlives it.
+  /// `probe` must outlive this object.
   NodeFigures(const HandoffProbe& probe, NodeDirectory directory)
       : probe_(probe), directory_(std::move(directory)) {}
 
-  /// A listing that was requested after `since`. Errors are those of Client::ListShards().
+  /// Returns the node's list of shards, from the cache if that list was requested after `since`.
+  /// Errors are those of Client::ListShards().
   [[nodiscard]] Result<std::shared_ptr<const Listing>> List(const Client& client,
                                                             const std::string& address,
                                                             Instant since);
-  /// Statistics that were requested after `since`. `handoff.state` says whether the node has sent
-  /// them. The only error is kClosed.
+  /// Returns the node's statistics, from the cache if they were requested after `since`. The
+  /// result's `handoff.state` says whether the node sent them. The only error is kClosed.
   [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> Read(const Client& client,
                                                                    const std::string& address,
                                                                    Instant since);
-  /// A time so recent that the node cannot have restarted since. A response to a later request
-  /// therefore describes the process that runs now.
+  /// Returns a time so recent that the node cannot have completed a restart since then. As `since`,
+  /// it therefore selects only reports from the node's current process.
   [[nodiscard]] Instant SameProcessSince(const Clock& clock, const std::string& address);
 
-  /// A node responds to neither request while it receives an upload, so the uploads of this process
-  /// and its requests take turns. Each of these two waits until the other kind of lease has ended.
-  /// A waiting hold comes before the next upload. The only error is kClosed.
+  /// A node sends neither report while it receives an upload, so this process alternates between
+  /// uploads and requests. BlockUploads() waits for the running uploads to end, and keeps new ones
+  /// from starting while its lease lasts, including during that wait. BeginUpload() waits until no
+  /// such lease is left. The only error is kClosed.
   [[nodiscard]] Result<Lease> HoldUploads(const Client& client, const std::string& address);
   [[nodiscard]] Result<Lease> BeginUpload(const Client& client, const std::string& address);
 
@@ -76,15 +79,16 @@ class NodeFigures {
     Instant upload_began{};
   };
 
-  /// The kept response if it is new enough; otherwise that of `ask`.
+  /// Returns the cached response if it was requested after `since`. Otherwise calls `ask`, and
+  /// caches its result.
   template <typename T, typename Ask>
   [[nodiscard]] Result<std::shared_ptr<const T>> Get(const Client& client,
                                                      const std::string& address,
                                                      Response<T> Node::* kept, Instant since,
                                                      const Ask& ask);
-  /// Polls until `is_ready`, which runs with mutex_ held.
+  /// Polls until `is_ready` returns true. It calls `is_ready` with mutex_ held.
   [[nodiscard]] Status Await(const Client& client, const std::function<bool()>& is_ready);
-  /// A lease whose end lowers that counter.
+  /// Returns a lease that decrements the node's `counter` when it ends.
   [[nodiscard]] Lease LeaseOn(const std::string& address, unsigned Node::* counter);
 
   const HandoffProbe& probe_;

@@ -17,7 +17,8 @@ namespace {
 /// Bounds the text parsed for one entry, which takes about 500 bytes plus its file paths.
 constexpr std::size_t kStatisticBytesMax = 16384;
 constexpr std::string_view kStatisticStart = R"({"name":")";
-/// Only the document's own keys have a space after their colon.
+/// This text marks the start of the next entry, because only top-level keys have a space after
+/// their colon.
 constexpr std::string_view kNextStatistic = R"(": {"name":")";
 
 /// One entry of the document. Empty if it is malformed.
@@ -61,7 +62,8 @@ void ForEachStatistic(std::string_view text, std::string_view name, const Visit&
   }
 }
 
-/// Either `hh` or `httpd` suffices: a node that has left a cluster omits `httpd` until it restarts.
+/// Returns whether the text is a data node's complete /debug/vars. Either an `hh` or an `httpd`
+/// entry identifies a data node; one that has left a cluster omits `httpd` until it restarts.
 bool IsWholeDocument(std::string_view debug_vars) {
   const std::string_view text = debug_vars.substr(0, debug_vars.find_last_not_of("\r\n ") + 1);
   return text.starts_with('{') && text.ends_with("\n}") &&

@@ -14,7 +14,8 @@
 
 namespace almanac::datanode {
 
-/// From the message of an error of Client::WriteShard; nothing unless it ends with the count.
+/// Parses the count from an error message of Client::WriteShard. Returns nothing unless the message
+/// ends with " dropped=N".
 [[nodiscard]] inline std::optional<std::uint64_t> DroppedPointsOf(std::string_view message) {
   constexpr std::string_view kBeforeCount = " dropped=";
   const std::size_t at = message.rfind(kBeforeCount);

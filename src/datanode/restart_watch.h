@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Notices that a data node's process has ended, however soon the next one starts: it keeps an idle
-// connection to each node, as the nodes do among themselves.
+// Detects that a data node's process has ended, even if it restarts at once. It keeps an idle
+// connection open to each node, as the nodes do among themselves, and checks whether it was closed.
 //
 // Layer: datanode.
 #pragma once
@@ -24,12 +24,14 @@ class RestartWatch {
  public:
   explicit RestartWatch(Client client) : client_(std::move(client)) {}
 
-  /// Opens a link, which replaces an earlier one. Blocks. False if the node was not reached.
+  /// Opens the idle connection, and replaces any earlier one. It blocks, and returns false if the
+  /// node cannot be reached.
   [[nodiscard]] bool Connect(const std::string& address);
-  // The others never block.
-  /// Whether the node has closed its link.
+  // The methods below never block.
+  /// Returns whether the node has closed the idle connection.
   [[nodiscard]] bool IsBroken(const std::string& address);
-  /// Of the certificates that the node showed for its link. It loads them only when it starts.
+  /// Returns when the TLS certificates that the node presented on this connection expire. A node
+  /// loads its certificates only when it starts.
   [[nodiscard]] std::optional<WallTime> CertificateExpiry(const std::string& address);
   void KeepOnly(const std::set<std::string>& addresses);
 

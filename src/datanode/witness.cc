@@ -16,29 +16,33 @@ namespace {
 constexpr std::string_view kHiddenFaultAdvice =
     "; it is probably out of file descriptors, or its disk fails, so check its log";
 
-/// A listed size is that of the files and of the log. Without a point in the log, it is exact.
+/// The listed size covers the TSM files and the write-ahead log, so it matches the streamed files
+/// only if the log holds no points.
 bool AgreesWithListing(const FileTally& files, const HeldShard& listed) {
   return IsExactSize(listed.size_bytes, files.tsm_bytes);
 }
 
-/// The node counts a tombstone file only from its next flush or compaction on.
+/// The byte count may or may not include the tombstone files, because the node counts one only
+/// after the next flush or compaction.
 bool AgreesWithCounters(const FileTally& files, const ShardCounters& counted) {
   return files.count == counted.files && files.tsm_bytes <= counted.file_bytes &&
          counted.file_bytes <= files.tsm_bytes + files.tombstone_bytes;
 }
 
-/// A reopening resets the log's count of writes, but not the shard's.
+/// Reopening a copy resets the write counter of its write-ahead log, but not that of the shard.
 bool WasReopened(const ShardCounters& counters) { return counters.stored > counters.log_writes; }
 
-/// A copy that was created after the node's start has created the fields of its points. One that
-/// has points without that was opened at the start, so it may have files that the node missed.
+/// Returns whether the copy may have files that the node failed to load, which a flush would
+/// overwrite. A copy that was created since the node started has created the fields of its points.
+/// One that has cached points but has created no field must have been loaded from disk.
 bool MayFlushOverFiles(const ShardCounters& counters) {
   return counters.files == 0 && counters.cache_bytes > 0 && counters.fields_created == 0 &&
          !WasReopened(counters);
 }
 
-/// A copy whose log has entries, although it has neither cached points nor writes since the node's
-/// start, may have failed to list the log's files. It then hides the points that were not flushed.
+/// Returns whether the node may have failed to load the copy's write-ahead log, which hides the
+/// points that were not flushed. The sign is a log with entries, although the copy has no cached
+/// points and has had no writes since the node started.
 bool MayHideLog(const HeldShard& listed, const ShardCounters& counters) {
   return counters.stored == 0 && counters.cache_bytes == 0 &&
          listed.size_bytes > counters.file_bytes + kBytesWithoutAPointMax;
@@ -53,7 +57,8 @@ bool AreShown(const NodeStatistics& statistics) {
   return statistics.handoff.state == HandoffQueues::State::kListed;
 }
 
-/// Only the node that took a statement from the client shows it. A silent node counts as idle.
+/// Asks every node, because only the one that received a statement from the client shows it. A node
+/// that does not respond counts as idle.
 bool IsAnyNodeDeleting(const Client& client, const std::vector<NodeAddresses>& nodes) {
   const auto deleting =
       AskEach(nodes, [&](const NodeAddresses& node) { return client.IsRunningDelete(node.tcp); });
@@ -68,7 +73,8 @@ struct Witness::Copy {
   ShardId shard;
 
   [[nodiscard]] std::string name() const { return ShardOn(shard, address); }
-  /// `held` says what the node has instead.
+  /// Returns the result for a stream that the node's reports contradict. `held` is a phrase that
+  /// says what the node reports instead.
   [[nodiscard]] Testimony Contradiction(const FileTally& files, const std::string& held) const {
     return {Testimony::Kind::kContradicted,
             "data node " + address + " sent " + FormatCount(files.count, "file") + " of shard " +
@@ -120,12 +126,12 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
                                 "failed; check that node's log, and restart it");
   const Result<NodeFigures::Lease> hold = figures_.HoldUploads(copy.client, copy.address);
   if (!hold) return tl::unexpected(hold.error());
-  // A reopening that meets a delete can deadlock the node.
+  // Reopening a copy while a delete runs can deadlock the node.
   if (IsAnyNodeDeleting(copy.client, figures_.nodes())) {
     return Fail(ErrorCode::kUnavailable,
                 copy.name() + " must be reopened, which has to wait for a running DELETE or DROP");
   }
-  // The empty write makes the reopening show in the counters, also to other processes.
+  // After this empty write, WasReopened() can detect the reopening, even in another process.
   if (Status written = copy.client.WriteShard(copy.address, copy.shard, {}); !written) {
     return written.error().code == ErrorCode::kClosed ? written : failure;
   }
@@ -135,7 +141,7 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   if (Status reopened = ReopenShard(copy.client, copy.address, copy.shard); !reopened) {
     return reopened;
   }
-  // This also replaces the kept listing, which no longer describes the copy.
+  // This also replaces the cached listing, which no longer describes the copy.
   if (const auto listed = Listed(copy, NodeFigures::kNow); !listed) {
     return tl::unexpected(listed.error());
   }
@@ -192,7 +198,8 @@ Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
                                        FormatCount(counted->file_bytes, "byte") + ")");
 }
 
-// Only the listing of a copy at rest is exact. `listed` disagrees with the stream.
+// `listed` disagrees with the stream. That proves a fault only if the copy is not changing, so this
+// flushes the copy and lists it again to find out.
 Result<Testimony> Witness::CompareWithoutStatistics(const Copy& copy, const FileTally& files,
                                                     const HeldShard& listed,
                                                     const std::string& why_hidden) {
@@ -236,7 +243,7 @@ Result<Testimony> Witness::ConfirmEmpty(const Copy& copy) {
       return tl::unexpected(reopened.error());
     }
   }
-  // The reopening may have followed the stream, and found files.
+  // Compare again, because a reopening after the stream may have found files.
   return Compare(copy, {.since = figures_.SameProcessSince(copy.client.clock(), copy.address)});
 }
 
