@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Processor time, for tests that a cost does not grow with the state. Compare two measurements of
-// one run: a fixed bound depends on the machine, on its load and on the build.
+// Measures CPU time, for tests that check that a cost does not grow with the size of the state.
+// Compare two measurements from one run, because a fixed bound would depend on the machine, its
+// load and the build.
 //
 // Layer: testing.
 #pragma once

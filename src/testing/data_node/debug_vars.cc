@@ -13,7 +13,7 @@
 namespace almanac::testing {
 namespace {
 
-/// One line, with the comma that ends the line before it.
+/// Returns one line of the document, preceded by the comma that ends the previous line.
 std::string StatisticLine(std::string_view name, const std::string& key,
                           const boost::json::object& tags, const boost::json::object& values) {
   const boost::json::object statistic{{"name", name}, {"tags", tags}, {"values", values}};

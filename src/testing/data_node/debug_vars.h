@@ -12,7 +12,7 @@
 
 namespace almanac::testing {
 
-/// The body of GET /debug/vars. On the node's loop.
+/// Returns the body of GET /debug/vars. Call it on the node's event loop.
 [[nodiscard]] std::string DebugVarsOf(DataNode& node);
 
 }  // namespace almanac::testing

@@ -26,7 +26,8 @@ struct MeasurementNamesAnswer {
   friend bool operator==(const MeasurementNamesAnswer&, const MeasurementNamesAnswer&) = default;
 };
 
-/// Almanac never sends this, because it drops tombstones and can stall the node.
+/// Almanac never sends this request, because a node drops tombstones when it copies a shard this
+/// way, and can stall.
 struct CopyShardRequest {
   std::string host;  ///< TCP address of the node that has the shard.
   std::string database;
@@ -39,7 +40,8 @@ struct CopyShardRequest {
 
 [[nodiscard]] std::string EncodeRequest(const CopyShardRequest& request);
 
-// These take a message without its record head. kCorrupt if it is malformed.
+// These functions take a message without its record header, and fail with kCorrupt if it is
+// malformed.
 [[nodiscard]] Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message);
 [[nodiscard]] Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(
     std::string_view message);

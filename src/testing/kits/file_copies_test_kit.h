@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The fixture for operations between the nodes "s" and "d" in memory.
+// The test fixture for comparing, merging and uploading a shard between two in-memory data nodes:
+// the source "s" and the destination "d".
 //
 // Layer: testing.
 #pragma once
@@ -19,7 +20,7 @@ namespace almanac::server::copies {
 inline constexpr std::int64_t kGroupStart = -5000;
 inline constexpr std::int64_t kGroupEnd = 1'000'000;
 
-/// With these, files of a few kilobytes take every path that large ones take.
+/// Returns limits so low that files of a few kilobytes exercise all the code for large files.
 inline Tuning TinyLimits() {
   Tuning tuning;
   tuning.shared_bytes = 64 << 10;
@@ -45,7 +46,7 @@ class FileCopiesTest : public ::testing::Test {
  protected:
   FileCopiesTest() { Restart({}); }
 
-  /// A new leader, which remembers nothing.
+  /// Simulates a change of leader, which discards everything that was cached about the nodes.
   void Restart(Tuning tuning, Rates rates = {}) {
     progress_.memory = nullptr;
     tuning.settle_time = {};

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Starts and follows jobs in a simulated world.
+// Starts and follows shard jobs in a simulated cluster, the ShardWorld.
 //
 // Layer: testing.
 #pragma once
@@ -45,7 +45,8 @@ inline model::ShardJob JobOf(World& world, JobId id) {
 }
 inline model::ShardTask TaskOf(World& world, JobId id) { return *JobOf(world, id).tasks.at(0); }
 
-/// Runs for at most 50 s, which is before the first sweep.
+/// Runs the simulation until the job ends, and returns the result of its first task. It runs for at
+/// most 50 s, so that the first periodic sweep of leftover copies does not interfere.
 inline TaskResult ResultOf(World& world, JobId id) {
   for (int i = 0; i < 50 && !model::HasEnded(JobOf(world, id).state); ++i) world.RunFor(seconds(1));
   EXPECT_EQ(TaskOf(world, id).step, TaskStep::kFinished) << world.driver().Activity(id)[0];

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Data nodes in memory, behind a Dialer and an HTTP client. Each also keeps its values in plain
-// maps, as a model.
+// Fake data nodes in memory, which tests reach through a Dialer and an HTTP client. Besides its TSM
+// files, each keeps its values in plain maps, the model against which tests check results.
 //
 // Layer: testing.
 #pragma once
@@ -35,9 +35,10 @@ namespace almanac::server::copies {
 
 namespace dn = wire::data_node;
 
-/// Key, type and time.
+/// Identifies one value by its key, type and time.
 using ModelPlace = std::tuple<std::string, tsm::ValueType, std::int64_t>;
-/// A string, or the bits of any other value as a decimal number.
+/// Each value is a string: the text of a string field, or else the value's bits as a decimal
+/// number.
 using ModelValues = std::map<ModelPlace, std::string>;
 
 inline std::string EncodeModelFile(const ModelValues& values, std::size_t block_values) {
@@ -75,7 +76,7 @@ inline ModelValues DecodeModelFile(std::string_view bytes) {
   return values;
 }
 
-/// One copy of the only shard.
+/// One node's copy of the only shard that these nodes store.
 struct MemoryCopy {
   struct File {
     std::string bytes;
@@ -88,21 +89,22 @@ struct MemoryCopy {
   std::map<tsm::FileName, File> files{};
   ModelValues cache{};
   std::size_t block_values = 5;
-  std::uint64_t generation = 0;             ///< Of the last flush.
+  std::uint64_t generation = 0;             ///< The generation of the last flushed file.
   std::int64_t now_ns = 1'000'000'000'000;  ///< Every change takes a second.
 
   /// The files on the disk that the node missed when it opened the copy.
   std::map<tsm::FileName, File> unread{};
-  ModelValues unread_log{};             ///< The same for the values in its write-ahead log.
-  std::uint64_t deleted_log_bytes = 0;  ///< Listed until the next write.
-  /// As the node counts them: since its start, and the last since the copy was reopened.
+  ModelValues unread_log{};             ///< The values in the write-ahead log that the node missed.
+  std::uint64_t deleted_log_bytes = 0;  ///< These count in the listed size until the next write.
+  /// The node's counters. They count from its start, except that `log_writes` counts from the last
+  /// reopening of the copy.
   std::uint64_t fields_created = 0;
   std::uint64_t writes = 0;
   std::uint64_t log_writes = 0;
 
   std::set<std::string> unindexed{};  ///< Series that its index lacks.
 
-  /// The node restarts, and fails to read the directory.
+  /// Simulates a restart in which the node fails to read the shard's directory.
   void OpenWithoutFiles() {
     unread = std::exchange(files, {});
     generation = fields_created = writes = log_writes = 0;
@@ -154,7 +156,7 @@ struct MemoryCopy {
     }
     Tick();
   }
-  /// What a query shows.
+  /// Returns the values that a query would show.
   [[nodiscard]] ModelValues Values() const {
     ModelValues shown = cache;
     for (auto file = files.rbegin(); file != files.rend(); ++file) {
@@ -167,8 +169,8 @@ struct MemoryCopy {
 struct MemoryNode {
   std::unique_ptr<MemoryCopy> copy;
   bool is_full = false;    ///< It cannot flush, and does not reopen an uploaded shard.
-  bool has_space = true;   ///< Otherwise it hangs up on an upload that is unfinished.
-  bool is_locked = false;  ///< Requests that need the lock of writes time out.
+  bool has_space = true;   ///< If false, the node closes the connection of an unfinished upload.
+  bool is_locked = false;  ///< If true, requests that need the write lock time out.
   /// Its response to every MapType request, as InfluxQL numbers the types.
   char field_type = dn::MapTypeAnswer::kUnknown;
   bool hides_statistics = false;
@@ -177,21 +179,22 @@ struct MemoryNode {
   std::function<void()> on_count = nullptr;  ///< Runs before it counts the series of its index.
   std::uint64_t index_points = 0;            ///< Received points whose only field is `time`.
   std::string queries = "{}";                ///< Its response to SHOW QUERIES.
-  /// Every stream ends validly after this many TSM files.
+  /// Every stream ends with a valid end mark after this many TSM files, even if the copy has more.
   std::size_t streamed_files_max = std::numeric_limits<std::size_t>::max();
   std::string write_error{};
-  /// Runs before each BackupShard that asks for files. A result cuts the response at that length.
+  /// Runs before each BackupShard request that asks for files. The response is truncated to the
+  /// length that it returns.
   std::function<std::size_t()> on_stream = nullptr;
   std::function<void()> after_stream = nullptr;
   std::function<void()> on_write = nullptr;
   std::function<void()> after_write = nullptr;
   std::int64_t upload_ns_per_byte = 0;  ///< Also advances MemoryNodes::clock.
-  bool models_uploads = true;           ///< Otherwise uploaded files have no values in the model.
+  bool models_uploads = true;           ///< If false, uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
   int listings = 0;
   int statistics_reads = 0;
   int reopenings = 0;
-  std::uint64_t streamed_bytes = 0;  ///< Those that the caller has received.
+  std::uint64_t streamed_bytes = 0;  ///< The bytes of streams that the caller has received.
 };
 
 /// The node at the address "a" has the HTTP address "a:1".

@@ -23,7 +23,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-/// One node for each letter, which names its zone; '-' is no zone.
+/// Returns a layout with one node for each letter. The letter is the node's zone, or '-' for none.
 inline Layout NodesIn(std::string_view zones) {
   Layout layout;
   for (const char zone : zones) {

@@ -18,7 +18,7 @@ namespace {
 
 using enum tsm::ValueType;
 
-/// In the order of their keys.
+/// The fields are sorted by name, as their keys must be in a TSM file.
 constexpr std::array<std::pair<std::string_view, tsm::ValueType>, kGeneratedFields> kFields{{
     {"busy", kBoolean},
     {"load", kFloat},
@@ -26,7 +26,8 @@ constexpr std::array<std::pair<std::string_view, tsm::ValueType>, kGeneratedFiel
     {"state", kString},
     {"uptime", kInteger},
 }};
-/// The times at the start of a generation that are overwritten, or followed by a deleted value.
+/// The number of timestamps at the start of a generation that get an overwritten or a deleted
+/// value.
 constexpr std::uint64_t kAlteredTimes = 3;
 
 std::uint64_t Scramble(std::uint64_t number) {
@@ -52,7 +53,8 @@ class GenerationWriter {
                    const std::function<tsm::Sink(const tsm::FileName&)>& create)
       : content_(content), layout_(layout), name_(name), create_(create) {}
 
-  /// Writes the times [begin, end) of all series, and other values for those up to `stale_end`.
+  /// Writes the timestamps with the indexes [begin, end) for all series. For those in [end,
+  /// stale_end), it writes old values that the next generation overwrites.
   Result<std::uint64_t> Write(std::uint64_t begin, std::uint64_t end, std::uint64_t stale_end) {
     std::vector<std::uint64_t> places;
     for (std::uint64_t place = begin; place < stale_end; ++place) {

@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes the files of a shard as a data node would have left them, much faster than a node does.
-// Copies with the same content hold the same values, whatever their layouts.
+// Copies that are generated from the same ShardContent hold the same values, however their
+// ShardLayout divides them into files.
 //
 // Layer: testing.
 #pragma once
@@ -23,31 +24,31 @@ inline constexpr std::uint64_t kGeneratedFields = 5;
 
 struct ShardContent {
   std::uint64_t series = 100;
-  std::uint64_t times = 1000;  ///< Of each series.
+  std::uint64_t times = 1000;  ///< The number of timestamps in each series.
   std::int64_t start = 0;
   std::int64_t interval = 1;
 };
 
 struct ShardLayout {
   struct Generation {
-    std::uint64_t weight = 1;    ///< Its share of the times.
+    std::uint64_t weight = 1;    ///< Its relative share of the timestamps.
     std::uint64_t sequence = 1;  ///< The compaction level.
   };
   std::vector<Generation> generations{{}};
-  /// This many of 1,000 times, scattered, are missing from all series, as if their writes were
-  /// lost.
+  /// This many of every 1,000 timestamps are missing from all series, at scattered positions, as if
+  /// their writes were lost.
   std::uint64_t missing_per_mille = 0;
-  /// Each generation also holds other values for some times of the next one.
+  /// If set, each generation also holds old values that the next generation overwrites.
   bool has_overwrites = false;
-  /// Each file also holds values between the times, and a tombstone file that deletes them.
+  /// If set, each file also holds extra values, and has a tombstone file that deletes them.
   bool has_tombstones = false;
-  /// A generation continues in another file after this many values, also within a key.
+  /// A generation continues in a new file after this many values, even in the middle of a key.
   std::uint64_t file_values_max = std::numeric_limits<std::uint64_t>::max();
   std::uint64_t block_values = 1000;
 };
 
-/// Seven generations of the levels 4 to 1, which a node leaves uncompacted. Each `variant` is cut
-/// at other times.
+/// Returns seven generations at the compaction levels 4 to 1, which a node does not compact
+/// further. Each `variant` puts the boundaries between the generations at different times.
 [[nodiscard]] ShardLayout WeeklyLayout(std::uint64_t variant);
 
 /// Writes each file to the sink that `create` returns for its name, and returns the number of

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the tests of verification share.
+// Helpers for the tests of the background verification of replicas.
 //
 // Layer: testing.
 #pragma once
@@ -17,7 +17,7 @@ namespace almanac::server::job_test {
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 
-/// As the route gathers them, on a healthy leader.
+/// Gathers the facts for the cluster's status as the status route would on a healthy leader.
 inline ClusterFacts FactsOf(World& world) {
   ClusterFacts facts;
   facts.health.census = world.RefreshActivity(Instant::max());
