@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Flags, objects and lists in a JSON response. As with JsonText() and JsonNumber(), keys match
-// exactly, and a field that is missing or has another type reads as empty.
+// Reads booleans, objects and arrays from a JSON response. As with JsonText() and JsonNumber(),
+// keys match exactly, and a field that is missing or has another type reads as empty.
 //
 // Layer: http.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace almanac::http {
 
-/// Empty unless `text` is one JSON object.
+/// Returns an empty object unless `text` is one JSON object.
 [[nodiscard]] inline boost::json::object ParseJsonObject(std::string_view text) {
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(text, error);
@@ -45,7 +45,7 @@ namespace almanac::http {
   return value == nullptr ? nullptr : value->if_array();
 }
 
-// The next three leave out the elements of other types.
+// The next three functions read an array, and skip its elements of other types.
 
 [[nodiscard]] inline std::vector<boost::json::object> JsonObjects(const boost::json::object& object,
                                                                   std::string_view key) {

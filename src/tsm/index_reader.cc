@@ -44,7 +44,8 @@ Status IndexReader::ReadKey() {
              Load<std::uint32_t>(at + 24)};
     at += kIndexEntryBytes;
   }
-  // A node sorts a key's entries by time, whatever the order in which it wrote the blocks.
+  // A node sorts a key's entries by time, which can differ from the order of the blocks in the
+  // file.
   if (!std::ranges::is_sorted(entries_, {}, &IndexEntry::offset)) {
     std::ranges::sort(entries_, {}, &IndexEntry::offset);
   }

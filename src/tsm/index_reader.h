@@ -26,7 +26,7 @@ inline constexpr std::size_t kIndexEntryBytes = 28;
 struct IndexEntry {
   TimeRange times;
   std::uint64_t offset = 0;
-  std::uint32_t size = 0;  ///< With the CRC.
+  std::uint32_t size = 0;  ///< The block's size, including its CRC.
 };
 
 /// Checks that keys ascend, and that the entries account for every byte of the blocks.
@@ -41,10 +41,11 @@ class IndexReader {
 
   [[nodiscard]] std::string_view key() const { return key_; }
   [[nodiscard]] ValueType type() const { return type_; }
-  /// In the order of their offsets, which is normally that of their times.
+  /// Returns the current key's entries in the order of their offsets, which is normally time order.
   [[nodiscard]] std::span<const IndexEntry> entries() const { return entries_; }
 
-  /// The block of one of the current entries, once the CRC and type of its `bytes` are checked.
+  /// Checks the CRC and the type of `bytes`, and returns them as a block. `entry` must be one of
+  /// the current key's entries.
   [[nodiscard]] Result<Block> BlockOf(const IndexEntry& entry, std::string_view bytes) const;
 
  private:

@@ -17,8 +17,9 @@
 
 namespace almanac::tsm {
 
-/// The position in `bytes` of what looks like the index entry of a file's first block, with times
-/// within `times`; npos if there is none. The index begins a little earlier.
+/// Searches `bytes` for what looks like the index entry of a file's first block, with times within
+/// `times`. Returns its position, or npos. The index begins a little earlier, with that entry's
+/// key.
 [[nodiscard]] std::size_t FindFirstIndexEntry(std::string_view bytes, TimeRange times);
 
 /// Compresses `bytes`. The results of several calls can be concatenated.

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A part of a TSM file that is read from front to back.
+// Reads one section of a TSM file, such as its blocks or its index, from front to back.
 //
 // Layer: tsm.
 #pragma once
@@ -27,7 +27,8 @@ class Stretch {
 
   [[nodiscard]] std::uint64_t remaining() const { return ready_.size() + unread_; }
 
-  /// The view is valid until the next call. Do not move the stretch after the first one.
+  /// Returns the next `size` bytes, which stay valid until the next call. Do not move this object
+  /// after the first call.
   Result<std::string_view> Take(std::size_t size) {
     if (size > ready_.size()) {
       if (size > remaining()) return Corrupt("the index of a TSM file is damaged");

@@ -12,7 +12,7 @@
 namespace almanac {
 namespace {
 
-/// One line with the longest path, in UTF-16.
+/// This is enough for one line with the longest possible path, even in UTF-16.
 constexpr std::uint64_t kChecksumFileBytesMax = 16 << 10;
 
 }  // namespace

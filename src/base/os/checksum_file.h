@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checksum of a file whose format has none: `<file>.sha256`, as `sha256sum` writes it.
+// Writes and checks `<file>.sha256`, in the format of `sha256sum`, for files that contain no
+// checksum of their own.
 //
 // Layer: base.
 #pragma once
@@ -20,7 +21,8 @@ inline constexpr std::string_view kChecksumEnding = ".sha256";
 [[nodiscard]] Status WriteChecksumFile(FileSystem& files, const std::string& directory,
                                        const std::string& name, std::string_view bytes);
 
-/// kCorrupt if the file at `path`, or the one that it links to, has a checksum that `bytes` fail.
+/// Checks `bytes` against the checksum file of `path`, or else that of the file to which `path`
+/// links. Fails with kCorrupt if they differ, and succeeds if there is no checksum file.
 [[nodiscard]] Status CheckChecksumFile(FileSystem& files, const std::string& path,
                                        std::string_view bytes);
 

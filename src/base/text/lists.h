@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists in messages and requests. An item is a text, a number or an id.
+// Formats lists for messages and requests. An item is a string, an integer or an id.
 //
 // Layer: base.
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace almanac {
 
-/// "a, b and 3 more": at most `shown_max` items, and the number of the others.
+/// Joins at most `shown_max` items and counts the others, as in "a, b and 3 more".
 template <typename Items>
 [[nodiscard]] std::string AbridgeList(const Items& items, std::size_t shown_max,
                                       std::string_view separator = ", ") {
@@ -35,13 +35,14 @@ template <typename Items>
   return text;
 }
 
-/// "a, b, c"
+/// Joins all items, as in "a, b, c".
 template <typename Items>
 [[nodiscard]] std::string FormatList(const Items& items, std::string_view separator = ", ") {
   return AbridgeList(items, std::size(items), separator);
 }
 
-/// "shard 3", or "shards 3, 5 and 8 more".
+/// Puts the noun, singular or plural, before the items, as in "shard 3" or "shards 3, 5 and 8
+/// more".
 template <typename Items>
 [[nodiscard]] std::string NameList(std::string_view noun, const Items& items,
                                    std::size_t shown_max) {
