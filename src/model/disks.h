@@ -1,9 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which disk each data node runs on. The leader marks a disk with an epoch
-// (census/disk_identity.h). When a node appears on another disk, each copy that it owns becomes
-// *displaced*: its points are on the disk that has left.
+// Records which disk each data node runs on. The leader identifies a disk by a number that it
+// writes to it, the *epoch* (census/disk_identity.h). When a node appears on another disk, each
+// shard copy that it owns becomes *displaced*: the copy's points are on the previous disk.
 //
 // Layer: model. Plain values.
 #pragma once
@@ -20,7 +20,8 @@ namespace almanac::model {
 class Cluster;
 struct PrivateState;
 
-/// What a node's disk is, compared with the recorded one. The numbers are stored.
+/// How a node's current disk relates to the recorded one. The numbers are part of the stored
+/// format.
 enum class DiskKind : std::uint32_t {
   kSame = 1,
   kLostLog = 2,  ///< The same disk without its write-ahead logs, so unflushed writes are lost.
@@ -31,8 +32,8 @@ enum class DiskKind : std::uint32_t {
 
 struct DisplacedCopy {
   ShardId shard{};
-  /// The disk with this epoch makes the copy sound again. 0: none does, because another owner has
-  /// served the shard since.
+  /// The copy is valid again if the disk with this epoch returns. It is 0 if no disk can make the
+  /// copy valid, because another owner has served the shard since.
   std::uint64_t epoch = 0;
   friend bool operator==(const DisplacedCopy&, const DisplacedCopy&) = default;
 };
@@ -41,20 +42,20 @@ struct NodeDisk {
   NodeId node{};
   std::uint64_t epoch = 0;
   DiskKind kind = DiskKind::kSame;         ///< What the disk was when it replaced another.
-  std::vector<DisplacedCopy> displaced{};  ///< By rising shard id.
+  std::vector<DisplacedCopy> displaced{};  ///< Sorted by shard id.
   std::int64_t log_lost_at = 0;            ///< When kLostLog was last recorded; Unix nanoseconds.
   ShardId log_lost_shard{};                ///< The newest shard at that time.
 
   /// Null unless the node's copy of that shard is displaced.
   [[nodiscard]] const DisplacedCopy* Find(ShardId shard) const;
-  /// Whether its files must not be merged without an operator's consent.
+  /// If true, the disk's files are merged into other copies only with an operator's consent.
   [[nodiscard]] bool may_hold_deleted_points() const { return kind >= DiskKind::kOld; }
 };
 
 struct Disks {
-  std::vector<NodeDisk> nodes{};  ///< By rising id.
+  std::vector<NodeDisk> nodes{};  ///< Sorted by node id.
 
-  /// Null if no disk of the node was marked yet.
+  /// Returns null if the leader has not marked any disk of the node yet.
   [[nodiscard]] const NodeDisk* Find(NodeId node) const;
   [[nodiscard]] bool IsDisplaced(ShardId shard, NodeId node) const;
 };
@@ -67,9 +68,9 @@ struct Disks {
 /// "same", "lost-log", "new", "old" or "foreign".
 [[nodiscard]] std::string_view Name(DiskKind kind);
 
-/// Records the epoch with which the leader has just marked a node's disk. If the disk is another
-/// one, the same entry displaces the node's copies. Rejected unless `previous` is the recorded
-/// epoch.
+/// Records the epoch with which the leader has just marked a node's disk. If the node has changed
+/// its disk, the same log entry marks its copies as displaced. The command is rejected unless
+/// `previous` is the recorded epoch.
 struct RecordDisk {
   static constexpr int kType = 1085;
   static constexpr std::string_view kName = "RecordDisk";
@@ -78,7 +79,7 @@ struct RecordDisk {
   std::uint64_t previous = 0;
   std::uint64_t epoch = 0;
   DiskKind kind = DiskKind::kSame;
-  std::uint64_t shown = 0;  ///< The epoch that the disk had before; 0: none.
+  std::uint64_t shown = 0;  ///< The epoch that was found on the disk, or 0 if it had none.
 };
 
 struct NamedCopy {
@@ -86,16 +87,18 @@ struct NamedCopy {
   NodeId node{};
 };
 
-/// Acts on displaced copies. If `job` has tasks, it starts, the destination of each refill stops
-/// being an owner, and the outcome's value is the job's id. Rejected if a refill's source is
-/// displaced.
+/// Resolves displaced copies. If `job` has tasks, the job starts, the destination of each refill
+/// stops being an owner, and the outcome's value is the job's id. The command is rejected if the
+/// source of a refill is itself displaced.
 struct SettleCopies {
   static constexpr int kType = 1086;
   static constexpr std::string_view kName = "SettleCopies";
   static constexpr FeatureLevel kLevel = FeatureLevel::kDiskEpochs;
   StartJob job{};
-  std::vector<NamedCopy> sound{};     ///< Their shards had no points to lose.
-  std::vector<NamedCopy> outdated{};  ///< Their earlier disks no longer count.
+  /// These copies stop being displaced, because their shards had no points to lose.
+  std::vector<NamedCopy> sound{};
+  /// These copies stay displaced even if their previous disks return.
+  std::vector<NamedCopy> outdated{};
 };
 
 }  // namespace almanac::model

@@ -22,11 +22,11 @@ class Cluster;
 struct Database;
 struct PrivateState;
 
-/// The data nodes' own statistics. Each node writes only its own, so this database is always
-/// spread.
+/// The database of the data nodes' own statistics. Each node writes only its own statistics, so
+/// this database is always spread.
 inline constexpr std::string_view kInternalDatabase = "_internal";
 
-/// The numbers are stored.
+/// The numbers are part of the stored format.
 enum class PlacementRule : std::uint32_t {
   kUnset = 0,  ///< For a database, the cluster's rule applies. For the cluster, it means kSpread.
   kSpread = 1,
@@ -36,7 +36,7 @@ enum class PlacementRule : std::uint32_t {
 struct DatabaseHomes {
   std::string database{};
   PlacementRule rule = PlacementRule::kUnset;
-  /// A retention policy uses the first ones, as many as its replication factor.
+  /// A retention policy with replication factor N uses the first N homes.
   std::vector<NodeId> homes{};
   bool is_chosen = false;  ///< An operator has named the homes, so balancing leaves them alone.
   friend bool operator==(const DatabaseHomes&, const DatabaseHomes&) = default;
@@ -57,8 +57,9 @@ struct PlacementRules {
 [[nodiscard]] const PlacementRules& RulesOf(const PrivateState& state);
 [[nodiscard]] const PlacementRules& RulesOf(const Cluster& cluster);
 
-/// Whether the live shards of some retention policy have different owners. A query then merges the
-/// replies of several nodes, and can lose its result. A pass over the database's groups.
+/// Returns whether the live shards of some retention policy have different owners. A query then
+/// merges the responses of several nodes, and can lose its result. It visits every shard group of
+/// the database.
 [[nodiscard]] bool IsSplit(const Database& database);
 
 /// "spread" or "together"; "default" for kUnset.
@@ -71,12 +72,13 @@ struct SetPlacementRule {
   static constexpr FeatureLevel kLevel = FeatureLevel::kDiskEpochs;
   std::string database{};
   PlacementRule rule = PlacementRule::kUnset;
-  std::vector<NodeId> homes{};  ///< Empty: the cluster chooses them.
-  /// Changes nothing if a rule is stored, or if a user's database exists.
+  std::vector<NodeId> homes{};  ///< If it is empty, the cluster chooses the homes.
+  /// If true, the command changes nothing once a rule is stored or a user's database exists.
   bool only_if_new = false;
 };
 
-/// Replaces the homes of these databases, as a plan has chosen them. Their rules stay.
+/// Replaces the homes of these databases with those that a plan has chosen. It does not change
+/// their rules.
 struct SetHomes {
   static constexpr int kType = 1053;
   static constexpr std::string_view kName = "SetHomes";

@@ -27,7 +27,7 @@ struct MaintenanceMark {
 };
 
 struct Maintenance {
-  std::vector<MaintenanceMark> marks{};  ///< By rising id. Some may have expired.
+  std::vector<MaintenanceMark> marks{};  ///< Sorted by node id. Some may have expired.
 };
 [[nodiscard]] Digest StateDigest(const Maintenance& maintenance);
 
@@ -36,8 +36,9 @@ struct Maintenance {
 [[nodiscard]] const Maintenance& MaintenanceOf(const Cluster& cluster);
 [[nodiscard]] bool IsInMaintenance(const Cluster& cluster, NodeId node, WallTime now);
 
-/// Sets the mark of a node, or removes it if `until` is 0. Setting it is rejected if a node outside
-/// `others` has a mark, so that two callers cannot both act on evidence from before the other's.
+/// Sets the maintenance mark of a node, or removes it if `until` is 0. `others` lists the marked
+/// nodes that the caller knew of. Setting a mark is rejected if any further node has one, so that
+/// two concurrent callers cannot each stop a node without knowing of the other.
 struct SetMaintenance {
   static constexpr int kType = 1055;
   static constexpr std::string_view kName = "SetMaintenance";

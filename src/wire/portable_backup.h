@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the `.meta` file of a portable backup, also one with parts that Almanac does not know.
+// Reads the `.meta` file of a portable backup, even if it has parts that Almanac does not know.
 //
 // Layer: wire. backup_codec.cc defines it.
 #pragma once
@@ -14,11 +14,12 @@
 namespace almanac::wire {
 
 struct PortableBackup : Backup {
-  /// The wrapper has further fields, as InfluxDB Enterprise's does. DecodeBackup refuses that.
+  /// True if the file's outer message has unknown fields, as in a backup from InfluxDB Enterprise.
+  /// DecodeBackup() refuses such a file.
   bool has_unread_parts = false;
 };
 
-/// DecodeBackup for a reader that needs only the databases.
+/// Like DecodeBackup(), but accepts unknown parts. Use it if only the databases are needed.
 [[nodiscard]] Result<PortableBackup> DecodePortableBackup(std::string_view bytes,
                                                           const std::string& origin);
 

@@ -44,7 +44,7 @@ std::set<ShardId> ShardsWorthKeeping(const Draft& draft, NodeId node) {
   return owned;
 }
 
-/// Displaces every copy of the node, except those whose own disk has returned.
+/// Marks every copy of the node as displaced, except those whose original disk has now returned.
 void ReplaceDisk(Draft& draft, const RecordDisk& command, const EntryContext& entry,
                  NodeDisk& disk) {
   std::vector<DisplacedCopy> displaced;
@@ -61,7 +61,7 @@ void ReplaceDisk(Draft& draft, const RecordDisk& command, const EntryContext& en
   }
   disk.displaced = std::move(displaced);
   disk.kind = command.kind;
-  // The records describe copies on the disk that has left.
+  // The node's copy records describe the previous disk, so they no longer apply.
   DropCopyRecords(draft, disk.node);
   if (!found.notes.empty()) ApplyTo(draft, found, entry);
 }
@@ -128,7 +128,8 @@ Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& e
     if (DisksOf(draft.internal).IsDisplaced(task.shard, task.source)) {
       return Rejected("the source of a refill has changed its disk");
     }
-    // The task repeats a refill that has failed, so its node is no owner any more.
+    // If the copy is not displaced, the task retries a failed refill, which has already removed the
+    // node from the owners.
     if (!DisksOf(draft.internal).IsDisplaced(task.shard, task.destination)) continue;
     if (IsOnOldDisk(draft, task.shard, task.destination)) {
       old.push_back({task.shard, task.destination});
@@ -137,7 +138,8 @@ Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& e
     disowned.push_back(
         {.shard = task.shard, .remove = task.destination, .required = {task.source}});
   }
-  // This comes first, because otherwise each change of owners would copy the node's whole list.
+  // Do this before changing owners. Otherwise each change would copy the node's whole list of
+  // displaced copies.
   for (const auto& [node, shards] : settled) DropDisplaced(draft, shards, node);
   for (const ChangeShardOwners& change : disowned) {
     if (Outcome changed = ApplyTo(draft, change, entry); !changed.ok()) return changed;

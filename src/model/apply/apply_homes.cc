@@ -20,10 +20,11 @@
 namespace almanac::model {
 namespace {
 
-/// Bounds the rules for databases that do not exist yet, which no dropped database takes along.
+/// Limits the rules for databases that do not exist yet. Other rules are removed with their
+/// database, but these could accumulate.
 constexpr std::size_t kRulesInAdvanceMax = 1000;
 
-/// Drops the homes that are no data nodes, or that occur twice.
+/// Removes duplicates, and homes that are not data nodes.
 void KeepKnownHomes(const Draft& draft, std::vector<NodeId>& homes) {
   const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
   std::set<NodeId> seen;

@@ -15,7 +15,7 @@
 namespace almanac::model {
 namespace {
 
-/// The live shards of the database, by owner.
+/// Counts the live shards of the database that each node owns.
 std::map<NodeId, std::int64_t> CountOwnedShards(const Database* database) {
   std::map<NodeId, std::int64_t> owned;
   if (database == nullptr) return owned;

@@ -1,9 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the homes of the databases that are kept together, and the owners of their new shards.
+// Chooses the homes (model/homes.h) of the databases that are kept together, and the owners of
+// their new shards.
 //
-// Layer: model. Inside of Apply().
+// Layer: model. Only Apply() uses it.
 #pragma once
 
 #include <cstddef>
@@ -17,21 +18,22 @@
 
 namespace almanac::model {
 
-/// The database's entry, which is added if there is none.
+/// Returns the database's entry in `rules`, and adds one if there is none.
 [[nodiscard]] DatabaseHomes& EditableHomes(PlacementRules& rules, const std::string& database);
 
-/// Drops the homes of spread databases, and empty entries. Empty rules are stored as none, so that
-/// they enter neither digest nor snapshot.
+/// Stores `rules` without the homes of spread databases and without empty entries. If nothing
+/// remains, it stores null, so that the rules appear in neither the digest nor a snapshot.
 void StoreRules(Draft& draft, PlacementRules rules);
 
-/// Serves one command, which may place many databases. The draft outlives it.
+/// Chooses owners during one command, which may place many databases. The draft must outlive it.
 class HomeChooser {
  public:
   explicit HomeChooser(Draft& draft) : draft_(draft) {}
 
-  /// Extends `kept` to `replicas` owners out of `nodes`, which has at least that many. The
-  /// database first gets more homes if it has too few. A home that is not in `nodes` is passed over
-  /// and stays a home; its substitute is the same for later groups, because it then owns shards.
+  /// Returns `kept`, extended to `replicas` owners from `nodes`, which must have at least that
+  /// many. If the database has too few homes, it first gets more. A home that is not in `nodes` is
+  /// skipped, but stays a home. Later shard groups get the same substitute for it, because nodes
+  /// that own shards of the database are preferred.
   [[nodiscard]] std::vector<NodeId> OwnersOf(const std::string& database, std::size_t replicas,
                                              const std::vector<Node>& nodes,
                                              std::vector<NodeId> kept = {});

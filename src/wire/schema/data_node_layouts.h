@@ -155,7 +155,7 @@ struct Layout<data_node::PlainAnswer> {
 
 namespace almanac::wire::data_node {
 
-/// The type byte, the length and the message.
+/// Encodes a record: the type byte, the message's length in 8 big-endian bytes, and the message.
 template <typename T>
 std::string EncodeRecord(std::uint8_t type, const T& message) {
   BackwardWriter out(128);
@@ -173,7 +173,7 @@ std::string EncodeRequestRecord(RecordType type, const T& message) {
   return EncodeRecord(static_cast<std::uint8_t>(type), message);
 }
 
-/// kCorrupt if `message` is malformed. The error begins with `what`.
+/// Fails with kCorrupt if `message` is malformed. The error's text begins with `what`.
 template <typename T>
 Result<T> DecodeAs(std::string_view message, std::string_view what) {
   DecodeScope scope;
