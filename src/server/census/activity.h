@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a data node is doing, and whether it works, as successive responses of /debug/vars show.
+// The workload and the faults of a data node, derived from successive responses of /debug/vars.
 //
 // Layer: server/census. Pure: plain values.
 #pragma once
@@ -21,7 +21,7 @@
 
 namespace almanac::server {
 
-/// How often the leader reads /debug/vars. One response costs a node with 2,000 shards 0.3 s, 6 MB.
+/// How often the leader reads /debug/vars. With 2,000 shards, a response takes 0.3 s and has 6 MB.
 inline constexpr std::chrono::seconds kActivityInterval{30};
 inline constexpr Duration kHistorySpan = std::chrono::hours(1);
 
@@ -29,18 +29,18 @@ struct WorkloadRates {
   double points = 0;         ///< Stored on this node per second, without `_internal`.
   double failed_writes = 0;  ///< Per second, without the clients' own errors.
   double queries = 0;        ///< Finished per second.
-  double query_seconds = 0;  ///< Their mean duration.
+  double query_seconds = 0;  ///< The mean duration of those queries.
 };
 
 struct Workload {
   WallTime time;
-  std::optional<WorkloadRates> rates{};  ///< Nothing before the second response.
+  std::optional<WorkloadRates> rates{};  ///< Rates are known only from the second response on.
   std::uint64_t series = 0;
-  std::uint64_t handoff_bytes = 0;  ///< Of the queues that hold points.
+  std::uint64_t handoff_bytes = 0;  ///< The size of the handoff queues that hold points.
   std::size_t handoff_queues = 0;
 };
 
-/// The most specific first.
+/// Why a node's writes fail. The most specific cause comes first.
 enum class WriteFailure : std::uint8_t {
   kLog,        ///< The write-ahead log cannot be written.
   kCache,      ///< The cache is at its limit.
@@ -53,8 +53,10 @@ enum class WriteFailure : std::uint8_t {
 struct WriteFault {
   WriteFailure cause = WriteFailure::kLog;
   std::uint64_t failures = 0;
-  Duration span{};  ///< The time over which they were counted. Zero: since the node started.
-  std::vector<ShardId> shards{};  ///< Those whose writes fail, if the cause lies in shards.
+  /// The time over which `failures` were counted. Zero means since the node started.
+  Duration span{};
+  /// The shards whose writes fail, if the cause is specific to shards.
+  std::vector<ShardId> shards{};
 };
 
 /// Immutable once published.
@@ -65,12 +67,15 @@ struct NodeActivity {
   std::optional<Duration> clock_offset{};
   std::optional<Instant> restarted_at{};  ///< When a restart was last noticed.
   Workload workload{};
-  std::vector<Workload> history{};  ///< Of the last hour, oldest first. Each has its rates.
+  /// The samples of the last hour, oldest first. Each has its rates.
+  std::vector<Workload> history{};
   std::optional<WriteFault> write_fault{};
-  std::set<std::pair<NodeId, ShardId>> pending{};  ///< Queues that hold points, by target.
-  std::map<NodeId, std::size_t> stalled{};         ///< How many of them are overdue, by target.
+  /// The handoff queues that hold points, as pairs of target node and shard.
+  std::set<std::pair<NodeId, ShardId>> pending{};
+  /// For each target node, the number of pending queues that are overdue.
+  std::map<NodeId, std::size_t> stalled{};
   bool is_suspect = false;  ///< There may be a fault, so the census reads the statistics sooner.
-  /// Points per second of the shards that took writes, over the same time as `workload.rates`.
+  /// The points per second of each shard that took writes, over the same time as `workload.rates`.
   std::map<ShardId, double> shard_rates{};
 };
 

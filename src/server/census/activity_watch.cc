@@ -34,7 +34,7 @@ bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeSt
          now.points_offered < before.points_offered || now.queries < before.queries;
 }
 
-/// Omits the shards that have stored none.
+/// Omits the shards that have stored no points.
 std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatistics& before,
                                                      const datanode::NodeStatistics& now) {
   std::map<ShardId, std::uint64_t> stored;
@@ -47,7 +47,8 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
   return stored;
 }
 
-/// Clears a shard's dropped handoff if a repair or comparison, begun later, left no difference.
+/// Forgets that a shard's handoff was dropped if a repair or comparison that began after the drop
+/// has ended with equal replicas.
 void ForgetRepaired(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (job->kind != model::JobKind::kRepair && job->kind != model::JobKind::kCompare) continue;

@@ -28,11 +28,12 @@ struct CallTiming {
 /// Thread-compatible.
 class ActivityWatch {
  public:
-  /// Takes the outcome of one call. `report` says which nodes are down.
+  /// Processes the result of one request for the node's statistics. `report` says which nodes are
+  /// down.
   void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
                const CensusReport& report);
-  /// Sets `dropped_handoff`, and each node's `activity` and `activity_problem`. Forgets the nodes
-  /// that the report lacks.
+  /// Sets the report's `dropped_handoff`, and each node's `activity` and `activity_problem`.
+  /// Forgets the nodes that are not in the report.
   void Fill(CensusReport* report);
 
  private:
@@ -51,7 +52,7 @@ class ActivityWatch {
     std::string problem;
     WriteWatch writes;
     QueueWatch queues;
-    std::deque<Totals> totals;  ///< Of the recent responses, oldest first.
+    std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
 
     void Count(const CallTiming& timing, NodeActivity* next);
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;

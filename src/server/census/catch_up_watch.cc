@@ -12,7 +12,8 @@ namespace {
 /// The size of the files of an empty queue.
 constexpr std::uint64_t kEmptyQueueBytes = 8;
 
-/// Null unless the queue may hold points. One that was just opened has no attempt that would tell.
+/// Returns the queue if it may hold points, otherwise null. A queue that was just opened has not
+/// attempted a delivery yet, so its size on disk decides.
 const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId target, ShardId shard) {
   const auto found = sender.statistics.handoff.queues.find({target, shard});
   if (found == sender.statistics.handoff.queues.end()) return nullptr;
@@ -55,7 +56,7 @@ void CatchUpWatch::Follow(const CensusReport& report, Return& watched, DataNodeR
     if (sender.node.id == id) continue;
     const NodeActivity* activity = sender.activity.get();
     if (activity == nullptr || activity->asked_at < watched.at) {
-      // A node that cannot show its queues has its own reason in the status.
+      // Do not wait for a sender whose queues cannot be read; the status reports it separately.
       node.awaits_queues |= is_recent && sender.state != DataNodeState::kDown && !sender.is_hung &&
                             sender.activity_problem.empty();
       continue;
@@ -63,7 +64,8 @@ void CatchUpWatch::Follow(const CensusReport& report, Return& watched, DataNodeR
     const auto [entry, is_new] =
         watched.debts.try_emplace(sender.node.id, Debt{activity->asked_at});
     Debt& debt = entry->second;
-    // A restart of the sender resets its counters. A queue's files bound what is left to read.
+    // A restart of the sender resets its counters, so the goals are computed again. The size of a
+    // queue's files is an upper bound for what it has yet to deliver.
     const bool has_reset = !debt.goals.empty() && activity->restarted_at > debt.read_at;
     if ((is_new && is_recent) || has_reset) {
       debt = {activity->asked_at};

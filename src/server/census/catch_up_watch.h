@@ -15,11 +15,11 @@
 
 namespace almanac::server {
 
-/// After this time, a node that is still catching up gets clients again, so that no rollout waits
-/// for good. The status keeps its warning.
+/// After this time, a node that is still catching up gets clients again, so that a rolling restart
+/// cannot wait forever. The status continues to warn about the node.
 inline constexpr std::chrono::minutes kCatchUpMax{10};
 
-/// Whether the node is catching up, and has not done so for kCatchUpMax yet.
+/// Returns whether the node is catching up and returned less than kCatchUpMax ago.
 [[nodiscard]] bool IsHeldForCatchUp(const DataNodeReport& node, Instant now);
 
 /// Thread-compatible.
@@ -29,10 +29,11 @@ class CatchUpWatch {
   void Fill(CensusReport* report);
 
  private:
-  /// What one node had queued for another at that one's return.
+  /// The hinted handoff that one sender had queued for a node when that node returned.
   struct Debt {
     Instant read_at;
-    /// By shard: its queue's `bytes_read` once those bytes are delivered.
+    /// For each shard, the value that its queue's `bytes_read` will reach once the backlog is
+    /// delivered.
     std::map<ShardId, std::uint64_t> goals{};
   };
   struct Return {

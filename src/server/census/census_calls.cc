@@ -12,18 +12,22 @@
 namespace almanac::server {
 namespace {
 
-/// A round does not wait for a listing or a read that an earlier one began this long ago.
+/// A census round does not wait for a call that an earlier round began more than this long ago.
 constexpr std::chrono::seconds kOverdueCall{2};
 /// Replaces kActivityInterval for a node that has a fault, or may have one.
 constexpr std::chrono::seconds kSuspectActivityInterval{9};
-/// Reads start only with a round, so they become due this much early to keep their interval.
+/// Statistics are read only during a census round, so a read is due this much before its interval
+/// ends. Otherwise it could slip to the next round.
 constexpr std::chrono::seconds kRoundLead{2};
-/// The least time between two reads: a node lists its queues without a lock, which is risky.
+/// The minimum time between two reads of a node's statistics. Frequent reads are risky, because the
+/// node iterates over its handoff queues without a lock.
 constexpr std::chrono::seconds kBetweenReads{1};
-/// While a node catches up, the others spend at most about a tenth of their time on these reads.
+/// While a node catches up, the pause after a read of statistics is this many times the read's
+/// duration. So a node spends at most about a tenth of its time on these reads.
 constexpr int kPausePerRead = 9;
 
-/// The other node whose id the listing has; 0 if there is none. A node without metadata has id 0.
+/// Returns the id of a node other than `expected` that appears in the listing, or 0 if there is
+/// none. A node without metadata reports the id 0.
 NodeId StrangerIn(const std::map<ShardId, datanode::HeldShard>& listed, NodeId expected) {
   for (const auto& [shard, held] : listed) {
     if (held.node != expected && held.node != NodeId()) return held.node;
@@ -100,7 +104,7 @@ bool Census::RenewLink(Contact& contact) {
   lock.unlock();
   if (!env_.links->Connect(address)) return false;
   lock.lock();
-  // A listing from before the first link may be that of an earlier process.
+  // A listing from before this connection may come from an earlier process of the node.
   contact.needs_listing = contact.is_linked = true;
   return contact.is_link_broken;
 }
@@ -191,7 +195,7 @@ bool Census::AskActivity(Instant not_before, Deadline deadline) {
   if (!env_.read_statistics || role() != CensusRole::kLeader) return false;
   const Instant began = env_.clock.Now();
   std::unique_lock lock(mutex_);
-  std::map<ContactPtr, Instant> awaited;  // With the time from which a read is new enough.
+  std::map<ContactPtr, Instant> awaited;  // Each maps to the earliest acceptable read time.
   for (const auto& [id, contact] : contacts_) {
     if (contact->has_responded != true) continue;
     const bool is_due = IsActivityDue(*contact, began);
@@ -229,7 +233,8 @@ void Census::Read(const ContactPtr& contact) {
   contact->read_until = env_.clock.Now();
   const bool is_unreadable =
       statistics.handoff.state == datanode::HandoffQueues::State::kUnreachable;
-  // Request a listing: if that hangs too, the node is deadlocked; if not, only its port is closed.
+  // Request a listing to find the cause. If that hangs too, the node is deadlocked; otherwise only
+  // its HTTP port is unreachable.
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
   // Do not report a failed read during an upload, which blocks it, or during an outage.

@@ -10,14 +10,14 @@
 namespace almanac::server {
 namespace {
 
-// The parts of an epoch, from its lowest bits: 12 random bits, 24 of the generation, and 26 that
-// the node's disks share.
+// From its lowest bits, an epoch has 12 random bits, 24 bits of generation, and 26 bits of family,
+// which all disks of a node share.
 constexpr unsigned kGenerationShift = 12;
 constexpr unsigned kFamilyShift = 36;
 constexpr std::uint64_t kFamilies = std::uint64_t{1} << 26U;
 
 std::uint64_t FamilyOf(std::uint64_t epoch) { return epoch >> kFamilyShift; }
-/// Includes the family, so it orders only the epochs of one node.
+/// The result includes the family's bits, so compare it only between epochs of one node.
 std::uint64_t GenerationOf(std::uint64_t epoch) { return epoch >> kGenerationShift; }
 
 }  // namespace
@@ -42,7 +42,8 @@ DiskFinding IdentifyDisk(std::uint64_t recorded, const ShardListing& listing,
   bool has_foreign = false;
   for (const ListedCopy& marker : listing.markers) {
     const std::uint64_t epoch = datanode::EpochOf(marker.shard);
-    // The write that creates a marker leaves a few bytes in its log.
+    // Creating a marker leaves a few bytes in its write-ahead log, so an empty marker means that
+    // the logs were lost.
     if (epoch == recorded) {
       return {marker.bytes == 0 && !marker.has_error ? kLostLog : kSame, epoch, recorded};
     }
@@ -60,7 +61,8 @@ DiskFinding IdentifyDisk(std::uint64_t recorded, const ShardListing& listing,
     return copy.has_points() && (!started || copy.modified_at < started->unix_nanos);
   });
   if (!has_older_files) return {kNew, 0, recorded};
-  // With a later epoch it is the metadata that has gone back, as in a recovery.
+  // If the disk has a later epoch than the recorded one, the disk is the same and the metadata was
+  // rolled back, as in a recovery.
   return {has_later ? kSame : kOld, 0, recorded};
 }
 

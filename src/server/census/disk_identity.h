@@ -1,14 +1,15 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells which disk a data node runs on, and whether a copy on it counts. A listed size cannot tell:
-// it also falls after a delete, a flush or a compaction.
+// Determines which disk a data node runs on, and whether the copies on that disk are valid. The
+// size that a node lists for a shard cannot show a change of disk, because it also falls after a
+// delete, a flush or a compaction.
 //
-// The leader names a disk by an *epoch*. It creates an empty shard, the *marker*, whose id holds
-// the epoch, and records the epoch in the replicated state (model/disks.h). An epoch has three
-// parts: a random number that all disks of one node share, a generation that rises with each new
-// marker, and a random number that tells apart the markers which a leader has created but not
-// recorded.
+// The leader identifies a disk by a number, the *epoch*. It creates an empty shard, the *marker*,
+// whose id contains the epoch, and records the epoch in the replicated state (model/disks.h). An
+// epoch has three parts: a random number that all disks of one node share (the *family*), a
+// generation that rises with each new marker, and a random number that distinguishes markers which
+// a leader has created but not recorded.
 //
 // Layer: server/census. Pure.
 #pragma once
@@ -32,21 +33,22 @@ struct DiskFinding {
   std::uint64_t recorded = 0;  ///< The epoch with which it was compared; 0 if there was none.
 };
 
-/// The epoch that follows `recorded`, which is 0 for a node that has none.
+/// Returns the epoch that follows `recorded`. Pass 0 for a node that has no epoch yet.
 [[nodiscard]] std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random);
-/// 0 if no disk of the node was marked yet.
+/// Returns 0 if the leader has not marked any disk of the node yet.
 [[nodiscard]] std::uint64_t RecordedEpoch(const model::Cluster& cluster, NodeId node);
 
-/// `started` is the start of the node's process, by its own clock. If that is unknown, every file
-/// with points counts as older.
+/// Compares the markers in `listing` with the `recorded` epoch. `started` is when the node's
+/// process started, by its own clock. If that is unknown, every file with points is assumed to be
+/// older than the process.
 [[nodiscard]] DiskFinding IdentifyDisk(std::uint64_t recorded, const ShardListing& listing,
                                        std::optional<WallTime> started);
 
-/// Whether the node's listing shows another disk, which the leader has yet to record.
+/// Returns whether the node's listing shows a change of disk that the leader has not recorded yet.
 [[nodiscard]] bool HasUnrecordedDisk(const model::Cluster& cluster, const DataNodeReport& node);
 
-/// Whether the node runs on another disk than the one that holds its points of the shard. Status,
-/// verification, refills and readiness all judge a copy by this.
+/// Returns whether the node's points of the shard are on a disk that it no longer uses. Status,
+/// verification, refills and readiness all use this test.
 [[nodiscard]] bool IsDisplaced(const model::Cluster& cluster, const DataNodeReport& node,
                                ShardId shard);
 [[nodiscard]] bool HasDisplacedOwner(const CensusReport& report, const model::Shard& shard);

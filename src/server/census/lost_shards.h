@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the replicated notes on shards whose copies are all lost.
+// Finds the shards that have lost all copies, from the replicated record of each shard
+// (model::ShardNote).
 //
 // Layer: server/census. Pure.
 #pragma once
@@ -13,10 +14,10 @@
 
 namespace almanac::server {
 
-/// The live shards that are noted as lost, by rising id. A pass over all notes.
+/// Returns the live shards that are recorded as lost, sorted by id. It visits every ShardNote.
 [[nodiscard]] std::vector<ShardId> LostShards(const model::Cluster& cluster);
 
-/// Whether the shard is noted as one that has had points, and is not given up.
+/// Returns whether the shard is recorded as having had points, and no operator has given it up.
 [[nodiscard]] bool HasHadPoints(const model::Cluster& cluster, ShardId shard);
 [[nodiscard]] bool IsGivenUp(const model::Cluster& cluster, ShardId shard);
 

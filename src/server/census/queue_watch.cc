@@ -7,7 +7,7 @@
 namespace almanac::server {
 namespace {
 
-/// Two retries at a data node's default retry-max-interval.
+/// This allows two retries at a data node's default retry-max-interval.
 constexpr std::chrono::seconds kOverdueAfter{20};
 /// After a success, a queue that holds points tries again within this time.
 constexpr std::chrono::seconds kNextAttemptWithin{15};

@@ -16,20 +16,20 @@
 
 namespace almanac::server {
 
-/// For the queues of one node. Thread-compatible.
+/// Tracks the handoff queues of one node. Thread-compatible.
 class QueueWatch {
  public:
   /// Sets `pending` and `stalled` from the activity's statistics, and returns the shards whose
   /// queues have dropped a write since the last call.
   std::vector<ShardId> Observe(const CensusReport& report, NodeActivity* activity);
-  /// The node's counters have started again; its queues remain.
+  /// Call it when the node has restarted, which resets its counters but keeps its queues.
   void NoteRestart();
 
  private:
   struct Queue {
     datanode::Deliveries deliveries{};
-    std::optional<Instant> pending_since{};  ///< Nothing: it is empty, as far as is known.
-    /// When deliveries were last seen to succeed, unless only failures have followed.
+    std::optional<Instant> pending_since{};  ///< Unset if the queue is believed to be empty.
+    /// When a delivery was last seen to succeed. It is reset when only failures are seen.
     std::optional<Instant> delivered_at{};
     bool is_stalled = false;
 

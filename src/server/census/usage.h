@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What each database takes on the data nodes, by the listings and statistics that the census has.
+// Computes the size, series and write rate of each database from the census's listings and
+// statistics.
 //
 // Layer: server/census. Pure.
 #pragma once
@@ -21,8 +22,8 @@ struct CensusReport;
 /// The listed size of a database or a retention policy. It includes write-ahead logs.
 struct NamedSize {
   std::string name;
-  std::uint64_t bytes = 0;      ///< Of the largest replica of each shard.
-  std::uint64_t all_bytes = 0;  ///< Of all owners' copies.
+  std::uint64_t bytes = 0;      ///< The sum over the largest replica of each shard.
+  std::uint64_t all_bytes = 0;  ///< The sum over all replicas.
 };
 
 struct DatabaseSize {
@@ -32,15 +33,16 @@ struct DatabaseSize {
 
 [[nodiscard]] NamedSize SizeOfPolicy(const CensusReport& census,
                                      const model::RetentionPolicy& policy);
-/// The largest first. A pass over all groups: for worker threads.
+/// Returns the largest database first. It visits every shard group, so call it on a worker thread.
 [[nodiscard]] std::vector<DatabaseSize> SizesOfDatabases(const CensusReport& census);
 
-/// By database: its series on the data node that has the most. Nodes do not report which series
-/// they share, so no total is known. Nothing if no node has shown its statistics.
+/// Returns each database's number of series on the data node that has the most. The total is
+/// unknown, because nodes do not report which series they share. Returns nothing if no node has
+/// sent its statistics.
 [[nodiscard]] std::optional<std::map<std::string, std::uint64_t>> SeriesOfDatabases(
     const CensusReport& census);
-/// By database: the points per second, where a shard counts with its busiest replica. Nothing until
-/// a node has shown its statistics twice.
+/// Returns the points per second of each database, counting only the busiest replica of each shard.
+/// Returns nothing until some node has sent its statistics twice.
 [[nodiscard]] std::optional<std::map<std::string, double>> RatesOfDatabases(
     const CensusReport& census);
 

@@ -7,7 +7,8 @@
 namespace almanac::server {
 namespace {
 
-/// Two responses count separately only this far apart; closer ones can show one write in flight.
+/// Two responses count as separate observations only if they are this far apart. Closer ones can
+/// both show the same write in flight.
 constexpr std::chrono::seconds kDistinctLook{5};
 /// Without writes, error counters that stay unchanged for this long end a fault.
 constexpr std::chrono::seconds kIdleProof{35};
@@ -69,7 +70,8 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
   std::uint64_t failures = 0;
   const bool is_doubtful =
       std::ranges::any_of(found, [](const auto& entry) { return entry.second.is_doubtful; });
-  // One early read settles a doubt. If it lasts without a fault, clients cause the errors.
+  // When most writes begin to fail, request one early read of the statistics. If the failures
+  // continue and no fault is confirmed, the clients are causing them.
   is_suspect_ = is_doubtful && !was_doubtful_;
   was_doubtful_ = is_doubtful;
   for (const auto& [key, evidence] : found) {

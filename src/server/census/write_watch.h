@@ -16,12 +16,12 @@
 
 namespace almanac::server {
 
-/// The rise of a counter. One that has fallen was reset, and has counted from 0.
+/// Returns the increase of a counter. A counter that has fallen is taken to have restarted from 0.
 [[nodiscard]] inline std::uint64_t CounterRise(std::uint64_t before, std::uint64_t now) {
   return now >= before ? now - before : now;
 }
 
-/// For one process of one node. Thread-compatible.
+/// Tracks the writes of one data node until it restarts. Thread-compatible.
 class WriteWatch {
  public:
   /// `before` was taken `span` earlier; for a first response it is empty, and `span` is zero.
@@ -45,7 +45,7 @@ class WriteWatch {
     bool has_succeeded = false;
     /// If false, it takes a second observation to rule out a write in flight or a client's error.
     bool is_certain = false;
-    /// Most writes seem to have failed. A fault may have begun after the few that succeeded.
+    /// Most writes seem to have failed, so a fault may have begun after the few that succeeded.
     bool is_doubtful = false;
   };
   using StreakKey = std::pair<WriteFailure, ShardId>;

@@ -17,7 +17,7 @@
 namespace almanac::server {
 namespace {
 
-/// Of the shards, databases or causes in one list.
+/// The most shards, databases or causes that one list names.
 constexpr std::size_t kObstacleItemsMax = 5;
 
 using QueuedPoints = std::set<std::pair<NodeId, ShardId>>;
@@ -50,7 +50,8 @@ void CheckStatistics(const DataStopFacts& facts, StopObstacles* out) {
   }
 }
 
-/// Why the owner's copy cannot stand in for another, as a predicate. Empty if it can.
+/// Returns why this owner's copy cannot replace that of the stopping node, as a phrase that follows
+/// the owner's address. Returns "" if it can.
 std::string_view WhyNoSubstitute(const DataStopFacts& facts, const DataNodeReport& owner,
                                  const ShardStanding& standing, bool has_queued_points) {
   const auto is_in = [&owner](const std::vector<NodeId>& nodes) {
@@ -69,14 +70,14 @@ std::string_view WhyNoSubstitute(const DataStopFacts& facts, const DataNodeRepor
   return "";
 }
 
-/// The shards of one node that would suffer if it stopped.
+/// The shards that would have no complete replica if one node stopped.
 struct ExposedShards {
-  std::map<std::string, std::vector<ShardId>> by_cause;  ///< The replicated ones.
+  std::map<std::string, std::vector<ShardId>> by_cause;  ///< The replicated shards, by cause.
   std::vector<ShardId> unreplicated;
   std::set<std::string> unreplicated_databases;
 };
 
-/// Why the shard would have no complete replica without `node`. Empty if it would have one.
+/// Returns why none of `other_owners` has a complete replica of the shard, or "" if one has.
 std::string WhyLastReplica(const DataStopFacts& facts, const QueuedPoints& queued,
                            const ShardStanding& standing, ShardId shard,
                            const std::set<NodeId>& other_owners) {
@@ -175,7 +176,8 @@ void CheckJobs(const DataStopFacts& facts, const DataNodeReport& node, StopObsta
   }
 }
 
-/// The queues of `node` whose targets respond, or those whose targets do not.
+/// Reports the node's pending handoff queues. `are_targets_responsive` selects those whose targets
+/// respond, or those whose targets do not.
 void CheckQueuesOf(const CensusReport& census, const DataNodeReport& node,
                    bool are_targets_responsive, StopObstacles* out) {
   if (!IsResponsive(node) || !node.activity) return;

@@ -3,7 +3,7 @@
 //
 // Decides whether a data node or a meta server may stop for maintenance.
 //
-// Layer: server/maintenance. Pure: facts in, obstacles out.
+// Layer: server/maintenance. Pure.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ namespace almanac::server {
 
 enum class ObstacleKind : std::uint8_t {
   kNoEvidence,    ///< A running node has not listed its shards or its queues since the request.
-  kCatchingUp,    ///< The node itself has returned, and is not complete yet.
+  kCatchingUp,    ///< The node has returned from an outage, and still lacks points.
   kLastReplica,   ///< A replicated shard has no complete replica on another node.
   kJob,           ///< A job, a restore or a change of the membership depends on the node.
   kOwnQueues,     ///< The node's handoff queues hold points for other nodes.
@@ -29,7 +29,7 @@ enum class ObstacleKind : std::uint8_t {
   kQuorum,        ///< Too few other voters are running.
   kFewVoters,     ///< The cluster has so few voters that it needs all of them.
 };
-/// For programs: "no-evidence", "catching-up" and so on.
+/// Returns the code that the API reports, such as "no-evidence" or "catching-up".
 [[nodiscard]] std::string_view Name(ObstacleKind kind);
 
 struct StopObstacle {
@@ -47,17 +47,19 @@ using StopObstacles = std::vector<StopObstacle>;
 
 struct DataStopFacts {
   const CensusReport& census;
-  const model::Cluster& cluster;  ///< At least as new as that of the census.
+  const model::Cluster& cluster;  ///< At least as new as the census's own metadata.
   std::set<NodeId> in_maintenance;
-  Instant asked_at;  ///< Listings and statistics from before this time are no evidence.
+  Instant asked_at;  ///< Listings and statistics from before this time are ignored.
   WallTime now;
 };
 
-/// Why the data node must not stop now. `node` must be in the census. A pass over all groups.
+/// Returns the reasons why the data node must not stop now. `node` must be in the census. It visits
+/// every shard group.
 [[nodiscard]] StopObstacles CheckDataNodeStop(const DataStopFacts& facts, NodeId node);
 
-/// The node's queues that it is still delivering. They empty only once it has no clients, so
-/// CheckDataNodeStop() reports only those whose target cannot take them.
+/// Reports the handoff queues that the node is still delivering. These drain only after clients
+/// stop writing to the node, so CheckDataNodeStop() ignores them. It reports only the queues whose
+/// target is down or hung.
 [[nodiscard]] StopObstacles CheckOwnQueues(const CensusReport& census, NodeId node);
 
 struct VoterFact {
@@ -69,7 +71,7 @@ struct VoterFact {
   [[nodiscard]] bool is_dependable() const { return is_current && !is_in_maintenance; }
 };
 
-/// Why the meta server must not stop now. `node` need not be a voter.
+/// Returns the reasons why the meta server must not stop now. `node` need not be a voter.
 [[nodiscard]] StopObstacles CheckServerStop(const std::vector<VoterFact>& voters, NodeId node);
 
 }  // namespace almanac::server

@@ -30,7 +30,7 @@ void AddCensus(const CensusReport& report, Families& to) {
   to.Value(Number(tally.incomparable), {{"result", "incomparable"}});
 }
 
-/// `value_of` gives nothing for a node whose value is unknown.
+/// Adds a gauge for each data node. `value_of` returns nothing for a node whose value is unknown.
 template <typename ValueOf>
 void AddByNode(const CensusReport& report, std::string_view name, std::string_view help,
                const ValueOf& value_of, Families& to) {
@@ -116,10 +116,10 @@ void AddWorkload(const CensusReport& report, Instant now, Families& to) {
             age, to);
 }
 
-/// Bounds the series of each metric by database.
+/// Limits the number of time series in each metric that has a database label.
 constexpr std::size_t kDatabasesWithMetricsMax = 100;
 
-/// `values` are by database. Only the greatest are reported.
+/// `values` has one entry for each database. Only the largest values are reported.
 void AddByDatabase(std::string_view name, std::string_view help,
                    std::vector<std::pair<std::uint64_t, std::string_view>> values, Families& to) {
   if (values.empty()) return;
@@ -149,7 +149,7 @@ void AddDatabases(const ClusterFacts& facts, Families& to) {
                 std::move(series), to);
 }
 
-/// A follower leaves the verdict to its leader.
+/// A server that knows of another leader reports no verdict, because the leader reports it.
 void AddVerdict(const ClusterFacts& facts, Families& to) {
   const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
   if (!raft || (raft->leadership.leader != RaftId() && raft->leadership.leader != raft->self))

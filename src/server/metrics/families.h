@@ -32,7 +32,8 @@ inline double Seconds(Duration duration) { return std::chrono::duration<double>(
 
 inline double Number(std::uint64_t value) { return static_cast<double>(value); }
 
-/// Prometheus rejects a whole scrape for one invalid byte. Escapes keep different values apart.
+/// Escapes label values that are not valid UTF-8, because one invalid byte makes Prometheus reject
+/// the whole scrape. Escaping keeps different values distinct.
 inline Labels WithValidText(Labels labels) {
   for (auto& label : labels) {
     if (ValidUtf8Bytes(label.value) < label.value.size())
@@ -41,7 +42,7 @@ inline Labels WithValidText(Labels labels) {
   return labels;
 }
 
-/// Families in the order in which they are begun; a value belongs to the one begun last.
+/// A list of metric families. Begin() starts a family, and the values that follow belong to it.
 class Families {
  public:
   void Begin(std::string_view name, std::string_view help, MetricType type) {

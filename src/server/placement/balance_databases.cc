@@ -1,9 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Evens out the bytes of the databases that are kept together: the fullest node gives the emptiest
-// one its whole part of a database. Spread databases do not count, because they are balanced
-// afterwards, around these.
+// Balances the bytes of the databases that are kept together. In each move, the fullest node hands
+// all its shards of one database to the emptiest node. Spread databases do not count, because they
+// are balanced afterwards, in the space that remains.
 #include <algorithm>
 #include <cmath>
 #include <optional>
@@ -79,7 +79,8 @@ class DatabaseBalancer {
         [&](NodeIndex node) { return Load(node) + mean_ * gap; }, trade);
   }
 
-  /// One pass over the pairs of nodes. It ends, because each move lowers the sum of bytes^2/share.
+  /// Sweeps over the pairs of nodes, and returns whether it moved anything. The sweeps come to an
+  /// end, because each move lowers the sum of bytes^2/share.
   bool Sweep(double gap) {
     return SweepBy(gap, [this](NodeIndex from, NodeIndex to) {
       const std::optional<std::size_t> best = BestPart(from, to);
@@ -95,8 +96,8 @@ class DatabaseBalancer {
     });
   }
 
-  /// The position of the part that comes closest to levelling the two nodes. Its move must help
-  /// both now and after the write-ahead logs have been flushed.
+  /// Returns the index in `held_[from]` of the part whose move best balances the two nodes. The
+  /// move must help both now and after the write-ahead logs have been flushed.
   [[nodiscard]] std::optional<std::size_t> BestPart(NodeIndex from, NodeIndex to) const {
     const double weight = 1 / board_.share(from) + 1 / board_.share(to);
     const double level = (Load(from) - Load(to)) / weight;

@@ -87,7 +87,7 @@ bool Homes::PrepareToGather(DatabaseIndex database) {
       return false;
     }
   }
-  // Each replacement lowers the sum of the crowds, so this ends.
+  // Each replacement lowers the total number of zone conflicts, so this loop ends.
   for (bool has_changed = true; std::exchange(has_changed, false);) {
     for (std::size_t rank = wanted(database); rank-- > 0;) {
       const std::size_t crowd = Crowd(database, rank, homes[rank]);
@@ -172,7 +172,7 @@ bool Homes::Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const
 
 void Homes::Assign(DatabaseIndex database, std::size_t rank, NodeIndex node) {
   std::vector<NodeIndex>& homes = states_[database].homes;
-  std::erase(homes, node);  // It may be a spare home, whose rank no policy uses.
+  std::erase(homes, node);  // The node may be a spare home, of a rank that no policy uses.
   if (rank == homes.size()) {
     homes.push_back(node);
   } else {

@@ -3,8 +3,10 @@
 //
 // The planner's working copy of the homes of the databases that are kept together.
 //
-// Layer: server/placement. Pure. A home's rank is its position in the database's list. The home of
-// rank r holds the shards whose replication factor exceeds r.
+// Layer: server/placement. Pure. A *home* is a data node that holds such a database's shards, and
+// its *rank* is its position in the database's list of homes, from 0. The home of rank r holds the
+// shards whose replication factor exceeds r. The *board* (board.h) is the planner's working copy of
+// the shards' owners.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +21,7 @@ namespace almanac::server::placement {
 /// Thread-compatible. The board outlives it.
 class Homes {
  public:
-  /// The homes that are draining or in `lost` are leaving.
+  /// A home counts as *leaving* if it is draining or is in `lost`.
   Homes(Board* board, std::span<const NodeIndex> lost);
 
   [[nodiscard]] const std::vector<NodeIndex>& of(DatabaseIndex database) const {
@@ -28,20 +30,21 @@ class Homes {
   [[nodiscard]] const std::vector<ShardIndex>& shards(DatabaseIndex database) const {
     return states_[database].shards;
   }
-  /// How many homes the database needs, as far as the cluster has nodes.
+  /// The number of homes that the database needs, limited to the number of nodes.
   [[nodiscard]] std::size_t wanted(DatabaseIndex database) const {
     return states_[database].masses.size();
   }
   [[nodiscard]] const Mass& mass(DatabaseIndex database, std::size_t rank) const {
     return states_[database].masses[rank];
   }
-  /// What the node holds once every database is on its homes. Spread databases do not count.
+  /// The bytes that the node will hold once every database is on its homes. Spread databases do not
+  /// count.
   [[nodiscard]] const Mass& mass_on(NodeIndex node) const { return node_masses_[node]; }
-  /// Large databases first: the small ones then fill the gaps.
+  /// Returns the largest database first, so that the small ones are placed last and fill the gaps.
   [[nodiscard]] std::vector<DatabaseIndex> BySize() const;
 
-  /// Replaces the leaving homes and adds the missing ones, once. It reserves no room, so the caller
-  /// must place this database's shards before it prepares another.
+  /// Replaces the database's leaving homes and adds missing ones; a second call does nothing. It
+  /// reserves no space, so the caller must place this database's shards before it prepares another.
   void Prepare(DatabaseIndex database);
   /// Prepares the remaining databases that have a leaving home.
   void ReplaceLeaving();
@@ -49,22 +52,24 @@ class Homes {
   /// whether the homes can now take all of its shards.
   [[nodiscard]] bool PrepareToGather(DatabaseIndex database);
 
-  /// The home for one more replica once `leaving` has left. kNoNode: no home can take it.
+  /// Returns the home that should get a new replica of the shard, given that the owner `leaving`
+  /// gives up its own. Returns kNoNode if no home can take it.
   [[nodiscard]] NodeIndex Destination(ShardIndex shard, NodeIndex leaving);
   /// The homes that should own the shard.
   [[nodiscard]] std::span<const NodeIndex> OwnersFor(ShardIndex shard) const;
   [[nodiscard]] bool IsAtHome(ShardIndex shard) const;
-  /// Makes OwnersFor() the shard's owners on the board.
+  /// Changes the shard's owners on the board to OwnersFor(shard).
   void SendHome(ShardIndex shard, Motive motive);
 
-  /// How often a home of that rank on `node` would share its zone with another home of a policy.
+  /// Counts the zone conflicts that `node` would have as the home of that rank: one for each other
+  /// home in its zone and each replication factor that uses both homes.
   [[nodiscard]] std::size_t Crowd(DatabaseIndex database, std::size_t rank, NodeIndex node) const;
-  /// Whether `node` has room for all the shards of that rank that it lacks.
+  /// Returns whether `node` has room for the shards that it would gain as the home of that rank.
   [[nodiscard]] bool Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const;
   /// Makes `node` the home of that rank, which may be the first rank without a home.
   void Assign(DatabaseIndex database, std::size_t rank, NodeIndex node);
 
-  /// Sets the homes that have changed, and warns of the databases that fit on no node.
+  /// Adds the changed homes to the plan, and a warning about the databases that fit on no node.
   void WriteTo(Plan* plan) const;
 
  private:
@@ -77,7 +82,7 @@ class Homes {
   };
 
   [[nodiscard]] bool IsLeaving(NodeIndex node) const;
-  /// The best node with room that is no home of another rank in use, or kNoNode.
+  /// Returns the best node that has room and is not already a home in use, or kNoNode.
   [[nodiscard]] NodeIndex BestHome(DatabaseIndex database, std::size_t rank) const;
   /// Assigns BestHome(). Returns false, and records a lack of room, if there is none.
   bool AssignBest(DatabaseIndex database, std::size_t rank);
@@ -91,8 +96,8 @@ class Homes {
   std::vector<int> home_counts_;  ///< By NodeIndex.
 };
 
-/// Moves whole databases of `movable` from full nodes to empty ones, until no move is worth its
-/// cost. Their shards must be at home. Returns whether any moved.
+/// Moves whole databases of `movable` from fuller nodes to emptier ones, until no move is worth its
+/// cost. Their shards must already be on their homes. Returns whether it moved any.
 bool BalanceDatabases(const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board);
 
 /// Whether BalanceDatabases() would move any. It changes nothing.

@@ -25,7 +25,7 @@ std::set<NodeId> OwnerSet(const model::ShardOwners& owners) {
   return ids;
 }
 
-/// As model::IsSplit(), once the shards in `planned` have their new owners.
+/// Returns what model::IsSplit() will return once the shards in `planned` have their new owners.
 bool IsSplitAfter(const model::Database& database, const PlannedOwners& planned) {
   bool is_split = false;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a job means for queries. Notes are no reason against the job, and change no exit status.
+// Notes that tell the operator how a job affects queries. They are informational: they neither
+// block the job nor change the exit status.
 //
 // Layer: server/placement. Pure.
 #pragma once
@@ -14,8 +15,9 @@
 
 namespace almanac::server::placement {
 
-/// Names the databases whose owners `tasks` change and that are split afterwards, and those whose
-/// SHOW statements wait for an upload. A pass over the groups of these databases.
+/// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
+/// SHOW statements will wait for an upload. It visits every shard group of the databases whose
+/// owners change.
 [[nodiscard]] std::vector<std::string> NotesOn(const model::Cluster& cluster,
                                                const std::vector<model::ShardTask>& tasks);
 

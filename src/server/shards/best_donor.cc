@@ -11,8 +11,9 @@
 namespace almanac::server {
 namespace {
 
-/// Healthy copies differ in size, and uploading from another owner costs one more comparison. So
-/// that owner's copy must be larger by a fifth, and by more bytes than a quick merge can add.
+/// Even healthy copies differ in size, and uploading from another owner costs an extra comparison.
+/// So another owner is preferred only if its copy is larger by a fifth, and by more bytes than a
+/// quick merge could add.
 constexpr std::uint64_t kLargerByOneIn = 5;
 constexpr std::uint64_t kLargerByBytes = 1 << 20;
 

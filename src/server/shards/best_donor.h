@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which owner's files a new replica starts from.
+// Chooses the *donor* of a new replica: the owner whose files are uploaded to it.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -10,9 +10,10 @@
 
 namespace almanac::server {
 
-/// `source`, unless another running owner's copy is better: one that verification has not found
-/// incomplete, or that lacks fewer values. Without a current verdict, a much larger listed size
-/// counts as a hint. `census` has the sizes, and may be older than `cluster`.
+/// Returns `source`, unless another running owner has a better copy: one that verification has not
+/// found incomplete, or that lacks fewer values. If verification does not decide, a copy with a
+/// much larger listed size is preferred. `census` supplies the sizes, and may be older than
+/// `cluster`.
 [[nodiscard]] NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census,
                                ShardId shard, NodeId source);
 

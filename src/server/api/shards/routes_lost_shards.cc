@@ -22,7 +22,7 @@
 namespace almanac::server::routes {
 namespace {
 
-/// Without `shards`, takes every lost one.
+/// If `shards` is empty, gives up every lost shard.
 void GiveUp(const CallPtr& call, std::vector<ShardId> shards, bool is_dry_run) {
   const ApiContext& context = call->context();
   if (const Status level = context.store.CheckFeature(model::GiveUpShards::kLevel); !level) {

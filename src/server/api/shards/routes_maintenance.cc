@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// POST /maintenance: the steps that take a node out of service and back into it. No step waits. It
-// reports what stands in its way, and the caller repeats it, at whichever server leads by then.
+// POST /maintenance: the steps that take a node out of service and back into it. A step does not
+// wait for its obstacles to clear. It reports them, and the client repeats the request to the
+// current leader.
 #include <algorithm>
 #include <chrono>
 #include <iterator>
@@ -52,7 +53,7 @@ struct MaintenanceRequest {
   Duration lifetime = kMarkLifetimeByDefault;
 };
 
-/// One request. Blocks: for a worker thread.
+/// Handles one request. It blocks, so run it on a worker thread.
 class MaintenanceStep {
  public:
   MaintenanceStep(CallPtr call, MaintenanceRequest request)
@@ -115,7 +116,8 @@ class MaintenanceStep {
     obstacles_.push_back({ObstacleKind::kNotReady, request_.address + " is not ready: " + cause});
   }
 
-  /// Lists the shards last, because a queue that has drained has changed them.
+  /// Reads the statistics first and lists the shards afterwards, so that the listings include what
+  /// a drained handoff queue has delivered.
   Census::ReportResult ReadCensus() {
     Census& census = context_.data.census;
     auto report = census.RefreshActivity(began_).and_then(
@@ -134,7 +136,8 @@ class MaintenanceStep {
     }
   }
 
-  /// A voter is current if it responds, and then has all that was committed before it was asked.
+  /// A voter counts as current if it responds, and has every entry that was committed before the
+  /// request to it.
   void ReadVoters() {
     HealthFacts facts = GatherHealth(context_.observed.health);
     const LogIndex committed = facts.raft ? facts.raft->commit : LogIndex();
@@ -169,7 +172,7 @@ class MaintenanceStep {
   Status CheckServer() {
     ReadMarks();
     ReadVoters();
-    // The voters of a server that has stepped down would all look down.
+    // Confirm that this server still leads. If it had stepped down, all voters would appear down.
     if (Status leads = store::AwaitBarrier(context_.store, context_.clock); !leads) return leads;
     obstacles_ = CheckServerStop(voters_, request_.node);
     if (context_.member.configuration().is_joint() ||
@@ -203,7 +206,8 @@ class MaintenanceStep {
     return {};
   }
 
-  /// Does nothing if another server leads, or if the operator has accepted that none can.
+  /// Transfers leadership if this server is the one to stop. Does nothing if no other voter can
+  /// lead, which the operator has then accepted with -force.
   Status MoveLeadership() {
     const auto successor = std::ranges::find_if(voters_, &VoterFact::is_dependable);
     if (successor == voters_.end() || request_.address != context_.member.options().http_address) {

@@ -29,7 +29,7 @@ namespace {
 
 using TcpAddresses = std::map<NodeId, std::string>;
 
-/// Omits the ids that are no data nodes.
+/// Omits the ids that do not belong to data nodes.
 template <typename Ids>
 boost::json::array TcpAddressesJson(const TcpAddresses& addresses, const Ids& ids) {
   boost::json::array out;
@@ -72,7 +72,8 @@ boost::json::object DatabasePlacementJson(const model::PlacementRules& rules,
           {"needs-rebalance", is_together && (is_split || is_away)}};
 }
 
-/// All databases if `only` is empty. A pass over their groups.
+/// Describes the database `only`, or all databases if it is empty. It visits all their shard
+/// groups.
 boost::json::object PlacementJson(const model::Cluster& cluster, const std::string& only) {
   const model::PlacementRules& rules = model::RulesOf(cluster);
   TcpAddresses addresses;
@@ -88,7 +89,7 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
           {"databases", std::move(databases)}};
 }
 
-/// The nodes that take new shards, with the bytes that a plan may fill them to.
+/// Lists the nodes that accept new shards, each with the size up to which a plan may fill it.
 boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_t percent) {
   const model::Placement& marks = model::PlacementOf(cluster);
   boost::json::array out;
@@ -104,7 +105,7 @@ boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_
   return out;
 }
 
-/// `list` has TCP addresses or ids between commas.
+/// `list` is a comma-separated list of TCP addresses or ids.
 std::vector<NodeId> ReadHomes(const model::Cluster& cluster, const std::string& list,
                               JobParameters* parameters) {
   const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
@@ -133,7 +134,7 @@ std::vector<NodeId> ReadHomes(const model::Cluster& cluster, const std::string& 
   return homes;
 }
 
-/// The value of "db", or "" without it.
+/// Returns the parameter "db", or "" if the request has none.
 std::string ReadPlacedDatabase(const CallPtr& call, bool must_exist, JobParameters* parameters) {
   std::string database = call->Parameter("db");
   const auto cluster = call->context().store.view()->cluster;
@@ -144,7 +145,7 @@ std::string ReadPlacedDatabase(const CallPtr& call, bool must_exist, JobParamete
   return database;
 }
 
-/// Blocks.
+/// It blocks, so run it on a worker thread.
 void StorePlacementRule(const CallPtr& call, const model::SetPlacementRule& command,
                         bool is_dry_run) {
   const ApiContext& context = call->context();

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /data-ready: whether a data node should get clients. Only a leader's decision takes one out.
+// GET /data-ready: whether a data node should get clients. A node is reported as not ready only if
+// the leader has decided so.
 #include <string>
 
 #include <boost/json.hpp>
@@ -12,11 +13,11 @@
 namespace almanac::server::routes {
 namespace {
 
-/// Shorter than the timeout of a probe.
+/// How long a follower waits for the leader. It is shorter than the timeout of a readiness probe.
 constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
 /// Longer than any host name with a port.
 constexpr std::size_t kReadinessNameBytesMax = 300;
-/// No other cause gives this status, so a probe can treat every other status as ready.
+/// Only a node that is not ready gets this status, so a probe can treat any other as ready.
 constexpr int kGetsNoClientsStatus = 409;
 
 void ReplyReadiness(const CallPtr& call, Readiness readiness) {

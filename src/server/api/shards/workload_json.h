@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the data nodes are doing, as JSON.
+// Formats the data nodes' workload and the databases' sizes as JSON.
 //
 // Layer: server/api. Pure.
 #pragma once

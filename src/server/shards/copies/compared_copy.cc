@@ -7,7 +7,7 @@
 namespace almanac::server::copies {
 namespace {
 
-/// Each further attempt follows a compaction.
+/// A search is repeated when a compaction interferes with it, up to this many attempts in all.
 constexpr int kLooksMax = 4;
 
 }  // namespace
@@ -105,7 +105,7 @@ Status ComparedCopy::Look(const ValueBatch& batch, Values values, bool includes_
     if (attempt > 0 || !includes_base) {
       step = Scan(attempt == 0 ? Evidence::kAny : Evidence::kWhole, &KnownFile::lacks_deletions);
     }
-    // The newest file first, so that an older one is read only for values that are still unknown.
+    // Search the newest file first, so that an older one is read only for values not found yet.
     for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {
       const FileNumber number = NumberOf(*file);
       if (consulted_.contains(number) || (!includes_base && base_.contains(number))) continue;

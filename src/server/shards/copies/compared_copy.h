@@ -1,11 +1,13 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// One copy within a comparison: the files that the join reads, and later looks at what has changed.
+// One of the two copies in a comparison. It opens the copy's files for the merge join, and rechecks
+// the differences that the join finds.
 //
-// Layer: server/shards. Blocking: for worker threads. A join reads a snapshot, which grows old.
-// Before a difference counts, it is looked up in the files that have appeared since. A compaction
-// moves the value to one of those, so a value whose file has gone without that was deleted.
+// Layer: server/shards. Blocking: for worker threads. The join reads a snapshot of the files while
+// the node continues to write. So before a difference counts, its value is looked up in the files
+// that have appeared since. A compaction moves values into such a file. Therefore, if a value's
+// file is gone and no new file has the value, it was deleted.
 #pragma once
 
 #include <cstddef>
@@ -29,20 +31,23 @@ class ComparedCopy {
   ComparedCopy(const Operation& operation, const std::string& node, Side side)
       : operation_(operation), side_(side), reader_(operation, node) {}
 
-  /// Updates files(). A destination that has had no copy so far has none, and is_absent().
+  /// Updates files(). If the destination has no copy of the shard yet, that is not an error:
+  /// files() is empty and is_absent() is true.
   [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
-  /// Opens files() for a join, except the first `base`, which are read only by LookInBase().
+  /// Opens cursors for a merge join on files(), from the index `first_joined` on. The earlier files
+  /// are the *unjoined* files, which only SearchUnjoinedFiles() reads.
   [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t base);
 
-  /// Call it before the first look at each batch.
+  /// Call it for each batch, before RecheckValues() or SearchUnjoinedFiles().
   void BeginBatch();
-  /// Brings what `values` say about this copy up to date.
+  /// Scans the copy again, and updates `values` with the writes and deletes that it has received
+  /// since the join began.
   [[nodiscard]] Status LookAgain(const ValueBatch& batch, std::span<ValueBatch::Value> values);
-  /// Looks up, in the base, the values that this copy lacks so far.
+  /// Searches the unjoined files for the values that have not been found in this copy so far.
   [[nodiscard]] Status LookInBase(const ValueBatch& batch, std::span<ValueBatch::Value> values);
 
   [[nodiscard]] const KnownFiles& files() const { return files_; }
-  /// The number that a cursor for `file` has.
+  /// Returns the number that identifies `file` in cursors and batches, and assigns one if needed.
   [[nodiscard]] FileNumber NumberOf(const KnownFile& file);
   [[nodiscard]] bool is_absent() const { return is_absent_; }
   void set_created() { is_absent_ = false; }
@@ -53,7 +58,8 @@ class ComparedCopy {
 
   [[nodiscard]] Status Look(const ValueBatch& batch, Values values, bool includes_base);
   [[nodiscard]] Status LookUp(const ValueBatch& batch, Values values, const KnownFile& file);
-  /// Forgets sightings in files that have lost the value. False if only a whole pass can tell.
+  /// Marks as stale the values that have been deleted from the file in which they were found.
+  /// Returns false if only a full scan can tell whether such a file still exists.
   [[nodiscard]] Result<bool> DropDeleted(const ValueBatch& batch, Values values);
 
   const Operation& operation_;
@@ -66,8 +72,9 @@ class ComparedCopy {
   std::vector<tsm::FileName> names_{1};  ///< By number.
   std::set<FileNumber> joined_;
   std::set<FileNumber> base_;
-  std::set<FileNumber> consulted_;  ///< For the current batch.
-  /// Batches follow the order of the files, so all look-ups together read each file once.
+  std::set<FileNumber> consulted_;  ///< The files already searched for the current batch.
+  /// The cursors stay open between batches. Batches arrive in the order of keys and times, so all
+  /// lookups together read each file only once.
   std::map<FileNumber, std::unique_ptr<FileCursor>> cursors_;
 };
 

@@ -149,7 +149,8 @@ Result<const tsm::Block*> FileCursor::PeekBlock() {
       step.and_then([&] { return blocks_->Take(entry.size); })
           .and_then([&](std::string_view bytes) { return index_->BlockOf(entry, bytes); });
   if (!block) return Named(block.error());
-  // A generation's next file continues where this one ends, often within a key.
+  // Release the stream now, so that the cursor of the next file can reuse it. The next file of a
+  // generation continues where this one ends, often within the same key.
   if (blocks_->remaining() == 0) streams_.Return(std::move(block_stream_));
   block_ = *block;
   has_block_ = true;
@@ -161,7 +162,8 @@ void FileCursor::DropBlock() {
   ++next_;
 }
 
-// Only its values show whether a block that reaches outside the group belongs to another shard.
+// A block whose time range extends beyond the shard group is decoded anyway, because only its
+// values show whether the file belongs to another shard.
 Status FileCursor::SkipBlock() {
   if (!group_.Contains(next_entry().times)) return DecodeBlock();
   DropBlock();
@@ -208,7 +210,7 @@ Status FileCursor::DecodeBlock() {
 }
 
 Status FileCursor::SkipBefore(std::int64_t time) {
-  // A block that begins earlier may hold values that precede `time`, so none may stay undecoded.
+  // Skip or decode every block that begins before `time`, so that no earlier value remains.
   while (next_ < earliest_.size() && earliest_[next_] < time) {
     Status step = next_entry().times.last < time ? SkipBlock() : DecodeBlock();
     if (!step) return step;

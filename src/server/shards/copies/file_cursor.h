@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves through one file by key and time. It follows the index, and fetches and decodes a block
-// only when its values are asked for.
+// Iterates over one TSM file by key and time. It follows the file's index, and fetches and decodes
+// a block only when the caller needs its values.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once
@@ -21,12 +21,12 @@
 
 namespace almanac::server::copies {
 
-/// Never moves back, and leaves out deleted values. Errors name the file; they are those of
-/// FileStreams and of the TSM reader, and kInvalid for a value outside the shard's group.
-/// Thread-compatible.
+/// The cursor only moves forward, and skips deleted values. Errors name the file. They are those of
+/// FileStreams and of the TSM reader, and kInvalid for a value outside the time range of the shard
+/// group. Thread-compatible.
 class FileCursor {
  public:
-  /// Stands at the first key. The file's deletions are attached, if it has any.
+  /// Returns a cursor at the first key. If the file has tombstones, `file.deletions` must be set.
   [[nodiscard]] static Result<std::unique_ptr<FileCursor>> Open(FileStreams& streams,
                                                                 const KnownFile& file,
                                                                 FileNumber number = 0);
@@ -39,19 +39,22 @@ class FileCursor {
   /// Moves to the first column that is not before `wanted`.
   [[nodiscard]] Status Seek(const ColumnName& wanted);
 
-  // Within the current key.
+  // The following functions work within the current key.
   [[nodiscard]] bool has_values() const { return has_decoded() || next_ < earliest_.size(); }
-  /// With has_values(): no value is earlier.
+  /// Returns a lower bound for the times of the remaining values. Requires has_values().
   [[nodiscard]] std::int64_t first_time() const;
-  /// With has_values(): the end of the decoded values, or else of the next block.
+  /// Returns the last time of the decoded values or, if none are left, of the next block. Requires
+  /// has_values().
   [[nodiscard]] std::int64_t step_end() const;
   [[nodiscard]] Status SkipBefore(std::int64_t time);
-  /// The values up to `last`. They are valid until the next call.
+  /// Consumes and returns the values up to the time `last`. They are valid until the next call.
   [[nodiscard]] Result<ValueRun> Take(std::int64_t last);
 
-  /// The next block's entry, if its bytes alone determine the values up to its end. Otherwise null.
+  /// Returns the next block's index entry if that block alone determines the values up to its end:
+  /// the key has no tombstones, no other block overlaps it, and it lies within the shard group.
+  /// Otherwise returns null.
   [[nodiscard]] const tsm::IndexEntry* plain_entry() const;
-  /// The next block, with its checksum verified. It stays the next until DropBlock().
+  /// Returns the next block, with its checksum verified. DropBlock() advances past it.
   [[nodiscard]] Result<const tsm::Block*> PeekBlock();
   void DropBlock();
   /// Verifies the checksums of the key's remaining blocks.

@@ -8,10 +8,10 @@
 namespace almanac::server::copies {
 namespace {
 
-/// An open stream keeps its files on the node's disk.
+/// Few streams may stay idle, because an open stream keeps its files on the node's disk.
 constexpr std::size_t kIdleStreamsMax = 4;
 
-/// False if the stream does not have the file.
+/// Advances the stream to `file`. Returns false if the stream does not contain it.
 Result<bool> AdvanceTo(FileStream& stream, const KnownFile& file) {
   for (;;) {
     const auto next = stream.Next();
@@ -79,7 +79,7 @@ Result<std::unique_ptr<FileStream>> FileStreams::At(const KnownFile& file) {
   if (nearest != idle_.end()) {
     std::unique_ptr<FileStream> stream = std::move(*nearest);
     idle_.erase(nearest);
-    // It may be older than the file, or have been cut while it was idle.
+    // The idle stream may predate the file or have been disconnected. If so, open a new one.
     if (AdvanceTo(*stream, file).value_or(false)) return stream;
   }
   auto stream = FileStream::Open(operation_, node_, {.since = since, .proves_flush = false});

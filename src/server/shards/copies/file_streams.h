@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Streams of a copy's files. A node cannot seek: it sends all files that are newer than a time, in
-// the order of their names.
+// Streams a copy's files from its data node. The protocol cannot request a single file or an
+// offset: the node sends all files that were modified after a given time, in the order of their
+// names.
 //
 // Layer: server/shards. Blocking: for worker threads. Errors are those of datanode::ShardStream.
 #pragma once
@@ -20,7 +21,7 @@
 
 namespace almanac::server::copies {
 
-/// Counts and throttles what it reads or skips. As a Source it yields the current file.
+/// Counts and throttles the bytes that it reads or skips. Read() returns the current file's bytes.
 class FileStream final : public tsm::Source {
  public:
   /// Sets the options that depend on the operation.
@@ -46,23 +47,24 @@ class FileStream final : public tsm::Source {
   std::uint64_t unread_ = 0;
 };
 
-/// Opens streams at files that a pass has seen, and reuses those that stand shortly before them.
-/// Thread-compatible.
+/// Opens a stream at any file that a scan has found. It reuses an idle stream if that has few bytes
+/// to skip before the file. Thread-compatible.
 class FileStreams {
  public:
-  /// `files` are those of the copy's last pass, and outlive it.
+  /// `files` is the result of the copy's last scan, and must outlive this object.
   FileStreams(const Operation& operation, const std::string& node, const KnownFiles& files)
       : operation_(operation), node_(node), files_(files) {}
 
-  /// A stream that stands at the first byte of `file`.
+  /// Returns a stream that is positioned at the first byte of `file`.
   [[nodiscard]] Result<std::unique_ptr<FileStream>> At(const KnownFile& file);
-  /// Offers a stream for a later file.
+  /// Keeps the stream, so that At() can reuse it for a later file.
   void Return(std::unique_ptr<FileStream> stream);
-  /// Opens a stream of all files now, so that no compaction can take them from later calls of At().
+  /// Opens a stream of all files now. An open stream keeps its files on the node's disk, so At()
+  /// can still read them after a compaction.
   [[nodiscard]] Status Reserve();
   void CloseIdle() { idle_.clear(); }
 
-  /// Whether At() has failed since the last call because the file was gone.
+  /// Returns whether At() has failed because its file was gone, and clears that flag.
   [[nodiscard]] bool TakeDisturbed() { return std::exchange(was_disturbed_, false); }
   [[nodiscard]] const Operation& operation() const { return operation_; }
   [[nodiscard]] const std::string& node() const { return node_; }

@@ -19,7 +19,8 @@ namespace {
 /// The digests of this many series take 32 MB. Further series are repaired, but not counted.
 constexpr std::size_t kCountedSeriesMax = 4 << 20;
 constexpr std::size_t kCountedSeriesMin = 64;
-/// A pass starts again if a compaction removes a file before it is read.
+/// Reading the series starts again if a compaction removes a file before it is read, up to this
+/// many attempts in all.
 constexpr int kSeriesPassesMax = 4;
 /// The type of an index changes only during a restart, so checks can share older statistics.
 constexpr std::chrono::seconds kIndexKindAgeMax{10};
@@ -44,7 +45,8 @@ class SeriesDigests {
     digests_.erase(std::ranges::unique(digests_).begin(), digests_.end());
     marks_.assign(digests_.size(), false);
   }
-  /// Returns whether the series was marked already. A series outside the set never is.
+  /// Marks the series, and returns whether it was marked already. Returns false for a series that
+  /// is not in the set.
   bool Mark(std::string_view series) {
     const Digest digest = DigestOfSeries(series);
     const auto found = std::ranges::lower_bound(digests_, digest);
@@ -112,7 +114,8 @@ class IndexCheck {
     const bool is_forced = mode == IndexMode::kRepairAfterDeletion && *kind != IndexKind::kOwn;
     const bool counts = *kind != IndexKind::kShared;
     if (!counts && !is_forced) return {};
-    // A count from before the flush leaves out new series, which would conceal missing ones.
+    // Count the index before the flush. A later count would include new series, which could conceal
+    // missing ones.
     const Attempt<std::uint64_t> before =
         counts && mode != IndexMode::kCheck ? CountIndexed() : Attempt<std::uint64_t>(0);
     if (!before) return tl::unexpected(before.error());
@@ -135,7 +138,8 @@ class IndexCheck {
   [[nodiscard]] std::uint64_t repaired() const { return repaired_; }
 
  private:
-  /// kUnknown is safe to compare, because a shared index has at least the shard's series.
+  /// Whether the shard has its own index, or shares the database's. With kUnknown the counts can
+  /// still be compared, because a shared index has at least the shard's series.
   enum class IndexKind : std::uint8_t { kOwn, kShared, kUnknown };
   using SeriesVisitor = std::function<Status(std::string_view)>;
 
@@ -190,8 +194,8 @@ class IndexCheck {
     }
   }
 
-  // A delete changes the files before the index. So a series that is in the files both before and
-  // after a count belongs in that count.
+  // A delete changes the files before it changes the index. So if a series is in the files both
+  // before and after the index is counted, a complete index must have included it.
   Attempt<> Compare() {
     const Attempt<std::uint64_t> first = CountIndexed();
     if (!first) return tl::unexpected(first.error());
@@ -244,10 +248,10 @@ class IndexCheck {
 
   const Operation& operation_;
   CopyReader reader_;
-  KnownFiles files_;  ///< Of the last Scan().
+  KnownFiles files_;  ///< The result of the last Scan().
   SeriesDigests series_;
   std::vector<std::string> points_;
-  std::size_t bytes_ = 0;  ///< Of `points_`.
+  std::size_t bytes_ = 0;  ///< The total size of `points_`.
   std::uint64_t unindexed_ = 0;
   std::uint64_t repaired_ = 0;
 };

@@ -8,7 +8,7 @@
 namespace almanac::server::copies {
 namespace {
 
-/// A map node with its string and vector.
+/// The estimated overhead of one deleted key: a map node with its string and vector.
 constexpr std::size_t kBytesPerDeletedKey = 128;
 
 tl::unexpected<Error> TooManyDeletes() {

@@ -21,15 +21,18 @@
 
 namespace almanac::server::copies {
 
-/// About 250,000 keys. Beyond that, an operation waits until the node has compacted the file.
+/// This limit allows about 250,000 deleted keys. With more, an operation waits until the node has
+/// compacted the file.
 inline constexpr std::size_t kParsedTombstoneBytesMax = 48 << 20;
 
 /// The part of a file that is in memory.
 struct KeptBytes {
   enum class Form : std::uint8_t { kNothing, kPackedEnd, kWhole };
   Form form = Form::kNothing;
-  std::uint64_t from = 0;  ///< kPackedEnd: an offset at or before the index.
-  std::string_view bytes;  ///< In `pages`.
+  /// For kPackedEnd, the file offset at which the compressed `bytes` begin. It is at or before the
+  /// index.
+  std::uint64_t from = 0;
+  std::string_view bytes;  ///< Points into `pages`.
   Pages pages;
   MemoryBudget::Charge charge;
 };
@@ -37,7 +40,7 @@ struct KeptBytes {
 /// A tombstone file. Thread-compatible.
 class Deletions {
  public:
-  /// kExhausted if the memory for it is not free.
+  /// Keeps the contents of a tombstone file. Fails with kExhausted if `budget` has too little left.
   [[nodiscard]] static Result<std::shared_ptr<Deletions>> Keep(std::string file,
                                                                MemoryBudget& budget);
   /// Parses the file on the first call.
@@ -58,9 +61,9 @@ struct KnownFile {
   /// When it was last written, by its node's clock. A stream rounds that time to a second.
   tsm::TimeRange modified{};
   Digest tsm_digest{};
-  Digest content{};                ///< Of both files.
+  Digest content{};                ///< The digest of the TSM file and the tombstone file.
   std::uint64_t index_offset = 0;  ///< 0 if the footer is damaged.
-  /// No pass has shown it since a change that may have removed it.
+  /// A compaction may have removed the file, and no scan has streamed it since.
   bool is_doubtful = false;
   /// Null unless the current task has read the file.
   std::shared_ptr<const KeptBytes> kept{};
@@ -68,17 +71,17 @@ struct KnownFile {
 
   [[nodiscard]] std::uint64_t size() const { return tsm_size + tombstone_size; }
   [[nodiscard]] bool lacks_deletions() const { return tombstone_size > 0 && deletions == nullptr; }
-  /// Null: it has no tombstone file.
+  /// `tombstones` is null if the file has no tombstone file.
   void SetDeletions(std::shared_ptr<Deletions> tombstones);
 };
 
-/// In ascending order, so a later file's value counts.
+/// Sorted by name. If two files have a value for the same key and time, the later file wins.
 using KnownFiles = std::vector<KnownFile>;
 
 [[nodiscard]] std::uint64_t TotalBytes(const KnownFiles& files);
 /// Null if no file has that name.
 [[nodiscard]] const KnownFile* FindFile(const KnownFiles& files, const tsm::FileName& name);
-/// Identifies the contents of files, in their order.
+/// Returns a string that identifies the contents and the order of the files.
 [[nodiscard]] std::string VersionOf(const KnownFiles& files);
 
 }  // namespace almanac::server::copies

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::int64_t kLastTime = std::numeric_limits<std::int64_t>::max();
 
-/// The only cursor that may have values up to `last`; otherwise null.
+/// Returns the cursor that may have values up to `last`, or null unless there is exactly one.
 FileCursor* OnlyCursorUpTo(const std::vector<FileCursor*>& cursors, std::int64_t last) {
   FileCursor* only = nullptr;
   for (FileCursor* cursor : cursors) {
@@ -126,7 +126,8 @@ Result<bool> MergeJoin::Step() {
     if (*are_equal) break;
     if (Status read = Collect(side, last); !read) return tl::unexpected(read.error());
   }
-  // The caller compares the runs before anything else can fail.
+  // The position can advance already, because the caller compares the runs before anything else can
+  // fail.
   position_.time = std::min(last, kLastTime - 1) + 1;
   return true;
 }

@@ -19,10 +19,10 @@
 
 namespace almanac::server::copies {
 
-/// In the order of the files, so a later one's value counts.
+/// Sorted like the files. For the same key and time, the value of a later cursor wins.
 using FileCursors = std::vector<std::unique_ptr<FileCursor>>;
 
-/// A join has passed everything before this.
+/// How far a join has come: it has processed all values before this key, type and time.
 struct JoinPosition {
   std::string key;
   tsm::ValueType type = tsm::ValueType::kFloat;
@@ -34,11 +34,12 @@ struct JoinPosition {
 /// Holds about one block of each file. Errors are those of FileCursor. Thread-compatible.
 class MergeJoin {
  public:
-  /// Values that only the destination has enter a batch only with `takes_surplus`.
+  /// Values that only the destination has are added to a batch only if `takes_surplus` is true.
   MergeJoin(Both<FileCursors> cursors, JoinPosition from, bool takes_surplus)
       : cursors_(std::move(cursors)), position_(std::move(from)), takes_surplus_(takes_surplus) {}
 
-  /// Adds differences until the batch is full. True at the end of the files.
+  /// Adds differences until the batch is full. Returns true once it has reached the end of the
+  /// files.
   [[nodiscard]] Result<bool> Fill(ValueBatch& batch);
 
   /// After an error, another join can continue here.
@@ -49,13 +50,13 @@ class MergeJoin {
   [[nodiscard]] const std::set<FileNumber>& differing(Side side) const { return differing_[side]; }
 
  private:
-  /// Makes the cursors at the next column the active ones. False if there is none.
+  /// Advances to the next column, and activates the cursors that have it. Returns false at the end.
   [[nodiscard]] Result<bool> BeginColumn();
-  /// Reads the values up to the end of the next block. False if the column has no more.
+  /// Reads the values up to the end of the next block. Returns false if the column has no more.
   [[nodiscard]] Result<bool> Step();
   [[nodiscard]] Result<bool> DropEqualBlocks(std::int64_t last);
   [[nodiscard]] Status Collect(Side side, std::int64_t last);
-  /// False if the batch is full.
+  /// Adds the differences between the two runs to the batch. Returns false if the batch is full.
   [[nodiscard]] bool CompareRuns(ValueBatch& batch);
   void MarkDiffering(Side side);
 

@@ -8,11 +8,13 @@
 namespace almanac::server::copies {
 namespace {
 
-/// The pass's two requests and the node itself can flush between the listing and the stream.
+/// Up to three flushes can occur between the listing and the stream: one for each of the scan's two
+/// requests, and one that the node starts itself.
 constexpr int kUnlistedFlushesMax = 3;
 
-/// Drops the files that a compaction has turned into `output`. Its inputs are adjacent generations
-/// that end with the output's, so they are as many as the copy has `excess` bytes for.
+/// Removes from `assumed` the files that a compaction has merged into `output`. A compaction's
+/// inputs are adjacent generations that end with the output's. So this removes files backwards from
+/// there, until they account for `excess`, the bytes by which all files exceed the listed size.
 void DropCompacted(KnownFiles& assumed, const tsm::FileName& survivor, const tsm::FileName& output,
                    std::uint64_t excess, std::uint64_t slack) {
   const auto begin = std::ranges::upper_bound(assumed, survivor, {}, &KnownFile::name);

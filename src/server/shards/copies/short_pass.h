@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Short passes: they ask a node only for a copy's newer files, and infer the others from the last
-// pass and the listed size.
+// Incremental scans. A *scan* streams a copy's files from its data node to learn which files it
+// has. A *full* scan streams all of them. An *incremental* scan requests only the newer files, and
+// infers the others from the previous scan and from the size that the node lists for the shard.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -19,33 +20,36 @@ namespace almanac::server::copies {
 
 inline constexpr std::int64_t kSinceAlways = std::numeric_limits<std::int64_t>::min();
 
-/// The result of a pass over a copy.
+/// The result of the most recent scan of a copy.
 struct LastPass {
   KnownFiles files;
   bool is_worth_listing = false;
-  bool is_whole = false;  ///< No file was left out and assumed to be as before.
-  /// While the node lists the copy like this, `files` hold all its values.
+  bool is_whole = false;  ///< True if every file was streamed, so none is merely assumed.
+  /// As long as the node's listing of the copy equals this one, `files` hold all of its values.
   std::optional<datanode::HeldShard> listing;
-  /// By the node's clock: every flush up to this time is among `files`.
+  /// `files` include every flush up to this time, by the node's clock.
   std::int64_t known_until = kSinceAlways;
 };
 
-/// A short pass asks for the files modified after `since`, which may leave out `files`.
+/// What an incremental scan skips. It requests the files modified after `since`, so the node may
+/// not send those in `files`.
 struct Omission {
   std::int64_t since = kSinceAlways;
   KnownFiles files{};
-  std::uint64_t threshold = 0;  ///< The size from which a file's loss shows in the listed size.
+  /// If a file of at least this size disappears, the listed size reveals it.
+  std::uint64_t threshold = 0;
 };
 
 using FileFilter = std::function<bool(const KnownFile&)>;
 
-/// Leaves out the files up to the last that has `threshold` bytes, as far as none is needed.
-/// `is_needed` may be null.
+/// Chooses to skip the files up to the last one that has at least `threshold` bytes, but stops
+/// before any file for which `is_needed` is true. `is_needed` may be null.
 [[nodiscard]] Omission Omit(const LastPass& last, std::uint64_t threshold,
                             const FileFilter& is_needed);
 
-/// The copy's files, from those that `arrived`, and its size as listed just before the pass.
-/// Nothing if they do not add up; then leave out less.
+/// Infers all files of the copy from those that `arrived`, those that were skipped, and the size
+/// that the node listed just before the scan. Returns nothing if the sizes do not add up; the
+/// caller must then scan again and skip fewer files.
 [[nodiscard]] std::optional<KnownFiles> Reconcile(const KnownFiles& before, Omission omission,
                                                   KnownFiles arrived, std::uint64_t listed_bytes);
 

@@ -41,7 +41,8 @@ std::size_t TaskMemory::CountContained(const KnownFiles& ours, const std::string
       return present.contains(entry.second) || (may_be_compacted && entry.first < last_compacted &&
                                                 FindFile(theirs, entry.first) == nullptr);
     });
-    // A later file with differences can hide some in an earlier one.
+    // A proof needs a result that covers all files, because a later file can overwrite values in an
+    // earlier one and so hide their differences from the join.
     if (!holds || (is_proof && !finding.is_total)) continue;
     const auto end = std::ranges::find_if_not(
         ours, [&](const KnownFile& file) { return finding.contents.contains(file.content); });

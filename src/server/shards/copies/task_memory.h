@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the operations of one task pass on to each other: indexes, small files and the findings of
+// A cache that the operations of one task share: file indexes, small files and the results of merge
 // joins. Losing it costs only time.
 //
 // Layer: server/shards.
@@ -23,37 +23,39 @@
 
 namespace almanac::server::copies {
 
-/// A join found each value of some files of one copy in another copy.
+/// A result of a merge join: every value in certain files of one copy is also in another copy.
 struct Containment {
-  std::set<Digest> contents;  ///< Of those files.
-  bool is_total = false;      ///< They were all files of their copy.
-  std::string node;           ///< Of the other copy.
+  std::set<Digest> contents;  ///< The digests of the contained files.
+  bool is_total = false;      ///< True if those are all files of their copy.
+  std::string node;           ///< The node that has the containing copy.
   std::map<tsm::FileName, Digest> within;
 };
 
 struct TaskMemory {
   ShardId shard;
-  std::map<std::string, KnownFiles> files{};  ///< By node, from the last pass.
+  std::map<std::string, KnownFiles> files{};  ///< Each node's files, from its last scan.
   std::deque<Containment> findings{};         ///< The newest first.
 
-  /// Gives `file` what the task keeps of a file with the same content, on any node.
+  /// Attaches to `file` the cached bytes and tombstones of any file with the same content, from any
+  /// node.
   void Attach(KnownFile& file) const;
   void Note(Containment finding);
-  /// How many of the first files of `ours` are known to be contained in `theirs`, the files on
-  /// `node`. A proof relies only on files that are still there, not on their compacted successors.
+  /// Returns how many of the first files of `ours` are known to be contained in `theirs`, the files
+  /// on `node`. With `is_proof`, a result counts only if the containing files still exist.
+  /// Otherwise it also counts if they have been compacted since.
   [[nodiscard]] std::size_t CountContained(const KnownFiles& ours, const std::string& node,
                                            const KnownFiles& theirs, bool is_proof) const;
-  /// The node's copy is about to be replaced.
+  /// Discards what is known about the node's copy. Call it before that copy is replaced.
   void Forget(const std::string& node);
 };
 
-/// The memories of the tasks that are between two operations. Thread-safe.
+/// Holds the caches of the tasks that are between two operations. Thread-safe.
 class IdleTasks {
  public:
-  /// Empty unless the last operation with `progress` was on the same shard.
+  /// Returns the task's cache. It is empty unless the task's last operation was on the same shard.
   [[nodiscard]] TaskMemory Resume(Progress& progress, ShardId shard);
   void Suspend(Progress& progress, TaskMemory memory);
-  /// Empties the memory that has waited longest. False if there is none.
+  /// Frees the cached files of the task that has been idle longest. Returns false if none is idle.
   bool DropOldest();
 
  private:

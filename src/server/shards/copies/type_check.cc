@@ -14,7 +14,8 @@
 namespace almanac::server::copies {
 namespace {
 
-/// A verdict keeps 300 bytes of its text, and the advice must fit too.
+/// Names are shortened because a verdict stores only 300 bytes of text, which must include the
+/// advice.
 constexpr std::size_t kShownNameBytesMax = 50;
 
 std::string TypeName(tsm::ValueType type) {
@@ -44,7 +45,7 @@ bool TypeCheck::IsConflicting(const ColumnName& column, Side side) {
   };
   const std::string& other = nodes_[OtherSide(side)];
   const std::optional<tsm::ValueType> theirs = type_on(other);
-  // Both nodes must say so, because a node gives a few reserved names a type of its own.
+  // Ask this side's node too, because nodes report a fixed type for a few reserved field names.
   if (!theirs || theirs == column.type || type_on(nodes_[side]) != column.type) return false;
   if (first_field_.empty()) {
     first_field_ = "field " + ShownName(field) + " of measurement " + ShownName(measurement);

@@ -22,10 +22,11 @@ class TypeCheck {
   TypeCheck(const Operation& operation, const Pair& pair)
       : operation_(operation), nodes_{pair.source, pair.destination} {}
 
-  /// Whether the copy on the other side would reject this column of the copy on `side`. False if a
-  /// node does not respond; a write of the column then shows the conflict.
+  /// Returns whether the other copy would reject this column of the copy on `side`. Returns false
+  /// if a node does not respond; writing the column then reveals the conflict.
   [[nodiscard]] bool IsConflicting(const ColumnName& column, Side side);
-  /// The first conflict, the number of others, and the steps that end them. Empty without any.
+  /// Returns a message with the first conflict, the number of others, and the steps that resolve
+  /// them. It is empty if there is no conflict.
   [[nodiscard]] std::string finding() const;
 
  private:
@@ -33,7 +34,7 @@ class TypeCheck {
   const Both<std::string> nodes_;
   /// By measurement and field.
   std::map<std::pair<std::string, std::string>, bool> is_conflicting_;
-  // Of the first conflict, as the finding words them.
+  // These describe the first conflict, for finding().
   std::string first_field_;
   std::string first_types_;
 };

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values of one key in the order of their times, and how those of two files combine.
+// The values of one key, sorted by time, and how the values from two files are merged.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -18,7 +18,8 @@ namespace almanac::server::copies {
 /// Identifies a file of one copy within a comparison. 0 is none.
 using FileNumber = std::uint32_t;
 
-/// Copies may disagree about a key's type. Its values then have nothing in common.
+/// Identifies a *column*: the values of one key with one type. If two copies give a key different
+/// types, they have different columns, whose values are never equal.
 struct ColumnName {
   std::string_view key;
   tsm::ValueType type = tsm::ValueType::kFloat;
@@ -31,10 +32,11 @@ struct ValueRun {
   std::size_t at = 0;
   std::size_t end = 0;
   FileNumber only_file = 0;
-  const FileNumber* files = nullptr;  ///< For each value of the column, unless all have one file.
+  /// The file of each value in the column, or null if all values are from `only_file`.
+  const FileNumber* files = nullptr;
 
   [[nodiscard]] bool empty() const { return at == end; }
-  // Of the first value.
+  // These describe the first value of the run.
   [[nodiscard]] std::int64_t time() const { return column->times[at]; }
   [[nodiscard]] std::uint64_t bits() const { return column->values[at]; }
   [[nodiscard]] bool is_text() const { return column->type == tsm::ValueType::kString; }
@@ -46,8 +48,8 @@ struct MergedValues {
   tsm::Column column;
   std::vector<FileNumber> files;
 
-  /// Becomes the union of two runs that lie elsewhere. For one time, the last value of `newer`
-  /// counts, or else the last of `older`.
+  /// Replaces the contents with the union of two runs, which must not point into this object. If
+  /// several values have the same time, the last one in `newer` wins, or else the last in `older`.
   void Overlay(tsm::ValueType type, ValueRun older, ValueRun newer) {
     column.Reset(type);
     files.clear();

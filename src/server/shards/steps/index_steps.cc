@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The operations on indexes that precede the end of a task.
+// Checks and repairs the series indexes of a shard's copies before a task finishes.
 #include <set>
 #include <utility>
 #include <variant>
@@ -55,7 +55,8 @@ std::optional<StepReplay::IndexFindings> StepReplay::CheckIndexes(const Nodes& o
   return found;
 }
 
-// Only the last task of each source reads the whole job.
+// Deleting a copy can remove series from an index that other shards share. The last task of each
+// source node repairs those indexes, so only that task has to read the whole job.
 void StepReplay::CheckIndexesBeforeFinish() {
   const auto* finish = std::get_if<model::AdvanceTask>(&action_);
   const NodeId node = task_.source;
@@ -81,7 +82,8 @@ void StepReplay::CheckIndexesBeforeFinish() {
   note(task_, finish->result);
   if (repair.databases.empty()) return;
   model::AdvanceTask command = *finish;
-  // The operation has its own retries, because a task that waits repeats its proof and deletion.
+  // The operation retries internally. If the task waited and retried instead, it would repeat its
+  // comparison and its deletion.
   const ShardObservation* seen = Ask(std::move(repair), {Code::kFailed, Code::kNodeDown});
   if (seen == nullptr) return;
   if (seen->code != Code::kOk) {

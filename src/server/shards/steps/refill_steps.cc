@@ -1,16 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Refills: an owner whose copy lacks most values gets a new upload. Files are never uploaded onto
-// an owner, so these functions disown the node and go to the step `clear`, which merges the old
-// copy into the owners before it deletes it.
+// The steps of a refill, in which an owner whose copy lacks most values gets a new upload. Files
+// are never uploaded to an owner, so these functions remove the node from the owners and go to the
+// step `clear`. That step merges the old copy into the remaining owners, and then deletes it.
 #include "model/disks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
 
-// SettleCopies disowns the node when the job starts. Only a job that release 0.3.0 has started can
-// still find it an owner.
+// SettleCopies removes the node from the owners when the job starts. The node can still be an owner
+// here only if release 0.3.0 started the job.
 void StepReplay::DisownLostCopy() {
   const NodeId source = task_.source;
   const NodeId node = task_.destination;
@@ -41,9 +41,10 @@ NodeId StepReplay::OwnerOnOldDisk() const {
   return is_any_sound ? old : NodeId();
 }
 
-// A node must not delete a copy while another shard of the database arrives (removal_window.h). So
-// a refill uploads only after the copies that stand in the way are gone. On a new disk those belong
-// to earlier tasks. The tasks that have begun come first in a job, which bounds the search.
+// A node must not delete a copy while it receives another shard of the same database
+// (removal_window.h). So a refill uploads only after the job's other tasks have deleted their
+// copies of that database from the node. On a new disk, only earlier tasks can have such copies.
+// The search ends at the first queued task, because the tasks that have begun come first in a job.
 bool StepReplay::AwaitsClearing() const {
   const model::NodeDisk* disk = model::DisksOf(cluster_).Find(task_.destination);
   const bool has_many = disk != nullptr && disk->may_hold_deleted_points();
@@ -57,8 +58,9 @@ bool StepReplay::AwaitsClearing() const {
   return awaits;
 }
 
-// A task refills once, and not from the node that sent its upload, whose files would leave the same
-// gap. `clear` needs a source that is an owner, and the copy records of level kShardFiles.
+// A task refills at most once. It does not refill from the node that sent its upload, because the
+// same files would lack the same values. The step `clear` also requires that the source is an
+// owner, and the feature level kShardFiles for its copy records.
 bool StepReplay::MayRefillFrom(NodeId donor) const {
   return !memory_.has_refilled &&
          donor != (memory_.donor == NodeId() ? task_.source : memory_.donor) &&

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What verification has yet to do, and how long that will take.
+// The work that verification has yet to do, and an estimate of its duration.
 //
 // Layer: server/shards. No I/O.
 #pragma once
@@ -16,8 +16,8 @@ namespace almanac::server {
 
 struct VerificationBacklog {
   std::size_t shards = 0;   ///< Waiting for a comparison, or in one.
-  std::uint64_t bytes = 0;  ///< Of all their copies, as listed.
-  /// Nothing before the first comparison if verify-rate is unlimited.
+  std::uint64_t bytes = 0;  ///< The listed size of all copies of those shards.
+  /// Unset until the first comparison has ended, if verify-rate is unlimited.
   std::optional<Duration> time_left{};
   Duration longest_wait{};
   /// Replicated shards that take no writes, whose owners are up, and on which no job works.
@@ -34,7 +34,8 @@ struct VerificationBacklog {
 /// Estimates comparison times as a cost per shard plus a cost per byte. Thread-compatible.
 class ComparisonSpeed {
  public:
-  /// `rate` is verify-rate, which stands in until large shards have been measured.
+  /// `rate` is the configured verify-rate. It serves as the speed until large shards have been
+  /// measured.
   explicit ComparisonSpeed(std::uint64_t rate);
 
   void Add(std::uint64_t bytes, Duration took);

@@ -21,13 +21,15 @@ std::uint64_t OtherFileBytes(const ReplicaCheck& check, const CheckedOwner& owne
   return bytes;
 }
 
-/// Whether storage explains why this copy is smaller: the node has flushed or compacted at another
-/// time than the others, or has logged the same points in fewer bytes, as with handoff.
+/// Returns whether this copy may be smaller without lacking points. Its node may have flushed or
+/// compacted at a different time, or logged the same points in fewer bytes, as happens with hinted
+/// handoff.
 bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
   if (!owner.file_bytes || !owner.cache_bytes) return false;
   const CheckedOwner& largest = *std::ranges::max_element(check.owners, {}, &CheckedOwner::bytes);
   if (!largest.file_bytes || !largest.cache_bytes) return false;
-  // Count the cache as files to come: with few points per series, a file is larger than the log.
+  // Count the cache as future files. With few points per series, a TSM file is larger than the
+  // write-ahead log that it replaces.
   const std::uint64_t unflushed =
       *owner.cache_bytes > *largest.cache_bytes ? *owner.cache_bytes : 0;
   return *owner.file_bytes + unflushed > *largest.file_bytes / 4 ||
@@ -55,8 +57,8 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
   copy->other_file_bytes = others;
 }
 
-// Detects the restart after a failed log, which loses the writes that were only in the cache. Until
-// then, the copy cannot be flushed, so a comparison would fail.
+// Detects a restart after the write-ahead log has failed, which loses the writes that were only in
+// the cache. Before the restart the copy cannot be flushed, so a comparison would fail.
 void LossWatch::ObserveLog(const CheckedOwner& owner, Copy* copy) {
   if (!owner.log_errors) return;
   const bool was_broken = std::exchange(copy->has_broken_log, *owner.log_errors > 0);

@@ -1,8 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which busy shards are worth a comparison, which flushes them. It never decides a verdict:
-// the same points can take many times more bytes in one replica's log than in another's TSM file.
+// Watches shards that take writes for signs that a replica has lost points. Such a shard is
+// compared only after a sign, because a comparison flushes it. Sizes alone never decide a verdict:
+// the same points can take many times more bytes in one replica's write-ahead log than in another's
+// TSM file.
 //
 // Layer: server/shards. No I/O.
 #pragma once
@@ -25,8 +27,8 @@ enum class LossSign : std::uint8_t {
 /// Follows the copies of one shard. Thread-compatible.
 class LossWatch {
  public:
-  /// `statistics_at`: the running nodes were last asked for their statistics no earlier than this.
-  /// `tick` is the usual time between two calls.
+  /// The statistics of all running nodes were requested at `statistics_at` or later. `tick` is the
+  /// usual time between two calls.
   [[nodiscard]] LossSign Observe(const ReplicaCheck& check, Instant statistics_at, Duration tick);
   /// Takes the current sizes as normal, because a comparison has examined these copies.
   void Accept(const ReplicaCheck& check);
@@ -36,9 +38,10 @@ class LossWatch {
     std::uint64_t accepted_gap = 0;  ///< How much smaller than the largest copy it may be.
     std::uint64_t even_size = 0;     ///< The largest copy's size when this one last kept up.
     std::optional<Instant> behind_since{};
-    std::uint64_t bytes_then = 0;  ///< Its size at `behind_since`, and the largest copy's.
+    std::uint64_t bytes_then = 0;  ///< This copy's size at `behind_since`.
     std::uint64_t largest_then = 0;
-    std::optional<Instant> unexplained_at{};  ///< When statistics showed no queue for the gap.
+    /// When statistics showed that no handoff queue explains the gap.
+    std::optional<Instant> unexplained_at{};
     /// The TSM bytes of this copy, and of the largest other one, in the last statistics.
     std::optional<std::uint64_t> file_bytes{};
     std::uint64_t other_file_bytes = 0;
@@ -54,7 +57,7 @@ class LossWatch {
 
   std::map<NodeId, Copy> copies_;
   Instant listed_at_ = Instant::min();
-  std::optional<std::uint64_t> largest_;  ///< At `listed_at_`.
+  std::optional<std::uint64_t> largest_;  ///< The size of the largest copy at `listed_at_`.
 };
 
 }  // namespace almanac::server

@@ -27,11 +27,11 @@ constexpr std::chrono::seconds kStatisticsPatience{3};
 struct OwnersView {
   bool is_listed = false;
   bool is_complete = true;  ///< Every owner has responded since the shard was noted.
-  std::uint64_t bytes = 0;  ///< Of the largest copy.
+  std::uint64_t bytes = 0;  ///< The size of the largest copy.
   std::int64_t modified_at = 0;
   Instant counted_at = Instant::max();  ///< When the oldest of the owners' statistics was read.
-  std::int64_t started_at = 0;          ///< The latest start of an owner.
-  bool is_displaced = false;  ///< Every owner runs on another disk than the one with its points.
+  std::int64_t started_at = 0;          ///< When the most recently started owner started.
+  bool is_displaced = false;            ///< Every owner's copy is displaced (model/disks.h).
 };
 
 OwnersView ViewOfOwners(const model::Cluster& cluster, const CensusReport& report,
@@ -72,7 +72,8 @@ bool IsFarFrom(std::uint64_t noted, std::uint64_t bytes) {
          (noted <= datanode::kBytesWithoutAPointMax && bytes > noted);
 }
 
-/// A change that needs the time at which the owners have started.
+/// A change that can be judged only with the owners' start times. kAbsent: no owner lists a written
+/// shard. kJumped: the size of a lost shard has risen sharply.
 enum class NoteChange : std::uint8_t { kNone, kAbsent, kJumped };
 
 NoteChange ChangeOf(const model::ShardNote& note, const OwnersView& seen) {
@@ -83,9 +84,9 @@ NoteChange ChangeOf(const model::ShardNote& note, const OwnersView& seen) {
                                                              : NoteChange::kNone;
 }
 
-// Decides whether a shard is lost or back. Files that are put back on the same disk are known by
-// their age, or by a jump in size at a restart. The return of a whole disk is decided by
-// RecordDisk.
+// Decides whether a shard is lost or has come back. Files that an operator puts back on the same
+// disk are recognized by their age, or by a jump in size after a restart. RecordDisk handles the
+// return of a whole disk.
 ShardPresence PresenceOf(const model::ShardNote& note, const OwnersView& seen, NoteChange change,
                          bool has_statistics) {
   const bool had_points =
@@ -127,7 +128,8 @@ std::set<ShardId> SpareShards(const CensusReport& report) {
   return shards;
 }
 
-// Dropped handoff stays noted until a clean verdict. ForgetVerdicts() removes any older one.
+// A shard's dropped handoff stays recorded until verification finds its replicas equal.
+// ForgetVerdicts() removes any such verdict from before the drop.
 bool KeepsDroppedHandoff(const model::Cluster& cluster, const CensusReport& report,
                          const model::ShardNote& note) {
   if (!note.has_dropped_handoff && !report.dropped_handoff.contains(note.shard)) return false;

@@ -1,11 +1,11 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps the replicated notes on shards current: which have been written, which have lost all their
-// copies, and whose files have returned. Noting the written ones reveals a loss that happens while
-// no server runs.
+// Updates the replicated record of each shard (model::ShardNote): whether it has been written, has
+// lost all its copies, or has got its files back. Recording the written shards reveals a loss even
+// if it happens while no meta server runs.
 //
-// Layer: server/shards. No I/O. A pass over all groups: for worker threads.
+// Layer: server/shards. No I/O. It visits every shard group, so call it on a worker thread.
 #pragma once
 
 #include <map>
@@ -18,13 +18,14 @@ namespace almanac::server {
 
 struct LedgerChanges {
   model::NoteShards command;
-  bool needs_statistics = false;  ///< A decision waits for them.
+  bool needs_statistics = false;  ///< A decision needs fresh statistics from the data nodes.
 };
 
 /// Thread-compatible. The verifier creates a new one for each term in which it leads.
 class ShardLedger {
  public:
-  /// Without verification, dropped handoff is not noted, because only a comparison clears the note.
+  /// If `verifies` is false, dropped handoff is not recorded, because only verification can clear
+  /// that record.
   explicit ShardLedger(bool verifies) : verifies_(verifies) {}
 
   /// `cluster` is at least as new as the report.

@@ -23,7 +23,8 @@ bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& no
                             &model::IncompleteCopy::node);
 }
 
-/// Removes from a finding what queued handoff explains. Returns nothing if no finding remains.
+/// Removes from the verdict the differences that queued hinted handoff can explain. Returns nothing
+/// if no difference remains.
 std::optional<model::ShardVerdict> WithoutQueued(
     const ReplicaCheck& check, model::ShardVerdict verdict,
     const std::set<std::pair<ShardId, NodeId>>& queued) {
@@ -61,8 +62,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   const auto finding = std::ranges::find_if(
       finished.rbegin(), finished.rend(),
       [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
-  // A node that is down or hides its queues counts as having none. Otherwise it would block every
-  // finding, and a value that waits in its queue is still missing from the replica.
+  // A node whose queues cannot be read counts as having none. Otherwise it would suppress every
+  // finding; besides, a value that waits in its queue really is missing from the replica.
   if (finding != finished.rend()) queued = RefreshStatistics(finding->ended)->QueuedCopies();
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
@@ -84,8 +85,9 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   if (!command.verdicts.empty()) Commit(command);
 }
 
-// The shards in which a new `entropy show` job found a fault that no verdict shows. Only such a
-// job finds damage that leaves a listing unchanged, or a small loss in a shard with writes.
+// Returns the shards in which a newly ended `entropy show` job found a fault that no verdict
+// records. Only such a job finds damage that leaves a listing unchanged, or a small loss in a shard
+// that takes writes.
 std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
                                          const CensusReport& report) {
   std::set<ShardId> shards;
