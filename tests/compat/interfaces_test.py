@@ -77,5 +77,9 @@ class InterfacesOfLevel5Test(InterfacesTest):
     release = released.LEVEL_5
 
 
+class InterfacesOfLevel6Test(InterfacesTest):
+    release = released.LEVEL_6
+
+
 if __name__ == "__main__":
     harness.main()

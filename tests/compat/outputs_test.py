@@ -49,6 +49,9 @@ class ReleasesTest(unittest.TestCase):
     def test_level_5(self):
         self.compare(released.LEVEL_5)
 
+    def test_level_6(self):
+        self.compare(released.LEVEL_6)
+
 
 class ShapesTest(unittest.TestCase):
     def test_each_kind_of_break_in_json_is_reported(self):

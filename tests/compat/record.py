@@ -19,6 +19,7 @@ from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, 
 import command_ids
 import offered
 import record_jobs
+import record_notes
 import wire
 
 HOST = record_jobs.HOST
@@ -170,6 +171,8 @@ def main():
             delta_client = compile_client("delta_client", released.prefix(release), cluster.root)
             write_journal(delta_client, out / "client_journal")
             write_json(release, "responses.json", record_jobs.record(release, out))
+        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5):
+            write_json(release, "notes.json", record_notes.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

@@ -24,6 +24,9 @@ NODES = "/data-nodes?refresh=true"
 
 
 class JobRecorder(job_kit.JobCase):
+    #: Further keys of the data nodes' configuration, by section.
+    node_settings = {}
+
     def __init__(self, cluster):
         super().__init__()
         self.cluster, self.server = cluster, cluster.nodes[0]
@@ -36,11 +39,15 @@ class JobRecorder(job_kit.JobCase):
             self.source.write("db", job_kit.lines(range(100), day))
         self.destination = self.join(42)
 
-    def join(self, port):
+    def new_node(self, port):
         node = data_node.DataNode(data_node.real_program(), f"{self.cluster.root}/data{port}",
-                                  data_node.Settings(host=HOST, quick_handoff=True),
+                                  data_node.Settings(host=HOST, quick_handoff=True, extra=self.node_settings),
                                   (f"{HOST}:{port}", f"{HOST}:{port + 1}"))
         self.cluster.data.append(node)
+        return node
+
+    def join(self, port):
+        node = self.new_node(port)
         self.cluster.must("add-data", node.start().tcp)
         return node
 
@@ -87,6 +94,13 @@ class JobRecorder(job_kit.JobCase):
     def snapshots(self):
         return sorted(Path(self.server.dir).glob("raft/snapshots/*.snap"))
 
+    def take_snapshot(self):
+        """Returns the files of the snapshots afterwards."""
+        before = self.snapshots()
+        self.server.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+        pc.wait_for("a snapshot", lambda: self.snapshots() != before)
+        return self.snapshots()
+
     def responses(self, has_level_5):
         """What GET returns of the stored state. The rest of a response depends on the running data nodes."""
         get = self.server.get_json
@@ -108,10 +122,7 @@ def record(release, out):
         if has_level_5:
             recorder.fill_level_5("in_snapshot")
             recorder.set_running(False)
-        before = recorder.snapshots()
-        recorder.server.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
-        pc.wait_for("a snapshot", lambda: recorder.snapshots() != before)
-        snapshots = recorder.snapshots()
+        snapshots = recorder.take_snapshot()
         if has_level_5:
             recorder.set_running(True)
             recorder.fill_level_5("in_log")

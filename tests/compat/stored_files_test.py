@@ -106,6 +106,10 @@ class StoredFilesOfLevel5Test(StoredFilesTest):
     release = released.LEVEL_5
 
 
+class StoredFilesOfLevel6Test(StoredFilesTest):
+    release = released.LEVEL_6
+
+
 class JobsAndRolesTest(ServerCase):
     release, level = released.LEVEL_4, 4
 
@@ -149,6 +153,46 @@ class JobsAndRestoresTest(JobsAndRolesTest):
     """The history of this fixture includes open restores."""
 
     release, level = released.LEVEL_5, 5
+
+
+class JobsAndRestoresOfLevel6Test(JobsAndRolesTest):
+    release, level = released.LEVEL_6, 6
+
+
+class ShardNotesTest(ServerCase):
+    """No data node runs, so the server knows these facts only from the release's files."""
+
+    release = released.LEVEL_6
+
+    def give_up(self, query):
+        """Returns the status of a dry run, and its shards. It accepts only those that are lost or given up."""
+        status, _, body = pc.request(self.node.http, "POST", f"/give-up-shards?dry-run=true&{query}")
+        return status, [entry["shard"] for entry in json.loads(body).get("shards", [])]
+
+    def assert_notes_are_whole(self):
+        expected = recorded(self.release, "notes.json")
+        shards = expected["shards"]
+        wait_ready(self.node.start())
+        self.assertEqual(harness.state_of(self.node)["Databases"], expected["databases"],
+                         "the replayed log must give the full node no shard")
+        self.assertEqual(self.give_up("all=true"), (200, shards["lost"]))
+        for shard in shards["given-up"]:
+            self.assertEqual(self.give_up(f"shards={shard}"), (200, [shard]))
+        for shard in shards["written"]:
+            self.assertEqual(self.give_up(f"shards={shard}"), (409, []))
+        status = self.node.get_json("/cluster-status?refresh=true", timeout=30)
+        commands = {reason["code"]: reason["commands"] for reason in status["reasons"]}
+        self.assertEqual(commands["handoff-dropped"],
+                         [f"influxd-ctl entropy repair {shard}" for shard in shards["dropped-handoff"]])
+        status, _, body = pc.request(self.node.http, "POST", f"/clear-full?dry-run=true&node={expected['full-node']}")
+        self.assertEqual((status, json.loads(body)["was-full"]), (200, True))
+
+    def test_snapshot_and_log(self):
+        self.place("notes")
+        self.assert_notes_are_whole()
+        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > 6)
+        self.node.kill()
+        self.assert_notes_are_whole()
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import json
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from compat_kit import HERE, harness, identity_in, pc, released, run, wait_ready
@@ -30,7 +31,7 @@ READING_ROUTES = ("/data-nodes?refresh=true /shard-health?refresh=true /cluster-
                   "/databases /shard-map?database=db&policy=rp /events /status /peers /show-cluster /debug/state "
                   "/shard-map/cell?database=db&policy=rp&first={first}&last={first}&node={owner} /show-shards "
                   "/show-shards?verbose=true /restores /jobs /jobs?id={job} /strays /copy-shard-status /live /ready "
-                  "/health /meta-nodes /user /role /metrics").split()
+                  "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready").split()
 #: A BeginRestore of one empty database.
 BEGIN_RESTORE = wire.vi(1, 1070) + wire.ld(1170, wire.ld(1, b"source") + wire.ld(2, b"backup") + wire.vi(3, 1)
                                            + wire.vi(4, 1) + wire.ld(5, wire.ld(1, b"empty") + wire.ld(2, b"")))
@@ -198,7 +199,7 @@ class Survey:
 
     def backups(self):
         self.ctl("backup -strategy only-meta {root}/meta")
-        self.names["file"], = Path(self.cluster.root, "meta").iterdir()
+        self.names["file"], = Path(self.cluster.root, "meta").glob("*.meta")
         self.ctl("restore -meta-only-overwrite-force -dry-run {file}", "restore -meta-only-overwrite-force -y {file}")
         if self.release in (released.FIRST, released.LEVEL_4):
             return
@@ -219,6 +220,23 @@ class Survey:
             self.request("GET", "/strays")
             self.request("POST", "/strays/merge?node={c}&dry-run=true", "/strays/delete?node={c}&dry-run=true")
             self.ctl("strays", f"strays merge {WAIT} {{c}} 3", f"strays delete {WAIT} {{c}} 4")
+
+    def lost_shard(self):
+        if "give-up-shards" not in self.offered["influxd-ctl"]:
+            return
+        self.cluster.create_database("lost", 1)
+        self.cluster.data[0].write("lost", job_kit.lines(range(100)))
+        shard, (owner,) = next(item for item in self.cluster.shards("lost").items() if item[0] in item[1][0].shards())
+        self.server.get_json("/cluster-status?refresh=true", timeout=30)
+        time.sleep(4)   # The leader notes the shard as written, which no response shows.
+        owner.wipe_shard(shard)
+        pc.wait_for("the leader finds the loss",
+                    lambda: "shards-lost" in self.cluster.ctl("status", "-o", "json").stdout, 60, 1)
+        self.names["shard"] = shard
+        self.request("GET", "/health", "/cluster-status?refresh=true")
+        self.request("POST", "/give-up-shards?all=true&dry-run=true", "/give-up-shards?shards=1", "/give-up-shards")
+        self.ctl("status", "give-up-shards -all -dry-run", "give-up-shards -y 1", "give-up-shards -y {shard}")
+        restore_kit.drop(self.cluster, "lost")
 
     def running_job(self):
         """A long grace keeps a move running, and a low rate a repair."""
@@ -294,7 +312,8 @@ def take(release, programs):
         cluster.nodes[0].settings = {"lease-duration": "1h"}
         survey = Survey(cluster, release)
         for phase in (survey.setup, survey.access, survey.plans, survey.jobs, survey.backups, survey.strays,
-                      survey.running_job, survey.node_down, survey.servers, survey.local_nodes, survey.no_server):
+                      survey.lost_shard, survey.running_job, survey.node_down, survey.servers, survey.local_nodes,
+                      survey.no_server):
             survey.phase = phase.__name__
             phase()
         return survey
