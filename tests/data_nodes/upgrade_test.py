@@ -11,6 +11,7 @@ import restore_kit
 import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import harness, pc, shard_load
+from status_kit import codes, wait_status
 
 import released
 
@@ -144,12 +145,14 @@ class Refills(UpgradeCase):
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
+    release, level = released.LEVEL_5, 5
+
     def setUp(self):
         self.cluster = self.enterContext(kit.Cluster(3))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(released.LEVEL_5)
+            server.bin_dir = released.programs(self.release)
         self.cluster.form().join_data(2, kit.QUICK)
-        self.cluster.bin_dir = released.programs(released.LEVEL_5)
+        self.cluster.bin_dir = released.programs(self.release)
         restore_kit.fill(self.cluster, DATABASE, days=5)
         self.expected = restore_kit.values_of(self.cluster, DATABASE)
         self.directory = restore_kit.back_up(self.cluster)
@@ -163,7 +166,7 @@ class Restores(UpgradeCase):
             self.upgrade(server)
             self.cluster.wait_equal()
         self.lead(leader)
-        pc.wait_for("the feature level rises", lambda: leader.state()["feature_level"] > 5)
+        pc.wait_for("the feature level rises", lambda: leader.state()["feature_level"] > self.level)
 
     def assert_restored(self, *names):
         for name in names:
@@ -185,7 +188,7 @@ class Restores(UpgradeCase):
         with restore_kit.intercepted(self.cluster, hook, *self.restore_as("copy")) as tool:
             _, errors = tool.communicate(timeout=150)
         self.assertEqual((tool.returncode, upgraded), (0, [when]), errors)
-        self.assertGreater(self.cluster.leader().state()["feature_level"], 5)
+        self.assertGreater(self.cluster.leader().state()["feature_level"], self.level)
         self.assert_restored("copy")
 
     def test_the_old_tool_loads_its_plan_after_a_rolling_upgrade(self):
@@ -207,12 +210,41 @@ class Restores(UpgradeCase):
         self.upgrade(self.cluster.nodes[0])
         self.lead(self.cluster.nodes[0])
         self.assertEqual(resume("mixed"), 10)
-        self.assertEqual(self.cluster.wait_equal()["feature_level"], 5)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], self.level)
         self.upgrade_all()
         self.assertEqual((resume("planned"), resume("loaded")), (0, 10))
         self.cluster.must("restore", "-y", "-abort", str(ids["abandoned"]))
         self.assertNotIn("abandoned", restore_kit.database_names(self.cluster))
         self.assert_restored("mixed", "planned", "loaded")
+
+
+class RestoresOfLevel6(Restores):
+    release, level = released.LEVEL_6, 6
+
+    def test_the_old_tool_backs_up_marked_disks_and_the_new_one_restores(self):
+        self.upgrade_all()
+        self.cluster.let_the_leader_see()
+        self.directory = restore_kit.back_up(self.cluster, name="after_the_upgrade")
+        self.cluster.bin_dir = harness.BIN
+        self.cluster.must(*self.restore_as("copy"))
+        self.assert_restored("copy")
+
+
+class LostShards(UpgradeCase):
+    def test_a_shard_that_the_older_release_noted_is_missed_after_the_upgrade(self):
+        """The disk has no marker yet, so only the older leader's note says that the shard had points."""
+        source, _ = self.begin_with(released.LEVEL_6, 1)
+        (server,) = self.cluster.nodes
+        server.get_json("/cluster-status?refresh=true", timeout=30)
+        time.sleep(4)   # The leader notes the shard as written, which no response shows.
+        server.kill()
+        source.kill()
+        source.wipe()
+        self.upgrade(server)
+        source.start()
+        found = wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
+        (lost,) = (reason for reason in found["reasons"] if reason["code"] == "shards-lost")
+        self.assertIn("influxd-ctl give-up-shards 1", lost["commands"])
 
 
 class CopyShard(UpgradeCase):
