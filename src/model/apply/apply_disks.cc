@@ -29,7 +29,7 @@ NodeDisk& EditableDisk(Disks& disks, NodeId node) {
   return *disks.nodes.insert(place, NodeDisk{.node = node});
 }
 
-std::set<ShardId> ShardsWorthKeeping(const Draft& draft, NodeId node) {
+std::set<ShardId> LiveUserShardsOwnedBy(const Draft& draft, NodeId node) {
   std::set<ShardId> owned;
   draft.state.databases.ForEach([&](const Database& database) {
     if (database.name == kInternalDatabase) return;
@@ -49,7 +49,7 @@ void ReplaceDisk(Draft& draft, const RecordDisk& command, const EntryContext& en
                  NodeDisk& disk) {
   std::vector<DisplacedCopy> displaced;
   NoteShards found;
-  for (const ShardId shard : ShardsWorthKeeping(draft, disk.node)) {
+  for (const ShardId shard : LiveUserShardsOwnedBy(draft, disk.node)) {
     const DisplacedCopy* earlier = disk.Find(shard);
     const std::uint64_t epoch = earlier != nullptr ? earlier->epoch : disk.epoch;
     const ShardNote* note = ObservationsOf(draft.internal).notes.Find(shard);

@@ -23,12 +23,12 @@ const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId targe
   return is_untried || sender.pending.contains({target, shard}) ? &queue : nullptr;
 }
 
-bool MattersTo(const model::Cluster& cluster, ShardId id, NodeId node) {
+bool OwnsKeptShard(const model::Cluster& cluster, ShardId id, NodeId node) {
   const model::ShardView shard = model::FindShard(cluster, id);
   return shard && IsKept(*shard.database, *shard.group) && shard.owners->Contains(node);
 }
 
-void AddFaults(const CensusReport& report, DataNodeReport& node) {
+void AddShardsBehindFromFaults(const CensusReport& report, DataNodeReport& node) {
   if (node.activity) {
     const std::optional<WriteFault>& fault = node.activity->write_fault;
     if (fault) node.behind.insert(fault->shards.begin(), fault->shards.end());
@@ -47,11 +47,11 @@ bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
   return node.is_catching_up && node.returned_at > now - kCatchUpMax;
 }
 
-void CatchUpWatch::Follow(const CensusReport& report, Return& watched, DataNodeReport& node) {
+void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, DataNodeReport& node) {
   const NodeId id = node.node.id;
   const bool is_recent = report.taken_at - watched.at < kCatchUpMax;
-  std::erase_if(watched.debts,
-                [&](const auto& debt) { return report.Find(debt.first) == nullptr; });
+  std::erase_if(watched.backlogs,
+                [&](const auto& backlog) { return report.Find(backlog.first) == nullptr; });
   for (const DataNodeReport& sender : report.nodes) {
     if (sender.node.id == id) continue;
     const NodeActivity* activity = sender.activity.get();
@@ -62,23 +62,23 @@ void CatchUpWatch::Follow(const CensusReport& report, Return& watched, DataNodeR
       continue;
     }
     const auto [entry, is_new] =
-        watched.debts.try_emplace(sender.node.id, Debt{activity->asked_at});
-    Debt& debt = entry->second;
+        watched.backlogs.try_emplace(sender.node.id, HandoffBacklog{activity->asked_at});
+    HandoffBacklog& backlog = entry->second;
     // A restart of the sender resets its counters, so the goals are computed again. The size of a
     // queue's files is an upper bound for what it has yet to deliver.
-    const bool has_reset = !debt.goals.empty() && activity->restarted_at > debt.read_at;
+    const bool has_reset = !backlog.goals.empty() && activity->restarted_at > backlog.read_at;
     if ((is_new && is_recent) || has_reset) {
-      debt = {activity->asked_at};
+      backlog = {activity->asked_at};
       for (const auto& [key, queue] : activity->statistics.handoff.queues) {
-        if (key.first == id) debt.goals[key.second] = queue.bytes_read + queue.disk_bytes;
+        if (key.first == id) backlog.goals[key.second] = queue.bytes_read + queue.disk_bytes;
       }
     }
-    std::erase_if(debt.goals, [&](const auto& goal) {
+    std::erase_if(backlog.goals, [&](const auto& goal) {
       const datanode::Deliveries* queue = FilledQueue(*activity, id, goal.first);
       return queue == nullptr || queue->bytes_read >= goal.second ||
-             !MattersTo(*report.cluster, goal.first, id);
+             !OwnsKeptShard(*report.cluster, goal.first, id);
     });
-    for (const auto& [shard, goal] : debt.goals) node.behind.insert(shard);
+    for (const auto& [shard, goal] : backlog.goals) node.behind.insert(shard);
   }
   node.is_catching_up = node.awaits_queues || !node.behind.empty();
 }
@@ -90,9 +90,9 @@ void CatchUpWatch::Fill(CensusReport* report) {
     if (const std::optional<Instant> at = node.returned_at) {
       Return& watched = returns_[node.node.id];
       if (watched.at != *at) watched = {*at};
-      Follow(*report, watched, node);
+      TrackCatchUp(*report, watched, node);
     }
-    AddFaults(*report, node);
+    AddShardsBehindFromFaults(*report, node);
   }
 }
 

@@ -30,7 +30,7 @@ class CatchUpWatch {
 
  private:
   /// The hinted handoff that one sender had queued for a node when that node returned.
-  struct Debt {
+  struct HandoffBacklog {
     Instant read_at;
     /// For each shard, the value that its queue's `bytes_read` will reach once the backlog is
     /// delivered.
@@ -38,10 +38,10 @@ class CatchUpWatch {
   };
   struct Return {
     Instant at;
-    std::map<NodeId, Debt> debts{};  ///< By sender.
+    std::map<NodeId, HandoffBacklog> backlogs{};  ///< By sender.
   };
 
-  static void Follow(const CensusReport& report, Return& watched, DataNodeReport& node);
+  static void TrackCatchUp(const CensusReport& report, Return& watched, DataNodeReport& node);
 
   std::map<NodeId, Return> returns_;
 };

@@ -46,7 +46,7 @@ constexpr std::size_t kCensusCallsMax = 4096;
 
 Duration ListingLife(const CensusReport& report) {
   const ShardTally& tally = *report.shards;
-  if (tally.ownerless > 0 || tally.doubtful > 0) return Duration::zero();
+  if (tally.ownerless > 0 || tally.needing_newer_listing > 0) return Duration::zero();
   const auto is_clean = [](const DataNodeReport& node) { return node.unowned.empty(); };
   return tally.faults.empty() && std::ranges::all_of(report.nodes, is_clean)
              ? kListingLife
@@ -116,7 +116,8 @@ void Census::ListEverything(Duration patience, Deadline deadline) {
     Publish();
   };
   list();
-  if (report()->shards->doubtful > 0 && env_.clock.Now() + kFirstWriteSpread < deadline) {
+  if (report()->shards->needing_newer_listing > 0 &&
+      env_.clock.Now() + kFirstWriteSpread < deadline) {
     SleepFor(env_.clock, kFirstWriteSpread);
     list();
   }

@@ -28,7 +28,7 @@ constexpr int kPausePerRead = 9;
 
 /// Returns the id of a node other than `expected` that appears in the listing, or 0 if there is
 /// none. A node without metadata reports the id 0.
-NodeId StrangerIn(const std::map<ShardId, datanode::HeldShard>& listed, NodeId expected) {
+NodeId UnexpectedNodeIn(const std::map<ShardId, datanode::HeldShard>& listed, NodeId expected) {
   for (const auto& [shard, held] : listed) {
     if (held.node != expected && held.node != NodeId()) return held.node;
   }
@@ -117,7 +117,7 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
   contact.blocked_since = contact.blocked_since.value_or(listing->asked_at);
   lock.unlock();
   auto listed = env_.rpc.ListShards(contact.node.tcp_address);
-  if (const NodeId stranger = listed ? StrangerIn(*listed, contact.node.id) : NodeId();
+  if (const NodeId stranger = listed ? UnexpectedNodeIn(*listed, contact.node.id) : NodeId();
       stranger != NodeId()) {
     listed = Fail(ErrorCode::kRejected,
                   "its address leads to data node " + std::to_string(stranger.value()));

@@ -139,7 +139,7 @@ bool IsExplained(const CensusReport& report, const ShardStanding& standing) {
 
 void CountStanding(const CensusReport& report, const ShardStanding& standing, ShardTally* tally) {
   ++tally->total;
-  if (standing.is_doubtful) ++tally->doubtful;
+  if (standing.needs_newer_listing) ++tally->needing_newer_listing;
   if (standing.is_replicated) ++tally->replicated;
   if (standing.is_verified) ++tally->verified;
   if (!standing.incomplete.empty()) ++tally->incomplete;
@@ -151,13 +151,13 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   if (standing.health == ShardHealth::kUnderReplicated) ++tally->under_replicated;
   if (standing.health == ShardHealth::kUnavailable) ++tally->unavailable;
   // If the replicas cannot be compared, one of them is probably damaged.
-  const std::size_t doubted = standing.problem.empty() || standing.replicas.empty() ? 0 : 1;
+  const std::size_t assumed_damaged = standing.problem.empty() || standing.replicas.empty() ? 0 : 1;
   const auto responsive = static_cast<std::size_t>(std::ranges::count_if(
       standing.replicas, [&](NodeId node) { return !report.Find(node)->is_hung; }));
   if (responsive == 0) {
     for (const NodeId node : standing.replicas) ++tally->stranded[node];
   }
-  const std::size_t replicas = responsive - std::min(responsive, doubted);
+  const std::size_t replicas = responsive - std::min(responsive, assumed_damaged);
   tally->fewest_replicas = std::min(tally->fewest_replicas.value_or(replicas), replicas);
   for (const auto* owners : {&standing.replicas, &standing.down, &standing.missing,
                              &standing.incomplete, &standing.behind, &standing.unindexed}) {
@@ -311,7 +311,7 @@ ShardStanding CensusReport::Classify(const model::Shard& shard, std::uint32_t re
       } else if (copy == nullptr && written_by) {
         const bool is_absent = ProvesAbsence(*node->listing, owner.node_id, shard.id, *written_by);
         if (is_absent) list = &out.missing;
-        out.is_doubtful = out.is_doubtful || !is_absent;
+        out.needs_newer_listing = out.needs_newer_listing || !is_absent;
       }
     }
     // SetData can name an owner twice.

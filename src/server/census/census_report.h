@@ -145,7 +145,7 @@ struct ShardStanding {
   /// Its replicas were found equal, and their listings have not changed since.
   bool is_verified = false;
   /// An owner's listing lacks the shard, but may predate its first write. A newer listing decides.
-  bool is_doubtful = false;
+  bool needs_newer_listing = false;
   /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
   std::vector<NodeId> behind{};
   /// Those of `missing` that run on another disk, while a running owner has the shard's points.
@@ -169,7 +169,7 @@ struct ShardTally {
   std::size_t under_replicated = 0;
   std::size_t unavailable = 0;
   std::size_t ownerless = 0;
-  std::size_t doubtful = 0;
+  std::size_t needing_newer_listing = 0;
   std::size_t replicated = 0;
   std::size_t verified = 0;
   std::size_t incomplete = 0;

@@ -108,7 +108,7 @@ TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
   List(0, {{kId, 70, false, kEarly}}, kLate, shard);
   EXPECT_EQ(report.Classify(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
   List(1, {}, kEarly, shard);
-  EXPECT_TRUE(report.Classify(shard, 2).is_doubtful) << "listed during the first write";
+  EXPECT_TRUE(report.Classify(shard, 2).needs_newer_listing) << "listed during the first write";
   EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy);
   List(1, {}, kLate, OwnedBy({1}));
   EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "no owner when listed";

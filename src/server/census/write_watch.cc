@@ -9,9 +9,9 @@ namespace {
 
 /// Two responses count as separate observations only if they are this far apart. Closer ones can
 /// both show the same write in flight.
-constexpr std::chrono::seconds kDistinctLook{5};
+constexpr std::chrono::seconds kDistinctObservationGap{5};
 /// Without writes, error counters that stay unchanged for this long end a fault.
-constexpr std::chrono::seconds kIdleProof{35};
+constexpr std::chrono::seconds kIdleTimeToClearFault{35};
 
 std::uint64_t ExcessOver(std::uint64_t whole, std::uint64_t part) {
   return whole - std::min(whole, part);
@@ -68,19 +68,19 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
                                   Instant now) {
   const std::map<StreakKey, Evidence> found = Compare(before, statistics);
   std::uint64_t failures = 0;
-  const bool is_doubtful =
-      std::ranges::any_of(found, [](const auto& entry) { return entry.second.is_doubtful; });
+  const bool has_mostly_failed =
+      std::ranges::any_of(found, [](const auto& entry) { return entry.second.has_mostly_failed; });
   // When most writes begin to fail, request one early read of the statistics. If the failures
   // continue and no fault is confirmed, the clients are causing them.
-  is_suspect_ = is_doubtful && !was_doubtful_;
-  was_doubtful_ = is_doubtful;
+  is_suspect_ = has_mostly_failed && !had_mostly_failed_;
+  had_mostly_failed_ = has_mostly_failed;
   for (const auto& [key, evidence] : found) {
     if (evidence.failures == 0) continue;
     const auto [entry, is_new] = streaks_.try_emplace(key);
     Streak& streak = entry->second;
     const Duration gap = is_new ? span : now - streak.failed_at;
     is_suspect_ = true;
-    if (!is_new && !streak.is_confirmed && gap < kDistinctLook) continue;
+    if (!is_new && !streak.is_confirmed && gap < kDistinctObservationGap) continue;
     // Drop the failures counted since the node's start, because their time span is unknown.
     if (streak.span == Duration::zero()) streak.failures = 0;
     streak = {streak.failures + evidence.failures, streak.span + gap, now,
@@ -93,8 +93,8 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
     if (evidence != found.end() && evidence->second.failures > 0) return false;
     const Duration quiet = now - streak.failed_at;
     const bool has_succeeded = evidence != found.end() && evidence->second.has_succeeded;
-    return (has_succeeded && (!streak.is_confirmed || quiet >= kDistinctLook)) ||
-           quiet >= kIdleProof;
+    return (has_succeeded && (!streak.is_confirmed || quiet >= kDistinctObservationGap)) ||
+           quiet >= kIdleTimeToClearFault;
   });
   is_suspect_ = is_suspect_ || fault().has_value();
   return failures;

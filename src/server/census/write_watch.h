@@ -46,13 +46,13 @@ class WriteWatch {
     /// If false, it takes a second observation to rule out a write in flight or a client's error.
     bool is_certain = false;
     /// Most writes seem to have failed, so a fault may have begun after the few that succeeded.
-    bool is_doubtful = false;
+    bool has_mostly_failed = false;
   };
   using StreakKey = std::pair<WriteFailure, ShardId>;
 
   std::map<StreakKey, Streak> streaks_;
   bool is_suspect_ = false;
-  bool was_doubtful_ = false;
+  bool had_mostly_failed_ = false;
 
   [[nodiscard]] static std::map<StreakKey, Evidence> Compare(
       const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics);

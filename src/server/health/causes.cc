@@ -139,7 +139,7 @@ Cause* FindSameFault(const HealthReason& reason, const CensusReport& census,
   return found == causes.end() ? nullptr : &*found;
 }
 
-void Absorb(const HealthReason& sibling, HealthReason* fault) {
+void MergeIntoFault(const HealthReason& sibling, HealthReason* fault) {
   for (const NodeId node : sibling.nodes) AddIfNew(node, &fault->nodes);
   for (const std::string& command : sibling.commands) AddIfNew(command, &fault->commands);
   std::ranges::copy(sibling.dangerous, std::back_inserter(fault->dangerous));
@@ -202,7 +202,7 @@ std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
       cause->effects.push_back(std::move(reason));
     } else if (kind != nullptr && !kind->of_several.empty() && sibling != causes.end()) {
       cause = &*sibling;
-      Absorb(reason, &cause->fault);
+      MergeIntoFault(reason, &cause->fault);
     } else {
       cause = &causes.emplace_back(Cause{severity, std::move(reason)});
     }

@@ -46,7 +46,8 @@ std::string DataNodeName(const DataNodeReport& node) {
 
 /// Returns "yet" if the node has never responded, "for N s" if its last response is too old, and
 /// otherwise an empty text. An upload counts as a response, because it blocks the node.
-std::string LackOfProof(const DataNodeReport& node, std::optional<Instant> proved_at, Instant now) {
+std::string StalenessText(const DataNodeReport& node, std::optional<Instant> proved_at,
+                          Instant now) {
   const Instant newest =
       std::max(proved_at.value_or(Instant::min()), node.uploaded_at.value_or(Instant::min()));
   if (newest == Instant::min()) return "yet";
@@ -113,7 +114,7 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
                          .advice = "check its log"});
   }
   const bool has_listing = node.listing && census.is_current;
-  const std::string lack = LackOfProof(
+  const std::string lack = StalenessText(
       node, has_listing ? std::optional(node.listing->asked_at) : std::nullopt, facts.instant);
   if (!is_leader || lack.empty()) return;
   out->Add(id, {.code = "data-node-unproven",
@@ -144,7 +145,7 @@ void AddReturn(const ClusterFacts& facts, const DataNodeReport& node, NodeReason
                  "disk of this node, and start the nodes that are down"});
 }
 
-void AddFilling(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
+void AddCapacityReason(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
   const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id);
   if (!capacity || placement::FitsCapacity(*capacity, facts.capacity_percent, node.bytes(), 0, 0))
     return;
@@ -252,8 +253,8 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
                    "failed writes and stalled handoff go unnoticed, and moves keep the source's "
                    "files"});
   }
-  const std::string lack =
-      LackOfProof(node, node.activity ? std::optional(node.activity->asked_at) : std::nullopt, now);
+  const std::string lack = StalenessText(
+      node, node.activity ? std::optional(node.activity->asked_at) : std::nullopt, now);
   if (lack.empty() || !node.listing) return;
   out->Add(node.node.id,
            {.code = "handoff-unknown",
@@ -294,7 +295,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   for (const DataNodeReport& node : census.nodes) {
     AddListing(facts, node, is_leader, &list);
     AddReturn(facts, node, &list);
-    AddFilling(facts, node, &list);
+    AddCapacityReason(facts, node, &list);
     if (node.is_full) {
       list.Add(
           node.node.id,

@@ -16,7 +16,7 @@ namespace almanac::server::job_test {
 namespace {
 
 /// Leaves the newest `kept` points, as a node does that is given an empty disk under writes.
-void Hollow(World& world, NodeId node, ShardId shard, std::size_t kept) {
+void KeepNewestPoints(World& world, NodeId node, ShardId shard, std::size_t kept) {
   testing::sim::SimCopy& copy = world.node(node).copies.at(shard);
   while (copy.points.size() > kept) copy.points.erase(copy.points.begin());
   copy.cached = std::min(copy.cached, kept);
@@ -41,13 +41,13 @@ TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
   });
 }
 
-TEST(Verification, FindsAHollowReplicaUnderWritesWithinAMinute) {
+TEST(Verification, FindsAnIncompleteReplicaUnderWritesWithinAMinute) {
   for (const std::size_t kept : {0U, 400U}) {
     InWorld([&](World& world) {
       const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
       world.Verify(false);
       WriteFor(world, shard, minutes(2));
-      Hollow(world, kB, shard, kept);
+      KeepNewestPoints(world, kB, shard, kept);
       WriteFor(world, shard, seconds(50));
       const ShardTally tally = TallyOf(world);
       ASSERT_EQ(tally.under_replicated, 1U);
@@ -79,12 +79,12 @@ TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
   });
 }
 
-TEST(Verification, AQueueForOneReplicaDoesNotHideThatAnotherIsHollow) {
+TEST(Verification, AQueueForOneReplicaDoesNotHideThatAnotherIsIncomplete) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB, kC}, 1000);
     world.Verify(false);
-    Hollow(world, kB, shard, 100);
-    Hollow(world, kC, shard, 900);
+    KeepNewestPoints(world, kB, shard, 100);
+    KeepNewestPoints(world, kC, shard, 900);
     for (int i = 0; i < 1000; ++i) {
       world.node(kA).queues[{kC, shard}] = {};  // It is never delivered.
       world.RunFor(milliseconds(50));
@@ -281,8 +281,8 @@ TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
 TEST(Verification, NamesEachIncompleteReplicaOfThree) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB, kC}, 10);
-    Hollow(world, kA, shard, 9);
-    Hollow(world, kB, shard, 9);
+    KeepNewestPoints(world, kA, shard, 9);
+    KeepNewestPoints(world, kB, shard, 9);
     world.Verify(false);
     world.RunFor(seconds(90));
     EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kA, kB));
@@ -306,14 +306,14 @@ TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
 TEST(Verification, HealComparesFirstEvenWithoutVerification) {
   InWorld([](World& world) {
     AddReplicated(world, {kA, kB, kC}, 10);
-    const ShardId hollow = AddReplicated(world, {kA, kB, kC}, 10);
-    Hollow(world, kC, hollow, 9);
+    const ShardId incomplete = AddReplicated(world, {kA, kB, kC}, 10);
+    KeepNewestPoints(world, kC, incomplete, 9);
     const auto census = world.TakeCensus();
     placement::Layout layout = placement::LayoutOf(world.cluster(), *census, WallTime{}, {});
     world.verifier().MarkFlaws(world.cluster(), *census, &layout);
     const placement::Plan plan = placement::PlanHeal(layout);
     ASSERT_EQ(plan.moves.size(), 1U);
-    EXPECT_EQ(plan.moves[0].shard, hollow);
+    EXPECT_EQ(plan.moves[0].shard, incomplete);
     EXPECT_EQ(plan.moves[0].reason, "the replica on 3 is incomplete");
   });
 }
@@ -336,8 +336,8 @@ void CauseRandomFault(World& world, const std::vector<ShardId>& shards) {
       return;
     default:
       if (Holds(world, victim, shard)) {
-        Hollow(world, victim, shard,
-               random.Below(world.node(victim).copies[shard].points.size() + 1));
+        KeepNewestPoints(world, victim, shard,
+                         random.Below(world.node(victim).copies[shard].points.size() + 1));
       }
   }
 }

@@ -66,7 +66,7 @@ std::string_view WhyNoSubstitute(const DataStopFacts& facts, const DataNodeRepor
   if (!HasFreshListing(facts, owner)) return "has not listed its shards";
   if (!is_in(standing.replicas)) return "lacks points";
   if (has_queued_points) return "has not received its queued points";
-  if (standing.is_doubtful) return "has an unconfirmed copy";
+  if (standing.needs_newer_listing) return "has an unconfirmed copy";
   return "";
 }
 

@@ -90,7 +90,7 @@ class DatabaseBalancer {
       held_[to].push_back(part);
       homes_.Assign(part.database, part.rank, to);
       for (const ShardIndex shard : homes_.shards(part.database)) {
-        if (!homes_.IsAtHome(shard)) homes_.SendHome(shard, Motive::kDatabase);
+        if (!homes_.IsAtHome(shard)) homes_.MoveToHomes(shard, Motive::kDatabase);
       }
       return Trade::kMade;
     });
@@ -123,8 +123,8 @@ class DatabaseBalancer {
     const std::vector<NodeIndex>& homes = homes_.of(part.database);
     const auto rank = static_cast<std::size_t>(std::ranges::find(homes, to) - homes.begin());
     return rank >= homes_.wanted(part.database) &&
-           homes_.Crowd(part.database, part.rank, to) <=
-               homes_.Crowd(part.database, part.rank, from) &&
+           homes_.CountZoneConflicts(part.database, part.rank, to) <=
+               homes_.CountZoneConflicts(part.database, part.rank, from) &&
            homes_.Fits(part.database, part.rank, to);
   }
 

@@ -90,9 +90,9 @@ bool Homes::PrepareToGather(DatabaseIndex database) {
   // Each replacement lowers the total number of zone conflicts, so this loop ends.
   for (bool has_changed = true; std::exchange(has_changed, false);) {
     for (std::size_t rank = wanted(database); rank-- > 0;) {
-      const std::size_t crowd = Crowd(database, rank, homes[rank]);
-      const NodeIndex best = crowd == 0 ? kNoNode : BestHome(database, rank);
-      if (best == kNoNode || Crowd(database, rank, best) >= crowd) continue;
+      const std::size_t conflicts = CountZoneConflicts(database, rank, homes[rank]);
+      const NodeIndex best = conflicts == 0 ? kNoNode : BestHome(database, rank);
+      if (best == kNoNode || CountZoneConflicts(database, rank, best) >= conflicts) continue;
       Assign(database, rank, best);
       has_changed = true;
     }
@@ -128,7 +128,7 @@ bool Homes::IsAtHome(ShardIndex shard) const {
   return std::ranges::is_permutation(OwnersFor(shard), board_.owners(shard));
 }
 
-void Homes::SendHome(ShardIndex shard, Motive motive) {
+void Homes::MoveToHomes(ShardIndex shard, Motive motive) {
   const std::span<const NodeIndex> homes = OwnersFor(shard);
   for (std::size_t i = board_.owners(shard).size(); i-- > 0;) {
     const NodeIndex owner = board_.owners(shard)[i];
@@ -140,17 +140,18 @@ void Homes::SendHome(ShardIndex shard, Motive motive) {
   board_.SetMotive(shard, motive);
 }
 
-std::size_t Homes::Crowd(DatabaseIndex database, std::size_t rank, NodeIndex node) const {
+std::size_t Homes::CountZoneConflicts(DatabaseIndex database, std::size_t rank,
+                                      NodeIndex node) const {
   const std::vector<NodeIndex>& homes = of(database);
-  std::size_t crowd = 0;
+  std::size_t conflicts = 0;
   for (std::size_t other = 0; other < std::min(homes.size(), wanted(database)); ++other) {
     if (other == rank || IsLeaving(homes[other])) continue;
     if (board_.zone(homes[other]) != board_.zone(node)) continue;
     for (const std::size_t factor : layout_.databases[database].factors) {
-      if (factor > std::max(other, rank)) ++crowd;
+      if (factor > std::max(other, rank)) ++conflicts;
     }
   }
-  return crowd;
+  return conflicts;
 }
 
 bool Homes::Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const {
@@ -212,7 +213,8 @@ NodeIndex Homes::BestHome(DatabaseIndex database, std::size_t rank) const {
   const std::span<const NodeIndex> used(homes.data(), std::min(homes.size(), wanted(database)));
   const auto bytes = static_cast<double>(mass(database, rank).most);
   const auto cost = [&](NodeIndex node) {
-    return std::tuple(Crowd(database, rank, node), !ListsNode(homes, node), -held[node],
+    return std::tuple(CountZoneConflicts(database, rank, node), !ListsNode(homes, node),
+                      -held[node],
                       (static_cast<double>(node_masses_[node].most) + bytes) / board_.share(node),
                       home_counts_[node]);
   };

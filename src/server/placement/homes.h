@@ -59,11 +59,12 @@ class Homes {
   [[nodiscard]] std::span<const NodeIndex> OwnersFor(ShardIndex shard) const;
   [[nodiscard]] bool IsAtHome(ShardIndex shard) const;
   /// Changes the shard's owners on the board to OwnersFor(shard).
-  void SendHome(ShardIndex shard, Motive motive);
+  void MoveToHomes(ShardIndex shard, Motive motive);
 
   /// Counts the zone conflicts that `node` would have as the home of that rank: one for each other
   /// home in its zone and each replication factor that uses both homes.
-  [[nodiscard]] std::size_t Crowd(DatabaseIndex database, std::size_t rank, NodeIndex node) const;
+  [[nodiscard]] std::size_t CountZoneConflicts(DatabaseIndex database, std::size_t rank,
+                                               NodeIndex node) const;
   /// Returns whether `node` has room for the shards that it would gain as the home of that rank.
   [[nodiscard]] bool Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const;
   /// Makes `node` the home of that rank, which may be the first rank without a home.

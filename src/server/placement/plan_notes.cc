@@ -41,8 +41,8 @@ std::string NameDatabases(const std::set<std::string>& names) {
   return NameList("database", printable, kNotedDatabasesMax);
 }
 
-std::vector<std::string> NotesOn(const model::Cluster& cluster,
-                                 const std::vector<model::ShardTask>& tasks) {
+std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
+                                          const std::vector<model::ShardTask>& tasks) {
   model::PlannedOwners planned;
   std::map<std::string_view, const model::Database*> changed;
   std::set<std::string> uploaded;

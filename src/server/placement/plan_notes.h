@@ -22,7 +22,7 @@ namespace almanac::server::placement {
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
 /// SHOW statements will wait for an upload. It visits every shard group of the databases whose
 /// owners change.
-[[nodiscard]] std::vector<std::string> NotesOn(const model::Cluster& cluster,
-                                               const std::vector<model::ShardTask>& tasks);
+[[nodiscard]] std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
+                                                        const std::vector<model::ShardTask>& tasks);
 
 }  // namespace almanac::server::placement

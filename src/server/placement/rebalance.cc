@@ -70,7 +70,7 @@ bool Gather(const Layout& layout, DatabaseIndex database, Planning* planning) {
       RefuseForDownOwner(layout, shard, down, planning);
       is_movable = false;
     } else {
-      homes.SendHome(shard, Motive::kGather);
+      homes.MoveToHomes(shard, Motive::kGather);
     }
   }
   return is_movable;

@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint64_t kLargerByOneIn = 5;
 constexpr std::uint64_t kLargerByBytes = 1 << 20;
 
-std::uint64_t KnownGap(const model::ShardVerdict* verdict, NodeId node) {
+std::uint64_t KnownMissingValues(const model::ShardVerdict* verdict, NodeId node) {
   if (verdict == nullptr) return 0;
   const auto found = std::ranges::find(verdict->incomplete, node, &model::IncompleteCopy::node);
   if (found == verdict->incomplete.end()) return 0;
@@ -42,8 +42,10 @@ NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, Shar
     if (!bytes || census.Find(node)->state == DataNodeState::kDown) continue;
     const std::uint64_t to_beat = census.BytesOf(best, shard).value_or(*bytes);
     const bool is_larger = *bytes > to_beat + std::max(to_beat / kLargerByOneIn, kLargerByBytes);
-    const std::uint64_t gap = KnownGap(verdict, node);
-    if (gap < KnownGap(verdict, best) || (gap == KnownGap(verdict, best) && is_larger)) best = node;
+    const std::uint64_t gap = KnownMissingValues(verdict, node);
+    if (gap < KnownMissingValues(verdict, best) ||
+        (gap == KnownMissingValues(verdict, best) && is_larger))
+      best = node;
   }
   return best;
 }

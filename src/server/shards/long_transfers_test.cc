@@ -12,7 +12,7 @@ namespace almanac::server::job_test {
 namespace {
 
 /// The source, A, lacks 30 of the 100 points that C has.
-ShardId ShardWithHollowSource(World& world) {
+ShardId ShardWithIncompleteSource(World& world) {
   const ShardId shard = world.AddShard({kA, kC}, 100);
   auto& points = world.node(kA).copies[shard].points;
   points.erase(points.begin(), std::next(points.begin(), 30));
@@ -56,7 +56,7 @@ TEST(LongTransfers, ATaskThatSendsFilesAgainIsNoLongerBlocked) {
 
 TEST(LongTransfers, AReplicaThatIsKnownToBeCompleteSendsItsFiles) {
   InWorld([](World& world) {
-    const ShardId shard = ShardWithHollowSource(world);
+    const ShardId shard = ShardWithIncompleteSource(world);
     world.Commit(model::RecordVerdicts{{{.shard = shard, .incomplete = {{kA, 30}}}}});
     ExpectMovedWhole(world, StartMove(world, shard), shard);
     EXPECT_EQ(world.uploads, 1U);
@@ -66,7 +66,7 @@ TEST(LongTransfers, AReplicaThatIsKnownToBeCompleteSendsItsFiles) {
 
 TEST(LongTransfers, ALargeGapInCatchUpStartsARefillThatKeepsWhatOnlyTheDestinationHas) {
   InWorld([](World& world) {
-    const ShardId shard = ShardWithHollowSource(world);
+    const ShardId shard = ShardWithIncompleteSource(world);
     AtStep(world, TaskStep::kCatchUp, [&] {
       if (world.uploads == 1) world.node(kB).copies[shard].points.insert(999);
     });
@@ -82,7 +82,7 @@ TEST(LongTransfers, ALargeGapInCatchUpStartsARefillThatKeepsWhatOnlyTheDestinati
 TEST(LongTransfers, ARefillOutlastsAChangeOfLeaderAtAnyStep) {
   for (int change = 1; change <= 9; ++change) {
     InWorld([&](World& world) {
-      const ShardId shard = ShardWithHollowSource(world);
+      const ShardId shard = ShardWithIncompleteSource(world);
       int steps = 0;
       world.on_step = [&](const model::AdvanceTask&) {
         if (++steps == change) world.ChangeLeader();
@@ -95,7 +95,7 @@ TEST(LongTransfers, ARefillOutlastsAChangeOfLeaderAtAnyStep) {
 
 TEST(LongTransfers, ReplicasThatLackDifferentPartsNeedOneRefill) {
   InWorld([](World& world) {
-    const ShardId shard = ShardWithHollowSource(world);
+    const ShardId shard = ShardWithIncompleteSource(world);
     auto& points = world.node(kC).copies[shard].points;
     points.erase(std::prev(points.end(), 30), points.end());
     ExpectMovedWhole(world, StartMove(world, shard), shard);

@@ -45,7 +45,7 @@ void DataReady(const CallPtr& call) {
   const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
   const bool is_submitted = context.workers.questions.Submit([call, node, leader, deadline] {
     const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);
-    ReplyReadiness(call, ReadinessNamed(reason.value_or("")));
+    ReplyReadiness(call, ParseReadiness(reason.value_or("")));
   });
   if (!is_submitted) ReplyReadiness(call, own);
 }

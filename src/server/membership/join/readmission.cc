@@ -164,7 +164,7 @@ void Readmission::Run(const std::vector<AdvertisedNode>& places, const Waiters& 
 Result<ReadmissionAction> Readmission::Advance(const AdvertisedNode& place, bool is_requested) {
   for (int effects = 0; effects < kEffectsPerRunMax; ++effects) {
     // The probe may be slow, so the barrier follows it: the step is decided on current state.
-    const Sighting seen = Probe(place, is_requested);
+    const AddressProbeResult seen = Probe(place, is_requested);
     if (const Status current = env_.actions.ReadBarrier(); !current) {
       return tl::unexpected(current.error());
     }
@@ -180,8 +180,8 @@ Result<ReadmissionAction> Readmission::Advance(const AdvertisedNode& place, bool
   return ReadmissionAction::kAwaitServer;
 }
 
-Sighting Readmission::Probe(const AdvertisedNode& place, bool is_requested) {
-  Sighting seen;
+AddressProbeResult Readmission::Probe(const AdvertisedNode& place, bool is_requested) {
+  AddressProbeResult seen;
   seen.is_requested = is_requested;
   const auto ids = RecordsAt(*env_.store.view()->cluster, place.http, place.raft);
   const Deadline deadline = env_.clock.Now() + kProbeTimeout;

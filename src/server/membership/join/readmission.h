@@ -69,7 +69,7 @@ class Readmission {
   void Run(const std::vector<AdvertisedNode>& places, const Waiters& waiters);
   /// Performs effects until the plan yields another action, and returns that action.
   [[nodiscard]] Result<ReadmissionAction> Advance(const AdvertisedNode& place, bool is_requested);
-  [[nodiscard]] Sighting Probe(const AdvertisedNode& place, bool is_requested);
+  [[nodiscard]] AddressProbeResult Probe(const AdvertisedNode& place, bool is_requested);
   [[nodiscard]] Status Perform(const ReadmissionStep& step, const AdvertisedNode& place);
   [[nodiscard]] Status EnlistSuccessor(const AdvertisedNode& place);
   [[nodiscard]] Status Tell(const AdvertisedNode& place, EnlistStep step, RaftId id);

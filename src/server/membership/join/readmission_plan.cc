@@ -43,13 +43,14 @@ bool IsAnotherInProgress(const model::Cluster& cluster, const consensus::MemberS
   });
 }
 
-bool CanBeEnlisted(const Sighting& seen) {
+bool CanBeEnlisted(const AddressProbeResult& seen) {
   return seen.occupant == Occupant::kEmpty ||
          (seen.occupant == Occupant::kUnjoined && seen.is_requested);
 }
 
 ReadmissionStep FirstStep(const model::Cluster& cluster, const consensus::MemberStatus& raft,
-                          const AdvertisedNode& place, const Sighting& seen, RaftId lost) {
+                          const AdvertisedNode& place, const AddressProbeResult& seen,
+                          RaftId lost) {
   if (lost == raft.self || !raft.configuration.HasVoter(lost)) return {};
   if (seen.occupant == Occupant::kMember) return {};
   if (seen.occupant == Occupant::kNone) return {Action::kAwaitServer, lost};
@@ -66,8 +67,8 @@ ReadmissionStep FirstStep(const model::Cluster& cluster, const consensus::Member
   return {Action::kEnlist};
 }
 
-ReadmissionStep LaterStep(const consensus::MemberStatus& raft, const Sighting& seen, RaftId lost,
-                          RaftId successor) {
+ReadmissionStep LaterStep(const consensus::MemberStatus& raft, const AddressProbeResult& seen,
+                          RaftId lost, RaftId successor) {
   const consensus::Configuration& configuration = raft.configuration;
   if (configuration.HasVoter(successor)) return {Action::kDiscard, lost};
   // The successor lost its directory too. It needs a new id, because it forgot what it had stored.
@@ -90,7 +91,7 @@ ReadmissionStep LaterStep(const consensus::MemberStatus& raft, const Sighting& s
 
 ReadmissionStep NextReadmissionStep(const model::Cluster& cluster,
                                     const consensus::MemberStatus& raft,
-                                    const AdvertisedNode& place, const Sighting& seen) {
+                                    const AdvertisedNode& place, const AddressProbeResult& seen) {
   const std::vector<RaftId> ids = RecordsAt(cluster, place.http, place.raft);
   if (ids.empty() || IsBeingRemoved(cluster, place.http)) return {Action::kRefuseRemoved};
   if (ids.size() == 1) return FirstStep(cluster, raft, place, seen, ids.front());

@@ -34,7 +34,7 @@ enum class Occupant {
 };
 
 /// What the leader knows about a member's addresses beyond the replicated state.
-struct Sighting {
+struct AddressProbeResult {
   Occupant occupant = Occupant::kNone;
   RaftId id;  ///< Of a kMember.
   /// The server there proved the cluster secret in a Raft handshake, and reported no membership.
@@ -71,7 +71,7 @@ struct ReadmissionStep {
 [[nodiscard]] ReadmissionStep NextReadmissionStep(const model::Cluster& cluster,
                                                   const consensus::MemberStatus& raft,
                                                   const AdvertisedNode& place,
-                                                  const Sighting& seen);
+                                                  const AddressProbeResult& seen);
 
 /// The addresses of all re-admissions that have begun and not finished.
 [[nodiscard]] std::vector<AdvertisedNode> ReadmissionsUnderWay(const model::Cluster& cluster);

@@ -56,7 +56,7 @@ class ReadmissionPlan : public ::testing::Test {
   std::shared_ptr<const model::Cluster> cluster =
       model::BootstrapCluster(model::GroupId{1}, "n1:8091", "n1:8089");
   consensus::MemberStatus raft;
-  Sighting seen{.occupant = Occupant::kEmpty, .id = {}, .has_proved_secret = true};
+  AddressProbeResult seen{.occupant = Occupant::kEmpty, .id = {}, .has_proved_secret = true};
 };
 
 TEST_F(ReadmissionPlan, TheOldVoterGoesAfterTheLearnerHasCaughtUpAndBeforeItVotes) {
@@ -93,7 +93,7 @@ TEST_F(ReadmissionPlan, TheQuorumExcludesTheLostVoter) {
 }
 
 TEST_F(ReadmissionPlan, OneServerAtATime) {
-  const Sighting empty = seen;
+  const AddressProbeResult empty = seen;
   AddSuccessor();
   seen = empty;
   EXPECT_EQ(Next("n4").action, Action::kAwaitTurn);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_copies
   SOURCES compared_copy.cc comparison.cc copy_notes.cc copy_reader.cc file_copies.cc file_cursor.cc file_streams.cc
-          file_walk.cc index_check.cc known_file.cc memory_budget.cc merge_join.cc short_pass.cc task_memory.cc
+          file_walk.cc index_check.cc known_file.cc memory_budget.cc merge_join.cc incremental_scan.cc task_memory.cc
           type_check.cc value_batch.cc value_writer.cc
   DEPS almanac_datanode)
 almanac_test(file_copies_test PROGRAM shard_tests

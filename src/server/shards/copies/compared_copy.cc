@@ -8,7 +8,7 @@ namespace almanac::server::copies {
 namespace {
 
 /// A search is repeated when a compaction interferes with it, up to this many attempts in all.
-constexpr int kLooksMax = 4;
+constexpr int kSearchAttemptsMax = 4;
 
 }  // namespace
 
@@ -30,15 +30,15 @@ FileNumber ComparedCopy::NumberOf(const KnownFile& file) {
   return entry->second;
 }
 
-Result<FileCursors> ComparedCopy::OpenJoin(std::size_t base) {
+Result<FileCursors> ComparedCopy::OpenJoin(std::size_t first_joined) {
   joined_.clear();
-  base_.clear();
+  unjoined_.clear();
   cursors_.clear();
   FileCursors cursors;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     const FileNumber number = NumberOf(files_[i]);
-    (i < base ? base_ : joined_).insert(number);
-    if (i < base) continue;
+    (i < first_joined ? unjoined_ : joined_).insert(number);
+    if (i < first_joined) continue;
     auto cursor = FileCursor::Open(reader_.streams(), files_[i], number);
     if (!cursor) return tl::unexpected(cursor.error());
     cursors.push_back(std::move(*cursor));
@@ -48,12 +48,12 @@ Result<FileCursors> ComparedCopy::OpenJoin(std::size_t base) {
 
 void ComparedCopy::BeginBatch() { consulted_ = joined_; }
 
-Status ComparedCopy::LookUp(const ValueBatch& batch, Values values, const KnownFile& file) {
+Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const KnownFile& file) {
   const FileNumber number = NumberOf(file);
   std::unique_ptr<FileCursor>& cursor = cursors_[number];
   for (ValueBatch::Value& value : values) {
     const bool has_later_file = value.file[side_] != 0 && names_[value.file[side_]] > file.name;
-    if (has_later_file || (base_.contains(number) && (value.is_stale || value.is_settled()))) {
+    if (has_later_file || (unjoined_.contains(number) && (value.is_stale || value.is_settled()))) {
       continue;
     }
     if (cursor == nullptr) {
@@ -77,7 +77,7 @@ Status ComparedCopy::LookUp(const ValueBatch& batch, Values values, const KnownF
   return {};
 }
 
-Result<bool> ComparedCopy::DropDeleted(const ValueBatch& batch, Values values) {
+Result<bool> ComparedCopy::MarkDeletedValues(const ValueBatch& batch, Values values) {
   std::map<FileNumber, const KnownFile*> current;
   for (const KnownFile& file : files_) current[NumberOf(file)] = &file;
   std::erase_if(cursors_, [&](const auto& entry) { return !current.contains(entry.first); });
@@ -85,7 +85,7 @@ Result<bool> ComparedCopy::DropDeleted(const ValueBatch& batch, Values values) {
     if (value.file[side_] == 0) continue;
     if (const auto found = current.find(value.file[side_]); found != current.end()) {
       const KnownFile& file = *found->second;
-      if (file.is_doubtful && !value.is_stale && !value.is_settled()) return false;
+      if (file.may_be_gone && !value.is_stale && !value.is_settled()) return false;
       if (file.deletions == nullptr) continue;
       const auto tombstones = file.deletions->Parsed(operation_.shared.memory);
       if (!tombstones) return tl::unexpected(tombstones.error());
@@ -99,25 +99,26 @@ Result<bool> ComparedCopy::DropDeleted(const ValueBatch& batch, Values values) {
   return true;
 }
 
-Status ComparedCopy::Look(const ValueBatch& batch, Values values, bool includes_base) {
-  for (int attempt = 0; attempt < kLooksMax; ++attempt) {
+Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined) {
+  for (int attempt = 0; attempt < kSearchAttemptsMax; ++attempt) {
     Status step;
-    if (attempt > 0 || !includes_base) {
+    if (attempt > 0 || !includes_unjoined) {
       step = Scan(attempt == 0 ? Evidence::kAny : Evidence::kWhole, &KnownFile::lacks_deletions);
     }
     // Search the newest file first, so that an older one is read only for values not found yet.
     for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {
       const FileNumber number = NumberOf(*file);
-      if (consulted_.contains(number) || (!includes_base && base_.contains(number))) continue;
-      step = LookUp(batch, values, *file);
+      if (consulted_.contains(number) || (!includes_unjoined && unjoined_.contains(number)))
+        continue;
+      step = LookUpInFile(batch, values, *file);
       if (step) {
         consulted_.insert(number);
       } else {
         cursors_.erase(number);
       }
     }
-    if (!step && reader_.streams().TakeDisturbed()) continue;
-    const Result<bool> is_certain = step.and_then([&] { return DropDeleted(batch, values); });
+    if (!step && reader_.streams().TakeFileGoneFlag()) continue;
+    const Result<bool> is_certain = step.and_then([&] { return MarkDeletedValues(batch, values); });
     if (!is_certain) return tl::unexpected(is_certain.error());
     if (*is_certain) return {};
   }
@@ -125,12 +126,12 @@ Status ComparedCopy::Look(const ValueBatch& batch, Values values, bool includes_
               "data node " + reader_.node() + " keeps compacting the shard");
 }
 
-Status ComparedCopy::LookAgain(const ValueBatch& batch, Values values) {
-  return Look(batch, values, /*includes_base=*/false);
+Status ComparedCopy::RecheckValues(const ValueBatch& batch, Values values) {
+  return SearchFiles(batch, values, /*includes_unjoined=*/false);
 }
 
-Status ComparedCopy::LookInBase(const ValueBatch& batch, Values values) {
-  return base_.empty() ? Status() : Look(batch, values, /*includes_base=*/true);
+Status ComparedCopy::SearchUnjoinedFiles(const ValueBatch& batch, Values values) {
+  return unjoined_.empty() ? Status() : SearchFiles(batch, values, /*includes_unjoined=*/true);
 }
 
 }  // namespace almanac::server::copies

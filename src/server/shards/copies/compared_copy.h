@@ -36,15 +36,16 @@ class ComparedCopy {
   [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
   /// Opens cursors for a merge join on files(), from the index `first_joined` on. The earlier files
   /// are the *unjoined* files, which only SearchUnjoinedFiles() reads.
-  [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t base);
+  [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t first_joined);
 
   /// Call it for each batch, before RecheckValues() or SearchUnjoinedFiles().
   void BeginBatch();
   /// Scans the copy again, and updates `values` with the writes and deletes that it has received
   /// since the join began.
-  [[nodiscard]] Status LookAgain(const ValueBatch& batch, std::span<ValueBatch::Value> values);
+  [[nodiscard]] Status RecheckValues(const ValueBatch& batch, std::span<ValueBatch::Value> values);
   /// Searches the unjoined files for the values that have not been found in this copy so far.
-  [[nodiscard]] Status LookInBase(const ValueBatch& batch, std::span<ValueBatch::Value> values);
+  [[nodiscard]] Status SearchUnjoinedFiles(const ValueBatch& batch,
+                                           std::span<ValueBatch::Value> values);
 
   [[nodiscard]] const KnownFiles& files() const { return files_; }
   /// Returns the number that identifies `file` in cursors and batches, and assigns one if needed.
@@ -56,11 +57,11 @@ class ComparedCopy {
  private:
   using Values = std::span<ValueBatch::Value>;
 
-  [[nodiscard]] Status Look(const ValueBatch& batch, Values values, bool includes_base);
-  [[nodiscard]] Status LookUp(const ValueBatch& batch, Values values, const KnownFile& file);
+  [[nodiscard]] Status SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined);
+  [[nodiscard]] Status LookUpInFile(const ValueBatch& batch, Values values, const KnownFile& file);
   /// Marks as stale the values that have been deleted from the file in which they were found.
   /// Returns false if only a full scan can tell whether such a file still exists.
-  [[nodiscard]] Result<bool> DropDeleted(const ValueBatch& batch, Values values);
+  [[nodiscard]] Result<bool> MarkDeletedValues(const ValueBatch& batch, Values values);
 
   const Operation& operation_;
   const Side side_;
@@ -71,7 +72,7 @@ class ComparedCopy {
   std::map<std::pair<tsm::FileName, Digest>, FileNumber> numbers_;
   std::vector<tsm::FileName> names_{1};  ///< By number.
   std::set<FileNumber> joined_;
-  std::set<FileNumber> base_;
+  std::set<FileNumber> unjoined_;
   std::set<FileNumber> consulted_;  ///< The files already searched for the current batch.
   /// The cursors stay open between batches. Batches arrive in the order of keys and times, so all
   /// lookups together read each file only once.

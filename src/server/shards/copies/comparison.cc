@@ -27,7 +27,7 @@ std::uint64_t BytesFrom(const KnownFiles& files, std::size_t first) {
 
 /// Which files a join reads.
 struct JoinPlan {
-  Both<std::size_t> base;
+  Both<std::size_t> first_joined;
   bool uses_finding = false;
   bool is_needless = false;
 };
@@ -101,7 +101,8 @@ class Comparison {
       step = Join(*plan, /*is_first=*/joins == 0);
       if (step) return step;
       for (const Side side : kBothSides) {
-        if (copies_[side].reader().streams().TakeDisturbed()) step = Scan(side, Evidence::kWhole);
+        if (copies_[side].reader().streams().TakeFileGoneFlag())
+          step = Scan(side, Evidence::kWhole);
       }
     }
     if (!step) return step;
@@ -119,7 +120,7 @@ class Comparison {
       return {{equal, equal}, false, equal == ours.size() && equal == theirs.size()};
     }
     // The destination's other files may overwrite equal ones, so compare what is cheap to compare.
-    // The source's may repeat them, and kSourceWins does not look into the base.
+    // The source's may repeat them, and kSourceWins does not search the unjoined files.
     const bool has_others =
         equal < theirs.size() || (options_.mode == Mode::kSourceWins && equal < ours.size());
     if (!only_adds && !options_.explains_missing && has_others) {
@@ -134,12 +135,12 @@ class Comparison {
                   : 0;
     if (contained <= equal) return {{equal, equal}, false, equal == ours.size()};
     // A few new values are most likely in the destination's newest files too.
-    std::size_t their_base = equal;
+    std::size_t their_first_joined = equal;
     for (std::size_t i = equal; i < theirs.size(); ++i) {
       const bool is_large = theirs[i].size() >= tuning_.large_bytes;
-      if (is_large && BytesFrom(ours, contained) < tuning_.large_bytes) their_base = i + 1;
+      if (is_large && BytesFrom(ours, contained) < tuning_.large_bytes) their_first_joined = i + 1;
     }
-    return {{contained, their_base}, true, contained == ours.size()};
+    return {{contained, their_first_joined}, true, contained == ours.size()};
   }
 
   /// Plans a join, and streams the files that it needs and that only an earlier task has read.
@@ -149,8 +150,9 @@ class Comparison {
       bool is_ready = true;
       for (const Side side : kBothSides) {
         const KnownFiles& files = copies_[side].files();
-        if (plan.is_needless || plan.base[side] == files.size()) continue;
-        const auto is_needed = [first = files[plan.base[side]].name](const KnownFile& file) {
+        if (plan.is_needless || plan.first_joined[side] == files.size()) continue;
+        const auto is_needed = [first =
+                                    files[plan.first_joined[side]].name](const KnownFile& file) {
           return file.lacks_deletions() || (file.kept == nullptr && file.name >= first);
         };
         if (std::ranges::none_of(files, is_needed)) continue;
@@ -166,11 +168,11 @@ class Comparison {
 
   Attempt<> Join(const JoinPlan& plan, bool is_first) {
     const Both<KnownFiles> joined{copies_.source.files(), copies_.destination.files()};
-    unchecked_.assign(joined.source.begin() + static_cast<std::ptrdiff_t>(plan.base.source),
+    unchecked_.assign(joined.source.begin() + static_cast<std::ptrdiff_t>(plan.first_joined.source),
                       joined.source.end());
     Both<FileCursors> cursors;
     for (const Side side : kBothSides) {
-      auto opened = copies_[side].OpenJoin(plan.base[side]);
+      auto opened = copies_[side].OpenJoin(plan.first_joined[side]);
       if (!opened) return ReadFailure(opened.error(), side);
       cursors[side] = std::move(*opened);
     }
@@ -227,12 +229,12 @@ class Comparison {
   }
 
   /// The source comes last, so that a value is written soon after it was seen there.
-  Attempt<> LookAgain(const ValueBatch& batch, std::span<Value> values) {
+  Attempt<> RecheckValues(const ValueBatch& batch, std::span<Value> values) {
     for (const Side side : {Side::kDestination, Side::kSource}) {
-      const Status looked = copies_[side].LookAgain(batch, values);
-      if (!looked) return ReadFailure(looked.error(), side);
+      const Status searched = copies_[side].RecheckValues(batch, values);
+      if (!searched) return ReadFailure(searched.error(), side);
     }
-    looked_at_ = operation_.client.clock().Now();
+    rechecked_at_ = operation_.client.clock().Now();
     return {};
   }
 
@@ -246,12 +248,12 @@ class Comparison {
     // Without it, a value in a file that the destination has left out could be overwritten.
     if (options_.mode != Mode::kSourceWins) RequireWitness(Side::kDestination);
     for (const Side side : kBothSides) copies_[side].BeginBatch();
-    if (Attempt<> looked = LookAgain(batch, batch.values()); !looked) return looked;
-    // What the source has written over the base is to be written either way.
+    if (Attempt<> searched = RecheckValues(batch, batch.values()); !searched) return searched;
+    // Where the source has overwritten an unjoined file, its value is written either way.
     for (const Side side : kBothSides) {
       if (options_.mode == Mode::kSourceWins) break;
-      const Status looked = copies_[side].LookInBase(batch, batch.values());
-      if (!looked) return ReadFailure(looked.error(), side);
+      const Status searched = copies_[side].SearchUnjoinedFiles(batch, batch.values());
+      if (!searched) return ReadFailure(searched.error(), side);
     }
     SkipConflictingTypes(batch);
     for (const Value& value : batch.values()) Count(value);
@@ -323,7 +325,7 @@ class Comparison {
       Status step = cursor.map([](const auto&) {});
       while (step && (*cursor)->has_key()) step = (*cursor)->NextKey();
       // The file is not opened again, so a compaction is no reason to join again.
-      static_cast<void>(copies_.source.reader().streams().TakeDisturbed());
+      static_cast<void>(copies_.source.reader().streams().TakeFileGoneFlag());
       if (!step) return ReadFailure(step.error(), Side::kSource);
     }
     // The source had the shard a moment ago, so it had not been dropped.
@@ -347,8 +349,8 @@ class Comparison {
     for (std::size_t i = 0; step && i < values.size(); ++i) {
       if (!IsToBeWritten(values[i])) continue;
       if (writer_.is_flushed() &&
-          operation_.client.clock().Now() - looked_at_ > tuning_.look_interval) {
-        step = LookAgain(batch, values.subspan(i));
+          operation_.client.clock().Now() - rechecked_at_ > tuning_.recheck_interval) {
+        step = RecheckValues(batch, values.subspan(i));
         if (!step || !IsToBeWritten(values[i])) continue;
       }
       const ColumnName& name = batch.NameOf(values[i]);
@@ -369,7 +371,7 @@ class Comparison {
   TailMark tail_;
   JoinPosition position_;
   KnownFiles unchecked_;  ///< The source's files in the join, until the first write.
-  Instant looked_at_{};
+  Instant rechecked_at_{};
   bool has_paused_ = false;
   Both<bool> is_witnessed_{};
 };

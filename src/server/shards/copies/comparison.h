@@ -5,16 +5,16 @@
 //
 // Layer: server/shards. Blocking: for worker threads.
 //
-// 1. A pass over each copy hashes its files, and keeps the small ones and the indexes of the
-// others.
-// 2. The equal files with which both copies begin are the base, which needs no comparison. So are
+// 1. A scan of each copy hashes its files, and keeps the small ones and the indexes of the
+//    others.
+// 2. The equal files with which both copies begin need no comparison, and stay *unjoined*. So do
 //    source files that an earlier join of the task has found in the destination.
 // 3. A merge join reads the other files once, and fills a batch with differences.
-// 4. A second look at both copies drops the differences that writes in flight, overwrites and
-//    deletes explain. The rest is looked up in the base, and then counted and written.
+// 4. A recheck of both copies drops the differences that writes in flight, overwrites and
+//    deletes explain. The rest is looked up in the unjoined files, then counted and written.
 //
-// Unless the surplus is counted, a value of a large base counts as equal even if the destination
-// has overwritten it.
+// Unless the surplus is counted, a value in a large unjoined file counts as equal even if the
+// destination has overwritten it.
 #pragma once
 
 #include "server/shards/copies/operation.h"

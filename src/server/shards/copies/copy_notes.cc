@@ -31,18 +31,18 @@ void CopyNotes::DropTombstones(Note& note) {
   note.tombstones.clear();
 }
 
-LastPass CopyNotes::PassOf(const CopyKey& copy) {
+LastScan CopyNotes::LastScanOf(const CopyKey& copy) {
   const std::lock_guard lock(mutex_);
-  return Use(copy).pass;
+  return Use(copy).scan;
 }
 
-void CopyNotes::SetPass(const CopyKey& copy, LastPass pass) {
-  for (KnownFile& file : pass.files) {
+void CopyNotes::SetLastScan(const CopyKey& copy, LastScan scan) {
+  for (KnownFile& file : scan.files) {
     file.kept = nullptr;
     file.deletions = nullptr;
   }
   const std::lock_guard lock(mutex_);
-  Use(copy).pass = std::move(pass);
+  Use(copy).scan = std::move(scan);
 }
 
 std::optional<TailMark> CopyNotes::TailOf(const CopyKey& copy) {

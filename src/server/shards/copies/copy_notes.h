@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "server/shards/copies/short_pass.h"
+#include "server/shards/copies/incremental_scan.h"
 
 namespace almanac::server::copies {
 
@@ -33,14 +33,14 @@ using CopyKey = std::pair<std::string, ShardId>;
 /// Forgets the copies that were used longest ago. Thread-safe.
 class CopyNotes {
  public:
-  [[nodiscard]] LastPass PassOf(const CopyKey& copy);
+  [[nodiscard]] LastScan LastScanOf(const CopyKey& copy);
   /// Without the bytes that a task keeps.
-  void SetPass(const CopyKey& copy, LastPass pass);
+  void SetLastScan(const CopyKey& copy, LastScan scan);
 
   [[nodiscard]] std::optional<TailMark> TailOf(const CopyKey& copy);
   void SetTail(const CopyKey& copy, TailMark mark);
 
-  /// The tombstone files that passes have seen, also those that have been compacted since.
+  /// The tombstone files that scans have seen, also those that have been compacted since.
   [[nodiscard]] std::vector<std::string> TombstonesOf(const CopyKey& copy);
   void AddTombstones(const CopyKey& copy, const std::string& file);
 
@@ -48,7 +48,7 @@ class CopyNotes {
 
  private:
   struct Note {
-    LastPass pass;
+    LastScan scan;
     std::optional<TailMark> tail;
     std::vector<std::string> tombstones;
     std::uint64_t used = 0;

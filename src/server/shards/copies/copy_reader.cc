@@ -13,13 +13,13 @@
 namespace almanac::server::copies {
 namespace {
 
-/// A listing only saves a pass, and a node does not respond to it while it receives an upload. So
-/// it gets about the time of that pass.
+/// A listing only saves a scan, and a node does not respond to it while it receives an upload. So
+/// it gets about the time of that scan.
 constexpr std::chrono::seconds kListingPatienceMin{2};
 constexpr std::chrono::seconds kListingPatienceMax{60};
 constexpr std::uint64_t kStreamedBytesPerSecond = 50 << 20;
 /// A flushed copy is listed with the size of its files and of the empty writes in its log. This
-/// tolerance only saves passes; it proves nothing.
+/// tolerance only saves scans; it proves nothing.
 constexpr std::uint64_t kEmptyLogBytesMax = 4096;
 /// A flush or a compaction just after a stream also contradicts it, but not this often in a row.
 constexpr std::size_t kContradictionsMax = 5;
@@ -43,16 +43,16 @@ std::uint64_t SizeGap(const HeldShard& listing, const KnownFiles& files) {
 CopyReader::CopyReader(const Operation& operation, std::string node)
     : operation_(operation),
       key_(std::move(node), operation.shard.id),
-      last_(operation.shared.notes.PassOf(key_)),
+      last_(operation.shared.notes.LastScanOf(key_)),
       streams_(operation, key_.first, last_.files) {
   for (KnownFile& file : last_.files) operation_.task.Attach(file);
 }
 
 std::optional<HeldShard> CopyReader::Listing() const {
   if (!last_.is_worth_listing) return std::nullopt;
-  const std::chrono::seconds pass(TotalBytes(last_.files) / kStreamedBytesPerSecond);
+  const std::chrono::seconds scan_time(TotalBytes(last_.files) / kStreamedBytesPerSecond);
   auto shards = operation_.client.ListShards(
-      node(), std::clamp(pass, kListingPatienceMin, kListingPatienceMax));
+      node(), std::clamp(scan_time, kListingPatienceMin, kListingPatienceMax));
   if (!shards) return std::nullopt;
   const auto listed = shards->find(key_.second);
   if (listed == shards->end() || !listed->second.error.empty()) return std::nullopt;
@@ -60,10 +60,10 @@ std::optional<HeldShard> CopyReader::Listing() const {
   return listed->second;
 }
 
-Result<std::optional<KnownFiles>> CopyReader::Walk(Omission& omission, const Relay& relay,
+Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const Relay& relay,
                                                    const FileVisitor& visitor) {
   FileWalk walk(operation_, node(), last_.files);
-  if (Status opened = walk.Open({.since = omission.since, .confirms_end = !claim_}); !opened) {
+  if (Status opened = walk.Open({.since = skipped.since, .confirms_end = !claim_}); !opened) {
     return tl::unexpected(opened.error());
   }
   KnownFiles files;
@@ -85,15 +85,15 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(Omission& omission, const Rel
     }
     // A copied directory can have a tombstone file that is older than its TSM file.
     const KnownFile* before = FindFile(last_.files, file->name);
-    if (omission.since != kSinceAlways && before != nullptr && before->tombstone_size > 0 &&
+    if (skipped.since != kSinceAlways && before != nullptr && before->tombstone_size > 0 &&
         file->tombstone_size == 0) {
       return std::nullopt;
     }
     files.push_back(std::move(*file));
   }
   for (const auto& [name, deletions] : walk.lone_deletions()) {
-    const auto file = std::ranges::find(omission.files, name, &KnownFile::name);
-    if (file == omission.files.end()) return std::nullopt;
+    const auto file = std::ranges::find(skipped.files, name, &KnownFile::name);
+    if (file == skipped.files.end()) return std::nullopt;
     file->SetDeletions(deletions);
   }
   return files;
@@ -115,7 +115,7 @@ void CopyReader::Remember(KnownFiles files, bool is_whole, std::optional<HeldSha
   }
   if (listing && SizeGap(*listing, last_.files) > kEmptyLogBytesMax) listing.reset();
   last_.listing = std::move(listing);
-  operation_.shared.notes.SetPass(key_, last_);
+  operation_.shared.notes.SetLastScan(key_, last_);
   if (last_.is_worth_listing) operation_.task.files[node()] = last_.files;
 }
 
@@ -159,18 +159,20 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   if (is_unchanged && is_known && !(is_needed && std::ranges::any_of(last_.files, is_needed))) {
     return true;
   }
-  const bool may_omit = listing && evidence == Evidence::kAny && threshold > 0;
-  Omission omission = may_omit ? Omit(last_, threshold, is_needed) : Omission();
-  auto walked = Walk(omission, nullptr, nullptr);
+  const bool may_skip = listing && evidence == Evidence::kAny && threshold > 0;
+  SkippedFiles skipped =
+      may_skip ? ChooseSkippedFiles(last_, threshold, is_needed) : SkippedFiles();
+  auto walked = Walk(skipped, nullptr, nullptr);
   if (!walked) return tl::unexpected(walked.error());
   std::optional<KnownFiles> files = std::move(*walked);
-  const bool is_short = !omission.files.empty();
-  if (files && listing && is_short) {
-    files = Reconcile(last_.files, std::move(omission), std::move(*files), listing->size_bytes);
+  const bool is_incremental = !skipped.files.empty();
+  if (files && listing && is_incremental) {
+    files =
+        InferCurrentFiles(last_.files, std::move(skipped), std::move(*files), listing->size_bytes);
   }
   if (!files) return false;
-  const bool is_whole =
-      !is_short || (is_unchanged && last_.is_whole && VersionOf(*files) == VersionOf(last_.files));
+  const bool is_whole = !is_incremental || (is_unchanged && last_.is_whole &&
+                                            VersionOf(*files) == VersionOf(last_.files));
   Remember(std::move(*files), is_whole, listing);
   return true;
 }
@@ -183,7 +185,7 @@ Result<datanode::Testimony> CopyReader::Confirm() {
     claim.files.Add(file.tsm_size, file.tombstone_size);
     files.emplace(file.name, file.tsm_digest);
   }
-  // A cut can then have hidden only what was written after the confirmed pass.
+  // A cut can then have hidden only what was written after the confirmed scan.
   if (witnessed_ && std::ranges::includes(files, *witnessed_)) return testimony_;
   auto testimony = operation_.shared.witness.Confirm(operation_.client, node(), key_.second, claim);
   if (!testimony && testimony.error().code == ErrorCode::kNotFound) {
@@ -198,7 +200,7 @@ Result<datanode::Testimony> CopyReader::Confirm() {
 
 Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
   const Tuning& tuning = operation_.shared.tuning;
-  // A pass whose files do not add up is repeated with fewer left out.
+  // A scan whose files do not add up is repeated with fewer left out.
   const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
   datanode::NodeFigures::Lease hold;
   for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
@@ -214,13 +216,13 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
 
     last_.listing.reset();
     last_.is_whole = false;
-    operation_.shared.notes.SetPass(key_, last_);
+    operation_.shared.notes.SetLastScan(key_, last_);
     step = std::max(step, contradictions);
     if (++contradictions == kContradictionsMax) {
       return Fail(ErrorCode::kUnknownOutcome, testimony->reason());
     }
     // The files that were just read have not changed, and the witness checks their exact number and
-    // size. An upload to the node would delay its figures until they no longer describe the pass.
+    // size. An upload to the node would delay its figures until they no longer describe the scan.
     evidence = Evidence::kAny;
     auto held = operation_.shared.witness.figures().HoldUploads(operation_.client, node());
     if (!held) return tl::unexpected(held.error());
@@ -231,7 +233,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
 
 Result<KnownFiles> CopyReader::Stream(const Relay& relay, const FileVisitor& visitor) {
   const std::optional<HeldShard> listing = Listing();
-  Omission none;
+  SkippedFiles none;
   auto walked = Walk(none, relay, visitor);
   streams_.CloseIdle();
   if (!walked) return tl::unexpected(walked.error());
@@ -281,7 +283,7 @@ Result<std::uint64_t> CopyReader::Peek() {
   const std::uint64_t size = *first == nullptr ? 0 : (*first)->size;
   if (size >= operation_.shared.tuning.listed_bytes()) {
     last_.is_worth_listing = true;
-    operation_.shared.notes.SetPass(key_, last_);
+    operation_.shared.notes.SetLastScan(key_, last_);
   }
   return size;
 }

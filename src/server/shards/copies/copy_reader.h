@@ -1,10 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Passes over one copy of a shard: each flushes the copy and streams its files.
+// Scans of one copy of a shard: each flushes the copy and streams its files.
 //
 // Layer: server/shards. Blocking: for worker threads. A large copy is not streamed again while its
-// listing is unchanged, and a short pass leaves out the old files that it does not need.
+// listing is unchanged, and an incremental scan leaves out the old files that it does not need.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@
 namespace almanac::server::copies {
 
 enum class Evidence : std::uint8_t {
-  kAny,    ///< A short pass will do. It can miss that a small old file has gone.
+  kAny,    ///< An incremental scan will do. It can miss that a small old file has gone.
   kWhole,  ///< All files were streamed, now or since the copy last changed.
   kFresh,  ///< All files are streamed now, which also reveals damage on the node's disk.
 };
@@ -55,7 +55,7 @@ class CopyReader {
 
   /// Says where a file's bytes go. With a null sink, the file is left out.
   using Relay = std::function<Result<tsm::Sink>(const datanode::ShardFile&)>;
-  /// One whole pass, which is not repeated. It visits each file right after relaying it.
+  /// One full scan, which is not repeated. It visits each file right after relaying it.
   [[nodiscard]] Result<KnownFiles> Stream(const Relay& relay, const FileVisitor& visitor);
 
   /// Visits the files that flushes have written since `mark`, and returns the next mark.
@@ -66,7 +66,7 @@ class CopyReader {
   /// The size of the copy's first file, which is normally its largest. 0 if it has none.
   [[nodiscard]] Result<std::uint64_t> Peek();
 
-  /// Saves the first pass over a large copy that is listed with the size of the `uploaded` files.
+  /// Saves the first scan of a large copy that is listed with the size of the `uploaded` files.
   /// A proof still reads them. `sent` says when the last bytes of each were about to be sent.
   void Assume(KnownFiles uploaded, const std::map<tsm::FileName, Instant>& sent);
 
@@ -83,17 +83,17 @@ class CopyReader {
   [[nodiscard]] Result<datanode::Testimony> Confirm();
   /// Nothing for a small copy, and if the node does not respond in time.
   [[nodiscard]] std::optional<HeldShard> Listing() const;
-  /// The files that arrive. Lone tombstones go to the files of `omission`. Nothing if one has no
+  /// The files that arrive. Lone tombstones go to the files of `skipped`. Nothing if one has no
   /// file there.
-  [[nodiscard]] Result<std::optional<KnownFiles>> Walk(Omission& omission, const Relay& relay,
+  [[nodiscard]] Result<std::optional<KnownFiles>> Walk(SkippedFiles& skipped, const Relay& relay,
                                                        const FileVisitor& visitor);
-  /// `listing` is from before the pass.
+  /// `listing` is from before the scan.
   void Remember(KnownFiles files, bool is_whole, std::optional<HeldShard> listing);
   [[nodiscard]] tl::unexpected<Error> KeepsChanging() const;
 
   const Operation& operation_;
   const CopyKey key_;
-  LastPass last_;
+  LastScan last_;
   FileStreams streams_;
   std::optional<datanode::StreamClaim> claim_;  ///< Nothing: no witness is required.
   datanode::Testimony testimony_;

@@ -77,7 +77,7 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
     const auto files =
         reader.GuardFlush().and_then([&] { return reader.Stream(nullptr, check_file); });
     if (files) return {.outcome = Outcome::kDone};
-    if (reader.streams().TakeDisturbed() && checks < kChecksMax) continue;
+    if (reader.streams().TakeFileGoneFlag() && checks < kChecksMax) continue;
     const Failure failure = FirstReadFailure(files.error()).value();
     return {failure.outcome, failure.reason};
   }
@@ -97,7 +97,7 @@ Attempt<std::uint64_t> PrepareSource(const Operation& operation, const std::stri
   return files->empty() ? 0 : files->front().size();
 }
 
-/// Relays one pass over the source, and checks each file before the destination takes it in.
+/// Relays one scan of the source, and checks each file before the destination takes it in.
 class FileRelay {
  public:
   FileRelay(const Operation& operation, const Pair& pair, const UploadOptions& options)

@@ -30,12 +30,12 @@ Result<std::unique_ptr<FileCursor>> FileCursor::Open(FileStreams& streams, const
                                                      FileNumber number) {
   CHECK(!file.lacks_deletions());
   auto cursor = std::make_unique<FileCursor>(streams, file, number);
-  if (Status opened = cursor->OpenIndex(); !opened) return cursor->Named(opened.error());
+  if (Status opened = cursor->OpenIndex(); !opened) return cursor->AnnotateWithFile(opened.error());
   if (Status read = cursor->NextKey(); !read) return tl::unexpected(read.error());
   return cursor;
 }
 
-tl::unexpected<Error> FileCursor::Named(const Error& error) const {
+tl::unexpected<Error> FileCursor::AnnotateWithFile(const Error& error) const {
   return Annotate(error, streams_.operation().path().Directory() + tsm::FormatFileName(file_.name) +
                              " on data node " + streams_.node());
 }
@@ -101,7 +101,7 @@ Status FileCursor::NextKey() {
   next_ = 0;
   earliest_.clear();
   const Result<bool> has_next = index_->Next();
-  if (!has_next) return Named(has_next.error());
+  if (!has_next) return AnnotateWithFile(has_next.error());
   has_key_ = *has_next;
   if (!has_key_) {
     streams_.Return(std::move(index_stream_));
@@ -132,7 +132,7 @@ std::int64_t FileCursor::step_end() const {
   return has_decoded() ? decoded_.times.back() : next_entry().times.last;
 }
 
-const tsm::IndexEntry* FileCursor::plain_entry() const {
+const tsm::IndexEntry* FileCursor::self_contained_entry() const {
   if (has_decoded() || next_ == earliest_.size() || !deleted_.empty()) return nullptr;
   const tsm::IndexEntry& entry = next_entry();
   const bool is_overlapped =
@@ -148,7 +148,7 @@ Result<const tsm::Block*> FileCursor::PeekBlock() {
   const Result<tsm::Block> block =
       step.and_then([&] { return blocks_->Take(entry.size); })
           .and_then([&](std::string_view bytes) { return index_->BlockOf(entry, bytes); });
-  if (!block) return Named(block.error());
+  if (!block) return AnnotateWithFile(block.error());
   // Release the stream now, so that the cursor of the next file can reuse it. The next file of a
   // generation continues where this one ends, often within the same key.
   if (blocks_->remaining() == 0) streams_.Return(std::move(block_stream_));
@@ -181,21 +181,23 @@ Status FileCursor::CheckBlocks() {
 Status FileCursor::DecodeBlock() {
   const auto block = PeekBlock();
   if (!block) return tl::unexpected(block.error());
-  if (Status decoded = tsm::Decode(**block, &scratch_); !decoded) return Named(decoded.error());
+  if (Status decoded = tsm::Decode(**block, &scratch_); !decoded)
+    return AnnotateWithFile(decoded.error());
   DropBlock();
   scratch_.Remove(deleted_);
   if (scratch_.empty()) return {};
   if (!group_.Contains({scratch_.times.front(), scratch_.times.back()})) {
-    return Named(Fail(ErrorCode::kInvalid,
-                      datanode::DescribeKey(index_->key()) +
-                          " has points outside the time of the shard group, so this is a copy of "
-                          "another shard")
-                     .value());
+    return AnnotateWithFile(
+        Fail(ErrorCode::kInvalid,
+             datanode::DescribeKey(index_->key()) +
+                 " has points outside the time of the shard group, so this is a copy of "
+                 "another shard")
+            .value());
   }
   if (has_decoded() || std::ranges::adjacent_find(scratch_.times) != scratch_.times.end()) {
     if (decoded_.size() - taken_ > tsm::kBlockValuesMax ||
         decoded_.text.size() > tsm::kBlockBytesMax) {
-      return Named(
+      return AnnotateWithFile(
           Fail(ErrorCode::kExhausted, "too many of its blocks overlap; retry after a compaction")
               .value());
     }

@@ -53,7 +53,7 @@ class FileCursor {
   /// Returns the next block's index entry if that block alone determines the values up to its end:
   /// the key has no tombstones, no other block overlaps it, and it lies within the shard group.
   /// Otherwise returns null.
-  [[nodiscard]] const tsm::IndexEntry* plain_entry() const;
+  [[nodiscard]] const tsm::IndexEntry* self_contained_entry() const;
   /// Returns the next block, with its checksum verified. DropBlock() advances past it.
   [[nodiscard]] Result<const tsm::Block*> PeekBlock();
   void DropBlock();
@@ -68,7 +68,7 @@ class FileCursor {
   [[nodiscard]] Status ChargeStream();
   [[nodiscard]] Status SkipBlock();
   [[nodiscard]] Status DecodeBlock();
-  [[nodiscard]] tl::unexpected<Error> Named(const Error& error) const;
+  [[nodiscard]] tl::unexpected<Error> AnnotateWithFile(const Error& error) const;
 
   FileStreams& streams_;
   const KnownFile file_;

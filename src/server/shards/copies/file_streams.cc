@@ -87,7 +87,7 @@ Result<std::unique_ptr<FileStream>> FileStreams::At(const KnownFile& file) {
   const Result<bool> has_file = stream ? AdvanceTo(**stream, file) : false;
   if (!has_file) return tl::unexpected(has_file.error());
   if (*has_file) return stream;
-  was_disturbed_ = true;
+  was_file_gone_ = true;
   return Fail(ErrorCode::kUnavailable, "the file was replaced while it was being read");
 }
 

@@ -65,7 +65,7 @@ class FileStreams {
   void CloseIdle() { idle_.clear(); }
 
   /// Returns whether At() has failed because its file was gone, and clears that flag.
-  [[nodiscard]] bool TakeDisturbed() { return std::exchange(was_disturbed_, false); }
+  [[nodiscard]] bool TakeFileGoneFlag() { return std::exchange(was_file_gone_, false); }
   [[nodiscard]] const Operation& operation() const { return operation_; }
   [[nodiscard]] const std::string& node() const { return node_; }
 
@@ -78,7 +78,7 @@ class FileStreams {
   const std::string& node_;
   const KnownFiles& files_;
   std::vector<std::unique_ptr<FileStream>> idle_;
-  bool was_disturbed_ = false;
+  bool was_file_gone_ = false;
 };
 
 }  // namespace almanac::server::copies

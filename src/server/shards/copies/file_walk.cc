@@ -27,7 +27,7 @@ tsm::TimeRange TimesShownAs(std::int64_t rounded_ns) {
 
 Status FileWalk::Open(datanode::StreamOptions options) {
   options.on_lone_tombstone = [this](datanode::ShardFile file) {
-    return KeepDeletions(std::move(file.tombstones)).map([&](std::shared_ptr<Deletions> kept) {
+    return KeepDeletions(std::move(file.tombstones)).map([&](std::shared_ptr<TombstoneFile> kept) {
       lone_deletions_.emplace_back(file.name, std::move(kept));
     });
   };
@@ -48,13 +48,13 @@ Result<const datanode::ShardFile*> FileWalk::Next() {
   return file_;
 }
 
-Result<std::shared_ptr<Deletions>> FileWalk::KeepDeletions(std::string file) const {
+Result<std::shared_ptr<TombstoneFile>> FileWalk::KeepDeletions(std::string file) const {
   if (file.empty()) return nullptr;
   operation_.shared.notes.AddTombstones({node_, operation_.shard.id}, file);
   for (const KnownFile& other : known_) {
     if (other.deletions != nullptr && other.deletions->file() == file) return other.deletions;
   }
-  auto kept = Deletions::Keep(std::move(file), operation_.shared.memory);
+  auto kept = TombstoneFile::Keep(std::move(file), operation_.shared.memory);
   if (kept) return kept;
   return Annotate(kept.error(), operation_.path().Directory() + " on data node " + node_);
 }

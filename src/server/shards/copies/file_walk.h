@@ -22,7 +22,7 @@ namespace almanac::server::copies {
 /// Thread-compatible.
 class FileWalk {
  public:
-  /// `known` are the files of the last pass, and outlive the walk.
+  /// `known` are the files of the last scan, and outlive the walk.
   FileWalk(const Operation& operation, const std::string& node, const KnownFiles& known)
       : operation_(operation), node_(node), known_(known) {}
 
@@ -37,7 +37,7 @@ class FileWalk {
   [[nodiscard]] const auto& lone_deletions() const { return lone_deletions_; }
 
  private:
-  [[nodiscard]] Result<std::shared_ptr<Deletions>> KeepDeletions(std::string file) const;
+  [[nodiscard]] Result<std::shared_ptr<TombstoneFile>> KeepDeletions(std::string file) const;
   [[nodiscard]] bool ReserveWhole(KeptBytes& kept) const;
   /// `window` is the newest part of the file, and ends with `fresh` bytes at offset `end`.
   void KeepIndex(KeptBytes& kept, std::string_view window, std::size_t fresh, std::uint64_t end);
@@ -51,7 +51,7 @@ class FileWalk {
   datanode::ShardFile* file_ = nullptr;
   /// The time and size of each file so far.
   std::vector<std::pair<std::int64_t, std::uint64_t>> passed_;
-  std::vector<std::pair<tsm::FileName, std::shared_ptr<Deletions>>> lone_deletions_;
+  std::vector<std::pair<tsm::FileName, std::shared_ptr<TombstoneFile>>> lone_deletions_;
   std::vector<char> window_;
   bool seeks_index_ = false;
 };

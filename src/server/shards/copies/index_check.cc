@@ -21,7 +21,7 @@ constexpr std::size_t kCountedSeriesMax = 4 << 20;
 constexpr std::size_t kCountedSeriesMin = 64;
 /// Reading the series starts again if a compaction removes a file before it is read, up to this
 /// many attempts in all.
-constexpr int kSeriesPassesMax = 4;
+constexpr int kSeriesReadAttemptsMax = 4;
 /// The type of an index changes only during a restart, so checks can share older statistics.
 constexpr std::chrono::seconds kIndexKindAgeMax{10};
 
@@ -95,7 +95,7 @@ class SeriesDigests {
 /// Decodes blocks only if the file's index does not tell, as for a key with tombstones.
 Result<bool> HasUndeletedValue(FileCursor& cursor) {
   while (cursor.has_values()) {
-    if (cursor.plain_entry() != nullptr) return true;
+    if (cursor.self_contained_entry() != nullptr) return true;
     const Result<ValueRun> run = cursor.Take(cursor.step_end());
     if (!run) return tl::unexpected(run.error());
     if (!run->empty()) return true;
@@ -184,12 +184,13 @@ class IndexCheck {
       return HasUndeletedValue(cursor).and_then(
           [&](bool has_value) { return has_value ? visitor(last.assign(series)) : Status(); });
     };
-    for (int passes = 1;; ++passes) {
+    for (int attempts = 1;; ++attempts) {
       Status step;
       for (std::size_t i = 0; step && i < files_.size(); ++i) {
         step = VisitKeys(reader_.streams(), files_[i], visit_key);
       }
-      if (step || !reader_.streams().TakeDisturbed() || passes == kSeriesPassesMax) return step;
+      if (step || !reader_.streams().TakeFileGoneFlag() || attempts == kSeriesReadAttemptsMax)
+        return step;
       if (Status scanned = Scan(); !scanned) return scanned;
     }
   }

@@ -18,14 +18,14 @@ tl::unexpected<Error> TooManyDeletes() {
 
 }  // namespace
 
-Result<std::shared_ptr<Deletions>> Deletions::Keep(std::string file, MemoryBudget& budget) {
-  auto deletions = std::make_shared<Deletions>();
+Result<std::shared_ptr<TombstoneFile>> TombstoneFile::Keep(std::string file, MemoryBudget& budget) {
+  auto deletions = std::make_shared<TombstoneFile>();
   if (!budget.Add(deletions->charge_, file.size(), Need::kEssential)) return TooManyDeletes();
   deletions->file_ = std::move(file);
   return deletions;
 }
 
-Result<const tsm::Tombstones*> Deletions::Parsed(MemoryBudget& budget) {
+Result<const tsm::Tombstones*> TombstoneFile::Parsed(MemoryBudget& budget) {
   if (parsed_) return &*parsed_;
   auto tombstones = tsm::Tombstones::Parse(file_, kParsedTombstoneBytesMax);
   if (!tombstones) return tl::unexpected(tombstones.error());
@@ -37,7 +37,7 @@ Result<const tsm::Tombstones*> Deletions::Parsed(MemoryBudget& budget) {
   return &parsed_.emplace(std::move(*tombstones));
 }
 
-void KnownFile::SetDeletions(std::shared_ptr<Deletions> tombstones) {
+void KnownFile::SetDeletions(std::shared_ptr<TombstoneFile> tombstones) {
   deletions = std::move(tombstones);
   const std::string_view file = deletions != nullptr ? deletions->file() : std::string_view();
   tombstone_size = file.size();

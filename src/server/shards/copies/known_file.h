@@ -38,11 +38,11 @@ struct KeptBytes {
 };
 
 /// A tombstone file. Thread-compatible.
-class Deletions {
+class TombstoneFile {
  public:
   /// Keeps the contents of a tombstone file. Fails with kExhausted if `budget` has too little left.
-  [[nodiscard]] static Result<std::shared_ptr<Deletions>> Keep(std::string file,
-                                                               MemoryBudget& budget);
+  [[nodiscard]] static Result<std::shared_ptr<TombstoneFile>> Keep(std::string file,
+                                                                   MemoryBudget& budget);
   /// Parses the file on the first call.
   [[nodiscard]] Result<const tsm::Tombstones*> Parsed(MemoryBudget& budget);
   [[nodiscard]] const std::string& file() const { return file_; }
@@ -64,15 +64,15 @@ struct KnownFile {
   Digest content{};                ///< The digest of the TSM file and the tombstone file.
   std::uint64_t index_offset = 0;  ///< 0 if the footer is damaged.
   /// A compaction may have removed the file, and no scan has streamed it since.
-  bool is_doubtful = false;
+  bool may_be_gone = false;
   /// Null unless the current task has read the file.
   std::shared_ptr<const KeptBytes> kept{};
-  std::shared_ptr<Deletions> deletions{};
+  std::shared_ptr<TombstoneFile> deletions{};
 
   [[nodiscard]] std::uint64_t size() const { return tsm_size + tombstone_size; }
   [[nodiscard]] bool lacks_deletions() const { return tombstone_size > 0 && deletions == nullptr; }
   /// `tombstones` is null if the file has no tombstone file.
-  void SetDeletions(std::shared_ptr<Deletions> tombstones);
+  void SetDeletions(std::shared_ptr<TombstoneFile> tombstones);
 };
 
 /// Sorted by name. If two files have a value for the same key and time, the later file wins.

@@ -75,7 +75,8 @@ Result<bool> MergeJoin::DropEqualBlocks(std::int64_t last) {
                                OnlyCursorUpTo(active_.destination, last)};
   Both<std::string_view> bytes;
   for (const Side side : kBothSides) {
-    const tsm::IndexEntry* entry = only[side] != nullptr ? only[side]->plain_entry() : nullptr;
+    const tsm::IndexEntry* entry =
+        only[side] != nullptr ? only[side]->self_contained_entry() : nullptr;
     if (entry == nullptr || entry->times.last != last) return false;
     reading_ = side;
     const auto block = only[side]->PeekBlock();

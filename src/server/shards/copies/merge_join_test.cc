@@ -187,7 +187,7 @@ using MergeJoinTest = FileCopiesTest;
 
 TEST_F(MergeJoinTest, ASlowMergeLooksAgainBeforeEachWrite) {
   Tuning tuning;
-  tuning.look_interval = Duration(-1);
+  tuning.recheck_interval = Duration(-1);
   Restart(tuning);
   Fill(s_, Integers("m#!~#v", 0, 12'000));
   d_.after_write = [&] {

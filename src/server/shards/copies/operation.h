@@ -34,14 +34,14 @@ struct Rates {
 /// An operation needs about 5 MB beside the shared memory.
 struct Tuning {
   std::size_t shared_bytes = 208 << 20;
-  /// For the differences between two looks at the copies.
+  /// For the differences between two rechecks of the copies.
   std::size_t batch_bytes_max = 40 << 20;
   std::size_t batch_bytes_assured = 2 << 20;
   std::size_t chunk_bytes = 256 << 10;  ///< The unit of reading and hashing.
   /// Smaller files are held whole. Closing a stream early wastes up to a quarter of this.
   std::uint64_t large_bytes = 16 << 20;
-  /// How old the last look at the copies may be when a value is written.
-  Duration look_interval = std::chrono::seconds(2);
+  /// How old the last recheck of the copies may be when a value is written.
+  Duration recheck_interval = std::chrono::seconds(2);
   /// How long a write in flight may take to reach the second copy.
   Duration settle_time = std::chrono::milliseconds(100);
   Duration flush_patience = std::chrono::seconds(15);
@@ -125,7 +125,7 @@ struct Both {
   return tl::unexpected(Failure{outcome, error.message});
 }
 
-/// The same for an operation's first look at the source. Only then does its absence imply that
+/// The same for an operation's first scan of the source. Only then does its absence imply that
 /// nothing was written.
 [[nodiscard]] inline tl::unexpected<Failure> FirstReadFailure(const Error& error) {
   if (error.code != ErrorCode::kNotFound) return ReadFailure(error, Side::kSource);

@@ -87,7 +87,7 @@ enum class Mode : std::uint8_t {
 
 struct MergeOptions {
   Mode mode = Mode::kAddMissing;
-  /// The result will justify a deletion, so it rests only on whole passes over both copies.
+  /// The result will justify a deletion, so it rests only on full scans of both copies.
   bool is_proof = false;
   /// Beyond this many missing values the merge stops with kNeedsUpload. 0: no limit.
   std::uint64_t missing_max = 0;
@@ -110,7 +110,7 @@ struct MergeReport {
   /// The destination had no copy, so a merge with values to write created it.
   bool has_created = false;
   /// Values of the source whose key and time the destination's flushed files lack. Writes in
-  /// flight are not counted, unless `is_proof` is set and they are still missing at the last look.
+  /// flight are not counted, unless `is_proof` is set and the last recheck still misses them.
   std::uint64_t missing = 0;
   std::uint64_t differing = 0;  ///< The same key and time, with another value.
   std::uint64_t written = 0;    ///< Only a later comparison proves that they arrived.

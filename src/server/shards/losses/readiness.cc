@@ -13,7 +13,7 @@ constexpr std::array<std::string_view, 12> kReadinessNames{
     "ok",          "last",           "undecided",  "draining", "catching-up", "starting",
     "maintenance", "writes-failing", "incomplete", "hung",     "down",        "unknown"};
 
-Readiness ReadinessAlone(const NodeFitness& node) {
+Readiness ReadinessIgnoringOthers(const NodeFitness& node) {
   if (node.is_down) return Readiness::kDown;
   if (node.is_detached) return Readiness::kUnknown;
   if (node.is_hung) return Readiness::kHung;
@@ -31,7 +31,7 @@ std::string_view Name(Readiness readiness) {
   return kReadinessNames.at(static_cast<std::size_t>(readiness));
 }
 
-Readiness ReadinessNamed(std::string_view name) {
+Readiness ParseReadiness(std::string_view name) {
   const auto* found = std::ranges::find(kReadinessNames, name);
   if (found == kReadinessNames.end()) return Readiness::kUndecided;
   return static_cast<Readiness>(found - kReadinessNames.begin());
@@ -46,14 +46,14 @@ Readiness DecideReadiness(std::vector<NodeFitness> nodes, NodeId asked) {
     for (NodeFitness& node : nodes) node.fails_writes = false;
   }
   const auto best = std::ranges::min_element(nodes, {}, [](const NodeFitness& node) {
-    return std::tuple(ReadinessAlone(node), node.lacking, node.node);
+    return std::tuple(ReadinessIgnoringOthers(node), node.lacking, node.node);
   });
   // Keep every node ready if all seem down, because the leader's own network may be at fault, and
   // also if the cluster has no data node yet.
   if (best == nodes.end() || best->is_down) return Readiness::kLast;
   const auto found = std::ranges::find(nodes, asked, &NodeFitness::node);
   if (found == nodes.end()) return Readiness::kUnknown;
-  const Readiness alone = ReadinessAlone(*found);
+  const Readiness alone = ReadinessIgnoringOthers(*found);
   return found == best && !GetsClients(alone) ? Readiness::kLast : alone;
 }
 

@@ -37,7 +37,7 @@ enum class Readiness : std::uint8_t {
 /// "ok", "last", "undecided" and so on.
 [[nodiscard]] std::string_view Name(Readiness readiness);
 /// The inverse of Name(). Returns kUndecided for an unknown name.
-[[nodiscard]] Readiness ReadinessNamed(std::string_view name);
+[[nodiscard]] Readiness ParseReadiness(std::string_view name);
 
 struct NodeFitness {
   NodeId node;

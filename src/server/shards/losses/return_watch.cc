@@ -43,14 +43,15 @@ void ReturnWatch::Review() {
   std::erase_if(processes_,
                 [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   bool has_changed = false;
-  for (const DataNodeReport& node : report->nodes) has_changed = Identify(node) || has_changed;
+  for (const DataNodeReport& node : report->nodes)
+    has_changed = IdentifyAndMarkDisk(node) || has_changed;
   // Refresh at once: refills are planned only from listings taken after the change was recorded,
   // and queries miss points until then.
   if (has_changed) static_cast<void>(env_.census.Refresh());
   Refill();
 }
 
-std::optional<WallTime> ReturnWatch::StartOf(const DataNodeReport& node) {
+std::optional<WallTime> ReturnWatch::ProcessStartTime(const DataNodeReport& node) {
   const auto report = env_.census.RefreshActivity(node.listing->asked_at);
   const DataNodeReport* read = report ? (*report)->Find(node.node.id) : nullptr;
   if (read == nullptr || !read->activity || read->activity->asked_at < node.listing->asked_at) {
@@ -59,7 +60,7 @@ std::optional<WallTime> ReturnWatch::StartOf(const DataNodeReport& node) {
   return read->activity->statistics.started;
 }
 
-bool ReturnWatch::Identify(const DataNodeReport& node) {
+bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   using model::DiskKind;
   const std::string& address = node.node.tcp_address;
   if (!node.is_linked || !node.is_listed() || env_.census.HasRestartedSince(node)) return false;
@@ -87,7 +88,7 @@ bool ReturnWatch::Identify(const DataNodeReport& node) {
   if (!shows_marker && process.has_shown_marker) {
     found.kind = DiskKind::kSame;  // No disk changes under a running process.
   } else if (found.recorded != 0 && found.shown == 0 && found.kind != DiskKind::kNew) {
-    found = IdentifyDisk(found.recorded, *node.listing, StartOf(node));
+    found = IdentifyDisk(found.recorded, *node.listing, ProcessStartTime(node));
   }
   if (const Status marked = Mark(node, found, process); !marked) {
     if (std::exchange(process.next_attempt, now + kReturnRetryPause) == Instant::min()) {

@@ -68,9 +68,9 @@ class ReturnWatch {
   // These run on pool_.
   void Review();
   /// Returns whether it has recorded a change of the node's disk.
-  [[nodiscard]] bool Identify(const DataNodeReport& node);
+  [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);
-  [[nodiscard]] std::optional<WallTime> StartOf(const DataNodeReport& node);
+  [[nodiscard]] std::optional<WallTime> ProcessStartTime(const DataNodeReport& node);
   void Refill();
 
   const bool refills_;

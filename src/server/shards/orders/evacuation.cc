@@ -119,12 +119,12 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
                                              const std::vector<model::Node>& asked) {
   const auto view = env_.store.view();
   const auto& members = view->cluster->public_state().data_nodes->nodes;
-  std::string doubt;
+  std::string why_unknown;
   for (const model::Node& sender : asked) {
     const datanode::HandoffQueues found = env_.copies.ListQueues(sender.http_address, env_.stop);
     if (found.state != datanode::HandoffQueues::State::kListed) {
-      doubt = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
-              found.reason + ")";
+      why_unknown = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
+                    found.reason + ")";
     }
     for (const auto& [target, shard] : std::views::keys(found.queues)) {
       const auto receiver = std::ranges::find(members, target, &model::Node::id);
@@ -137,7 +137,7 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
                       std::to_string(shard.value()) + " on " + receiver->tcp_address);
     }
   }
-  return doubt;
+  return why_unknown;
 }
 
 Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, NodeSurvey* survey) {

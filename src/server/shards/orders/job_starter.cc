@@ -457,7 +457,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     AddRefills(*planned.cluster, **census, now, &planned.tasks);
   }
   planned.homes = HomesOf(planned, layout.databases);
-  planned.notes = placement::NotesOn(*planned.cluster, planned.tasks);
+  planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
   WarnOfMerges(layout.shards, &planned);
   WarnOfLosses(**census, &planned);
   return planned;

@@ -54,7 +54,7 @@ void StepReplay::Clear() {
 
 void StepReplay::Copy() {
   const NodeId target = task_.destination;
-  if (IsRefillOfLostCopy(task_) && memory_.seen.empty() && AwaitsClearing()) {
+  if (IsRefillOfLostCopy(task_) && memory_.seen.empty() && AwaitsOtherDeletions()) {
     action_ = TaskRetry{.pause = kClearingPause};
     return;
   }
@@ -193,15 +193,15 @@ void StepReplay::CatchUp() {
   const NodeId target = task_.destination;
   if (!Barrier(Reach::kRunningNodes) || !Grace()) return;
   Checkpoint();
-  std::string doubt;
+  std::string why_incomplete;
   if (Owns(source)) {
     const ShardObservation* handoff = Ask({Kind::kHandoff, source}, {Code::kHidden, Code::kQueued});
     if (handoff == nullptr) return;
-    if (handoff->code == Code::kQueued) doubt = handoff->reason;
+    if (handoff->code == Code::kQueued) why_incomplete = handoff->reason;
   }
   // A queue for the source never drains if the source's disk is full. So the wait is bounded, and
   // meanwhile a cheap merge of the newest values shows whether the source can still flush.
-  const bool awaits_handoff = !doubt.empty() && !IsOverdue(WaitCause::kNode);
+  const bool awaits_handoff = !why_incomplete.empty() && !IsOverdue(WaitCause::kNode);
   Nodes donors = SourceFirst();
   std::ranges::reverse(donors);
   const ShardObservation* unread = nullptr;
@@ -237,17 +237,18 @@ void StepReplay::CatchUp() {
   }
   if (unread != nullptr && !is_any_listed && !IsExpendable()) return OnFailure(*unread);
   if (awaits_handoff && of_source != Code::kUnflushed) {
-    action_ = TaskRetry{checkpoint_, WaitCause::kNode, doubt};
+    action_ = TaskRetry{checkpoint_, WaitCause::kNode, why_incomplete};
   } else if (written + missing > 0 && memory_.rounds < kRoundsMax) {
     action_ = TaskRetry{};
   } else if (missing > 0) {
     GiveUp(TaskResult::kNodeFailed, Address(target) + " still lacks values after every merge");
   } else {
-    Leave(of_source, is_any_listed, unread != nullptr ? unread->reason : doubt, unconfirmed);
+    Leave(of_source, is_any_listed, unread != nullptr ? unread->reason : why_incomplete,
+          unconfirmed);
   }
 }
 
-void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt,
+void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
                        const std::string& unconfirmed) {
   if (!Exists(task_.source) && !is_any_listed) {
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
@@ -259,14 +260,14 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& doubt
     if (source == Code::kOk || source == Code::kUnlisted) {
       return Advance(TaskStep::kRetire, leave);
     }
-    return Finish(TaskResult::kFilesKept, doubt, leave);
+    return Finish(TaskResult::kFilesKept, why_incomplete, leave);
   }
   const Owners replace =
       restores ? Owners() : Disown(task_.replaced, {task_.destination}, !is_any_listed);
   if (!is_any_listed) {
     Finish(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
-  } else if (!doubt.empty()) {
-    Finish(TaskResult::kDiffers, "the new replica may lack values: " + doubt, replace);
+  } else if (!why_incomplete.empty()) {
+    Finish(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);
   } else {
     Finish(TaskResult::kDone, unconfirmed, replace);
   }

@@ -23,9 +23,9 @@ void StepReplay::DisownLostCopy() {
   if (kept->code == Code::kUnlisted) {
     return Finish(TaskResult::kUnknownCopy, Address(source) + " does not list the shard either");
   }
-  const ShardObservation* pass = Ask({Kind::kMerge, source, node, Mode::kCompare});
-  if (pass == nullptr) return;
-  if (pass->merge.missing == 0) return Finish(TaskResult::kDone, "no value is missing");
+  const ShardObservation* compared = Ask({Kind::kMerge, source, node, Mode::kCompare});
+  if (compared == nullptr) return;
+  if (compared->merge.missing == 0) return Finish(TaskResult::kDone, "no value is missing");
   Advance(TaskStep::kClear, Disown(node, {source}, false));
 }
 
@@ -45,7 +45,7 @@ NodeId StepReplay::OwnerOnOldDisk() const {
 // (removal_window.h). So a refill uploads only after the job's other tasks have deleted their
 // copies of that database from the node. On a new disk, only earlier tasks can have such copies.
 // The search ends at the first queued task, because the tasks that have begun come first in a job.
-bool StepReplay::AwaitsClearing() const {
+bool StepReplay::AwaitsOtherDeletions() const {
   const model::NodeDisk* disk = model::DisksOf(cluster_).Find(task_.destination);
   const bool has_many = disk != nullptr && disk->may_hold_deleted_points();
   bool awaits = false;

@@ -50,9 +50,9 @@ class StepReplay {
   void CompleteUpload(NodeId donor);
   void Admit();
   void CatchUp();
-  /// `doubt`: why the destination may lack values; empty if it does not. `unconfirmed` is as in
-  /// copies::MergeReport.
-  void Leave(Code source, bool is_any_listed, const std::string& doubt,
+  /// `why_incomplete`: why the destination may lack values; empty if it does not. `unconfirmed` is
+  /// as in copies::MergeReport.
+  void Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
              const std::string& unconfirmed);
 
   // retire_steps.cc
@@ -96,7 +96,7 @@ class StepReplay {
 
   // refill_steps.cc
   void DisownLostCopy();
-  [[nodiscard]] bool AwaitsClearing() const;
+  [[nodiscard]] bool AwaitsOtherDeletions() const;
   /// Whether catch-up starts a refill if the destination lacks much of what `donor` has.
   [[nodiscard]] bool MayRefillFrom(NodeId donor) const;
   void RefillDestination(NodeId donor);

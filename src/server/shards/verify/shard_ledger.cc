@@ -101,7 +101,8 @@ ShardPresence PresenceOf(const model::ShardNote& note, const OwnersView& seen, N
                                                                   : note.presence;
 }
 
-model::ShardNote Updated(model::ShardNote note, const OwnersView& seen, ShardPresence presence) {
+model::ShardNote UpdatedShardNote(model::ShardNote note, const OwnersView& seen,
+                                  ShardPresence presence) {
   const bool has_changed = std::exchange(note.presence, presence) != presence;
   if (presence == ShardPresence::kLost) {
     if (has_changed) note.modified_at = std::max(note.modified_at, seen.started_at);
@@ -118,7 +119,7 @@ model::ShardNote Updated(model::ShardNote note, const OwnersView& seen, ShardPre
 }
 
 /// The shards that a node holds without owning them. Adoption or a merge can rescue those.
-std::set<ShardId> SpareShards(const CensusReport& report) {
+std::set<ShardId> ShardsWithUnownedCopies(const CensusReport& report) {
   std::set<ShardId> shards;
   for (const DataNodeReport& node : report.nodes) {
     for (const UnownedCopy& copy : node.unowned) {
@@ -143,19 +144,19 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
                                   Instant now) {
   const auto& notes = model::ObservationsOf(cluster).notes;
   const auto busy = model::BusyShards(model::JobsOf(cluster));
-  const std::set<ShardId> spare = SpareShards(report);
+  const std::set<ShardId> spare = ShardsWithUnownedCopies(report);
   const auto waited = std::exchange(waiting_since_, {});
   LedgerChanges changes;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
     const OwnersView seen = ViewOfOwners(cluster, report, shard, note);
     if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced)
-      return Updated(note, seen, ShardPresence::kWritten);
+      return UpdatedShardNote(note, seen, ShardPresence::kWritten);
     const NoteChange change = ChangeOf(note, seen);
     const auto known = waited.find(shard.id);
     const Instant since = known == waited.end() ? now : known->second;
     const bool has_statistics = seen.counted_at >= since && seen.started_at > 0;
     if (change == NoteChange::kNone || has_statistics || now - since > kStatisticsPatience) {
-      return Updated(note, seen, PresenceOf(note, seen, change, has_statistics));
+      return UpdatedShardNote(note, seen, PresenceOf(note, seen, change, has_statistics));
     }
     waiting_since_[shard.id] = since;
     changes.needs_statistics = changes.needs_statistics || known == waited.end();

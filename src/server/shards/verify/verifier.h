@@ -93,8 +93,8 @@ class Verifier {
   [[nodiscard]] Instant StatisticsTime(const CensusReport& report) const;
   void Record(const std::vector<Finished>& finished);
   void ForgetVerdicts(const CensusReport& report);
-  [[nodiscard]] std::set<ShardId> Contradicted(const model::Cluster& cluster,
-                                               const CensusReport& report);
+  [[nodiscard]] std::set<ShardId> ShardsWithUnrecordedFaults(const model::Cluster& cluster,
+                                                             const CensusReport& report);
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
   void Repair(std::vector<model::ShardTask> tasks);
   void Dispatch(DueChecks due, const CensusReport& report);
@@ -118,7 +118,7 @@ class Verifier {
   std::shared_ptr<const ShardTally> noted_tally_;  ///< The tally that the notes already reflect.
   Instant refreshed_at_ = Instant::min();
   std::map<ShardId, Instant> repaired_at_;
-  std::set<model::JobId> examined_;  ///< Jobs that Contradicted() has already read.
+  std::set<model::JobId> examined_;  ///< Jobs that ShardsWithUnrecordedFaults() has already read.
   const Duration tick_;
 
   mutable std::mutex mutex_;  ///< Guards the rest.

@@ -25,7 +25,7 @@ bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& no
 
 /// Removes from the verdict the differences that queued hinted handoff can explain. Returns nothing
 /// if no difference remains.
-std::optional<model::ShardVerdict> WithoutQueued(
+std::optional<model::ShardVerdict> WithoutQueuedDifferences(
     const ReplicaCheck& check, model::ShardVerdict verdict,
     const std::set<std::pair<ShardId, NodeId>>& queued) {
   for (const CheckedOwner& owner : check.owners) {
@@ -72,7 +72,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
     const ShardId shard = one.check.shard.id;
     std::optional<model::ShardVerdict> result = one.verdict;
     if (result && !result->is_clean()) {
-      result = busy.contains(shard) ? std::nullopt : WithoutQueued(one.check, *result, queued);
+      result = busy.contains(shard) ? std::nullopt
+                                    : WithoutQueuedDifferences(one.check, *result, queued);
     }
     const model::ShardVerdict* verdict = result ? &*result : nullptr;
     if (!schedule_.Conclude(one.check, verdict, one.ended) || verdict == nullptr) continue;
@@ -88,8 +89,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
 // Returns the shards in which a newly ended `entropy show` job found a fault that no verdict
 // records. Only such a job finds damage that leaves a listing unchanged, or a small loss in a shard
 // that takes writes.
-std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
-                                         const CensusReport& report) {
+std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(const model::Cluster& cluster,
+                                                       const CensusReport& report) {
   std::set<ShardId> shards;
   const std::set<model::JobId> examined = std::exchange(examined_, {});
   for (const auto& job : model::JobsOf(cluster).jobs) {
@@ -114,7 +115,7 @@ std::set<ShardId> Verifier::Contradicted(const model::Cluster& cluster,
 
 void Verifier::ForgetVerdicts(const CensusReport& report) {
   const auto cluster = env_.store.cluster();
-  const std::set<ShardId> contradicted = Contradicted(*cluster, report);
+  const std::set<ShardId> contradicted = ShardsWithUnrecordedFaults(*cluster, report);
   for (const ShardId shard : contradicted) schedule_.Suspect(shard);
   model::RecordVerdicts command;
   const auto commit = [&] {

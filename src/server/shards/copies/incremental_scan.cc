@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/copies/short_pass.h"
+#include "server/shards/copies/incremental_scan.h"
 
 #include <algorithm>
 #include <utility>
@@ -26,36 +26,37 @@ void DropCompacted(KnownFiles& assumed, const tsm::FileName& survivor, const tsm
     excess -= std::min(excess, first->size());
   }
   for (auto file = first; file != begin && std::prev(file)->size() <= 2 * slack; --file) {
-    std::prev(file)->is_doubtful = true;
+    std::prev(file)->may_be_gone = true;
   }
   assumed.erase(first, end);
 }
 
 }  // namespace
 
-Omission Omit(const LastPass& last, std::uint64_t threshold, const FileFilter& is_needed) {
+SkippedFiles ChooseSkippedFiles(const LastScan& last, std::uint64_t threshold,
+                                const FileFilter& is_needed) {
   std::int64_t newest = kSinceAlways;
-  Omission omission{.threshold = threshold};
+  SkippedFiles skipped{.threshold = threshold};
   for (const KnownFile& file : last.files) {
     newest = std::max(newest, file.modified.last);
-    if (file.size() >= threshold) omission.since = std::min(newest, last.known_until);
+    if (file.size() >= threshold) skipped.since = std::min(newest, last.known_until);
   }
   for (const KnownFile& file : last.files) {
     if (is_needed && is_needed(file)) {
-      omission.since = std::min(omission.since, file.modified.first - 1);
+      skipped.since = std::min(skipped.since, file.modified.first - 1);
     }
   }
   for (const KnownFile& file : last.files) {
-    if (file.modified.first <= omission.since) omission.files.push_back(file);
+    if (file.modified.first <= skipped.since) skipped.files.push_back(file);
   }
-  return omission.files.empty() ? Omission() : omission;
+  return skipped.files.empty() ? SkippedFiles() : skipped;
 }
 
-std::optional<KnownFiles> Reconcile(const KnownFiles& before, Omission omission, KnownFiles arrived,
-                                    std::uint64_t listed_bytes) {
-  KnownFiles assumed = std::move(omission.files);
+std::optional<KnownFiles> InferCurrentFiles(const KnownFiles& before, SkippedFiles skipped,
+                                            KnownFiles arrived, std::uint64_t listed_bytes) {
+  KnownFiles assumed = std::move(skipped.files);
   std::erase_if(assumed, [&](const KnownFile& file) { return FindFile(arrived, file.name); });
-  std::uint64_t slack = omission.threshold / 2;
+  std::uint64_t slack = skipped.threshold / 2;
   std::uint64_t flushed = 0;
   int flushes = 0;
   const KnownFile* output = nullptr;  // The first file that a compaction has written.
@@ -82,7 +83,7 @@ std::optional<KnownFiles> Reconcile(const KnownFiles& before, Omission omission,
                   slack);
   } else if (total() - flushed > listed_bytes) {
     // A compaction writes nothing if all values of its inputs are deleted.
-    for (KnownFile& file : assumed) file.is_doubtful |= file.size() <= 2 * slack;
+    for (KnownFile& file : assumed) file.may_be_gone |= file.size() <= 2 * slack;
   }
   if (total() > listed_bytes + slack || listed_bytes > total() + slack) return std::nullopt;
   arrived.insert(arrived.end(), assumed.begin(), assumed.end());

@@ -21,7 +21,7 @@ namespace almanac::server::copies {
 inline constexpr std::int64_t kSinceAlways = std::numeric_limits<std::int64_t>::min();
 
 /// The result of the most recent scan of a copy.
-struct LastPass {
+struct LastScan {
   KnownFiles files;
   bool is_worth_listing = false;
   bool is_whole = false;  ///< True if every file was streamed, so none is merely assumed.
@@ -33,7 +33,7 @@ struct LastPass {
 
 /// What an incremental scan skips. It requests the files modified after `since`, so the node may
 /// not send those in `files`.
-struct Omission {
+struct SkippedFiles {
   std::int64_t since = kSinceAlways;
   KnownFiles files{};
   /// If a file of at least this size disappears, the listed size reveals it.
@@ -44,13 +44,14 @@ using FileFilter = std::function<bool(const KnownFile&)>;
 
 /// Chooses to skip the files up to the last one that has at least `threshold` bytes, but stops
 /// before any file for which `is_needed` is true. `is_needed` may be null.
-[[nodiscard]] Omission Omit(const LastPass& last, std::uint64_t threshold,
-                            const FileFilter& is_needed);
+[[nodiscard]] SkippedFiles ChooseSkippedFiles(const LastScan& last, std::uint64_t threshold,
+                                              const FileFilter& is_needed);
 
 /// Infers all files of the copy from those that `arrived`, those that were skipped, and the size
 /// that the node listed just before the scan. Returns nothing if the sizes do not add up; the
 /// caller must then scan again and skip fewer files.
-[[nodiscard]] std::optional<KnownFiles> Reconcile(const KnownFiles& before, Omission omission,
-                                                  KnownFiles arrived, std::uint64_t listed_bytes);
+[[nodiscard]] std::optional<KnownFiles> InferCurrentFiles(const KnownFiles& before,
+                                                          SkippedFiles skipped, KnownFiles arrived,
+                                                          std::uint64_t listed_bytes);
 
 }  // namespace almanac::server::copies
