@@ -179,14 +179,14 @@ TEST_F(ArchiveTest, SplitsAFileIntoOnePartForEachForeignType) {
   using enum tsm::ValueType;
   for (const std::uint64_t memory : {1U << 20, 10U}) {
     options_.memory_bytes_max = memory;
-    HeldFile file(options_);
+    SpooledFile file(options_);
     ASSERT_TRUE(file.Append(FileOfKeys({{"m,h=a#!~#f", kFloat},
                                         {"m,h=b#!~#f", kInteger},
                                         {"m,h=b#!~#g", kInteger},
                                         {"m,h=c#!~#f", kBoolean}})));
     std::map<std::optional<tsm::ValueType>, std::string> parts;
     FieldTypes types;
-    ASSERT_TRUE(SplitByType(file, &types, options_, [&](auto type, const HeldFile& part) {
+    ASSERT_TRUE(SplitByType(file, &types, options_, [&](auto type, const SpooledFile& part) {
       return tsm::ReadAppending(*part.ReadFrom(0), part.size(), &parts[type]);
     }));
     EXPECT_EQ(parts,

@@ -61,14 +61,14 @@ Status CompleteShardNames(FileSystem& files, const std::string& directory, Manif
 
 }  // namespace
 
-std::optional<WallTime> TimeOfName(std::string_view name) {
+std::optional<WallTime> TimeInFileName(std::string_view name) {
   if (name.size() < kStampLength) return std::nullopt;
   std::string text(name.substr(0, kStampLength));
   text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
   return ParseGoTime(text).value_or(std::nullopt);
 }
 
-std::string ThroughLink(FileSystem& files, const std::string& directory) {
+std::string PathThroughSymlink(FileSystem& files, const std::string& directory) {
   const Result<FileStatus> status = files.Stat(directory);
   return status && status->kind == FileKind::kLink ? directory + "/." : directory;
 }
@@ -89,18 +89,18 @@ Status MakeDirectories(FileSystem& files, const std::string& directory) {
   }
   // A failure is ignored, because the parent may be unreadable. The later sync of the directory
   // itself must then be enough.
-  if (made) static_cast<void>(files.SyncDirectory(ThroughLink(files, parent)));
+  if (made) static_cast<void>(files.SyncDirectory(PathThroughSymlink(files, parent)));
   return !made && made.error().code == ErrorCode::kExists ? Status() : made;
 }
 
 Result<std::vector<std::string>> ListManifests(FileSystem& files, const std::string& directory) {
-  const auto entries = files.List(ThroughLink(files, directory));
+  const auto entries = files.List(PathThroughSymlink(files, directory));
   if (!entries) return tl::unexpected(entries.error());
   const auto has = [&](const std::string& name) {
     return std::ranges::binary_search(*entries, name, {}, &DirectoryEntry::name);
   };
   const auto is_second_name = [&](const DirectoryEntry& entry) {
-    if (TimeOfName(entry.name)) {
+    if (TimeInFileName(entry.name)) {
       // A name such as "<time> (1).manifest" is left out if the original exists. It is also left
       // out if its .meta file is gone, because that backup has been pruned.
       const std::string stamp = entry.name.substr(0, kStampLength);
@@ -128,7 +128,7 @@ Error ExplainMissingManifests(FileSystem& files, const std::string& directory) {
     return Error{ErrorCode::kNotFound, directory + " has no .manifest file" + advice};
   };
   const auto entries =
-      files.List(ThroughLink(files, directory)).value_or(std::vector<DirectoryEntry>());
+      files.List(PathThroughSymlink(files, directory)).value_or(std::vector<DirectoryEntry>());
   const auto has_ending = [&](std::string_view ending) {
     return std::ranges::any_of(entries, [&](const auto& e) { return e.name.ends_with(ending); });
   };

@@ -27,11 +27,11 @@ inline constexpr std::string_view kManifestEnding = ".manifest";
 inline constexpr std::uint64_t kMetaFileBytesMax = std::uint64_t{1} << 30;
 
 /// Parses the time at the start of a file name such as "20261224T081400Z.s3.tar.gz".
-[[nodiscard]] std::optional<WallTime> TimeOfName(std::string_view name);
+[[nodiscard]] std::optional<WallTime> TimeInFileName(std::string_view name);
 
 /// Returns a path that opens `directory` even if it is a symbolic link, which FileSystem does not
 /// follow by itself.
-[[nodiscard]] std::string ThroughLink(FileSystem& files, const std::string& directory);
+[[nodiscard]] std::string PathThroughSymlink(FileSystem& files, const std::string& directory);
 /// Opens the file for reading, and follows it if it is a symbolic link.
 [[nodiscard]] Result<std::unique_ptr<File>> OpenToRead(FileSystem& files, const std::string& path);
 /// Creates the directory and its parents, unless they exist.

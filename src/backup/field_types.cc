@@ -33,17 +33,18 @@ std::string NameOfType(tsm::ValueType type) {
   return std::string(kValueTypeNames.at(static_cast<std::size_t>(type)));
 }
 
-std::optional<tsm::ValueType> TypeNamed(std::string_view name) {
+std::optional<tsm::ValueType> ParseTypeName(std::string_view name) {
   const auto found = std::ranges::find(kValueTypeNames, name);
   if (found == kValueTypeNames.end()) return std::nullopt;
   return static_cast<tsm::ValueType>(found - kValueTypeNames.begin());
 }
 
-Status ForEachKey(const HeldFile& file, const std::function<void(const tsm::IndexReader&)>& visit) {
+Status ForEachKey(const SpooledFile& file,
+                  const std::function<void(const tsm::IndexReader&)>& visit) {
   const Result<std::uint64_t> offset = file.ReadIndexOffset(0, file.size());
   if (!offset) return tl::unexpected(offset.error());
   const std::unique_ptr<tsm::Source> bytes = file.ReadFrom(*offset);
-  tsm::IndexReader index(tsm::Stretch(*bytes, file.size() - *offset), *offset);
+  tsm::IndexReader index(tsm::SectionReader(*bytes, file.size() - *offset), *offset);
   while (true) {
     const Result<bool> has_key = index.Next();
     if (!has_key) return tl::unexpected(has_key.error());
@@ -52,8 +53,8 @@ Status ForEachKey(const HeldFile& file, const std::function<void(const tsm::Inde
   }
 }
 
-Result<std::set<tsm::ValueType>> FieldTypes::Add(const HeldFile& file) {
-  std::set<tsm::ValueType> foreign;
+Result<std::set<tsm::ValueType>> FieldTypes::Add(const SpooledFile& file) {
+  std::set<tsm::ValueType> conflicting;
   auto measurement = measurements_.end();  // The measurement of the previous key.
   const auto add = [&](const tsm::IndexReader& index) {
     const tsm::ValueType type = index.type();
@@ -67,13 +68,13 @@ Result<std::set<tsm::ValueType>> FieldTypes::Add(const HeldFile& file) {
     if (field == fields.end()) field = fields.emplace(parts.field, Field{type, type}).first;
     field->second.latest = type;
     if (field->second.kept == type) return;
-    field->second.foreign.insert(type);
-    foreign.insert(type);
+    field->second.conflicting.insert(type);
+    conflicting.insert(type);
   };
-  return ForEachKey(file, add).map([&] { return foreign; });
+  return ForEachKey(file, add).map([&] { return conflicting; });
 }
 
-bool FieldTypes::IsForeign(std::string_view key, tsm::ValueType type) const {
+bool FieldTypes::HasConflictingType(std::string_view key, tsm::ValueType type) const {
   const auto parts = datanode::KeyParts::Of(key);
   const auto measurement = measurements_.find(EscapedMeasurementOf(parts.series));
   if (measurement == measurements_.end()) return false;
@@ -97,12 +98,13 @@ std::vector<TypeConflict> FieldTypes::Conflicts() const {
   std::vector<TypeConflict> conflicts;
   for (const auto& [measurement, fields] : measurements_) {
     for (const auto& [name, field] : fields) {
-      if (field.foreign.empty() || conflicts.size() == kConflictsNamedMax) continue;
+      if (field.conflicting.empty() || conflicts.size() == kConflictsNamedMax) continue;
       TypeConflict& conflict = conflicts.emplace_back();
       conflict.field = "field " + QuotedName(name) + " of measurement " +
                        QuotedName(datanode::KeyParts::Of(measurement).Measurement());
       conflict.kept = field.kept;
-      for (const tsm::ValueType type : field.foreign) conflict.others.push_back(NameOfType(type));
+      for (const tsm::ValueType type : field.conflicting)
+        conflict.others.push_back(NameOfType(type));
     }
   }
   return conflicts;

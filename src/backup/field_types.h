@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "backup/held_file.h"
+#include "backup/spooled_file.h"
 #include "base/error.h"
 #include "tsm/block.h"
 #include "tsm/index_reader.h"
@@ -24,10 +24,10 @@ namespace almanac::backup {
 
 /// Returns the name that InfluxQL uses for the type, such as "float".
 [[nodiscard]] std::string NameOfType(tsm::ValueType type);
-[[nodiscard]] std::optional<tsm::ValueType> TypeNamed(std::string_view name);
+[[nodiscard]] std::optional<tsm::ValueType> ParseTypeName(std::string_view name);
 
 /// Reads only the index of the TSM file, and calls `visit` at each key.
-[[nodiscard]] Status ForEachKey(const HeldFile& file,
+[[nodiscard]] Status ForEachKey(const SpooledFile& file,
                                 const std::function<void(const tsm::IndexReader&)>& visit);
 
 struct TypeConflict {
@@ -41,9 +41,9 @@ struct TypeConflict {
 class FieldTypes {
  public:
   /// Records the fields of the file. Returns the types of those of its keys that conflict.
-  [[nodiscard]] Result<std::set<tsm::ValueType>> Add(const HeldFile& file);
+  [[nodiscard]] Result<std::set<tsm::ValueType>> Add(const SpooledFile& file);
   /// Returns whether the key's field is known, and has a kept type other than `type`.
-  [[nodiscard]] bool IsForeign(std::string_view key, tsm::ValueType type) const;
+  [[nodiscard]] bool HasConflictingType(std::string_view key, tsm::ValueType type) const;
   /// Makes the last type that was seen for each field its kept type. Returns whether any changed.
   [[nodiscard]] bool KeepLatest();
   /// Returns the first ten fields that have conflicting types.
@@ -53,7 +53,7 @@ class FieldTypes {
   struct Field {
     tsm::ValueType kept;
     tsm::ValueType latest;
-    std::set<tsm::ValueType> foreign{};
+    std::set<tsm::ValueType> conflicting{};
   };
   using Fields = std::map<std::string, Field, std::less<>>;
 

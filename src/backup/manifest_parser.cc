@@ -110,7 +110,7 @@ ArchiveEntry EntryOf(const json::value& object, ManifestFields& fields) {
       proof == kProofNames.end() ? Proof::kNone : static_cast<Proof>(proof - kProofNames.begin());
   for (const json::value& value : fields.List(object, "setAside")) {
     ArchiveEntry& part = entry.set_aside.emplace_back(EntryOf(value, fields));
-    part.type = TypeNamed(fields.Text(value, "type"));
+    part.type = ParseTypeName(fields.Text(value, "type"));
     if (!part.type || part.shard != entry.shard || !part.set_aside.empty())
       fields.Reject("setAside");
   }

@@ -19,7 +19,7 @@ namespace almanac::backup {
 namespace {
 
 /// This limit bounds the memory, because each transfer holds about 20 MB.
-constexpr std::size_t kLanesAtOnceMax = 8;
+constexpr std::size_t kNodesAtOnceMax = 8;
 /// How long a listing is retried. A node does not list its shards while it receives an upload.
 constexpr std::chrono::seconds kListingPatience{60};
 /// The same limit for the later steps of a backup, when giving up would waste more work.
@@ -42,11 +42,11 @@ std::vector<datanode::NodeAddresses> AddressesOf(const std::vector<model::Node>&
   return addresses;
 }
 
-void RunLanes(const Lanes& lanes) {
-  std::vector<const Lanes::mapped_type*> list;
-  list.reserve(lanes.size());
-  for (const auto& [node, tasks] : lanes) list.push_back(&tasks);
-  datanode::CallInParallel(list.size(), kLanesAtOnceMax, [&list](std::size_t i) {
+void RunTasksByNode(const TasksByNode& tasks_by_node) {
+  std::vector<const TasksByNode::mapped_type*> list;
+  list.reserve(tasks_by_node.size());
+  for (const auto& [node, tasks] : tasks_by_node) list.push_back(&tasks);
+  datanode::CallInParallel(list.size(), kNodesAtOnceMax, [&list](std::size_t i) {
     for (const auto& task : *list[i]) task();
   });
 }
@@ -63,9 +63,9 @@ Listing Nodes::ListingOf(const std::string& address) {
   Listing listing;
   listing.address = address;
   const Deadline deadline = client_.clock().Now() + kListingPatience;
-  auto held = witness_.figures().List(client_, address, listed_since_);
+  auto held = witness_.reports().List(client_, address, listed_since_);
   while (!held && held.error().code == ErrorCode::kTimeout && client_.clock().Now() < deadline) {
-    held = witness_.figures().List(client_, address, listed_since_);
+    held = witness_.reports().List(client_, address, listed_since_);
   }
   if (!held) {
     listing.failure = held.error().message;
@@ -87,14 +87,14 @@ Listing Nodes::ListingOf(const std::string& address) {
 Listings Nodes::List() {
   listed_since_ = client_.clock().Now();
   Listings listings = failed_;
-  Lanes lanes;
+  TasksByNode tasks_by_node;
   for (const auto& [id, node] : nodes_) {
     if (failed_.contains(id)) continue;
-    lanes[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
+    tasks_by_node[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
       *listing = ListingOf(address);
     });
   }
-  RunLanes(lanes);
+  RunTasksByNode(tasks_by_node);
   const std::lock_guard lock(mutex_);
   down_.clear();
   for (const auto& [id, listing] : listings) {
@@ -107,13 +107,13 @@ Listings Nodes::List() {
 
 std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeId>& asked) const {
   std::map<NodeId, datanode::HandoffQueues> found;
-  Lanes lanes;
+  TasksByNode tasks_by_node;
   for (const NodeId id : asked) {
-    lanes[id].emplace_back([this, id, queues = &found[id]] {
+    tasks_by_node[id].emplace_back([this, id, queues = &found[id]] {
       *queues = probe_.ListQueues(nodes_.at(id).http_address, client_.stop());
     });
   }
-  RunLanes(lanes);
+  RunTasksByNode(tasks_by_node);
   return found;
 }
 
@@ -184,7 +184,7 @@ bool Nodes::Responds(const std::string& address) const {
 }
 
 template <typename Ask>
-auto Nodes::Patiently(const std::string& address, const Ask& ask) {
+auto Nodes::RetryWhileNodeIsBusy(const std::string& address, const Ask& ask) {
   const Deadline deadline = client_.clock().Now() + kUploadPatience;
   for (;; SleepFor(client_.clock(), kDeletePause)) {
     auto result = ask();
@@ -202,12 +202,13 @@ auto Nodes::Patiently(const std::string& address, const Ask& ask) {
   }
 }
 
-Status Nodes::GuardFlush(const std::string& address, ShardId shard) {
-  return Patiently(address, [&] { return witness_.GuardFlush(client_, address, shard); });
+Status Nodes::EnsureSafeToFlush(const std::string& address, ShardId shard) {
+  return RetryWhileNodeIsBusy(address,
+                              [&] { return witness_.EnsureSafeToFlush(client_, address, shard); });
 }
 
 Status Nodes::Flush(const std::string& address, ShardId shard) {
-  return GuardFlush(address, shard)
+  return EnsureSafeToFlush(address, shard)
       .and_then([&] { return datanode::StreamsShard(client_, address, shard); })
       .map([](bool) {});
 }
@@ -216,26 +217,26 @@ Result<std::unique_ptr<datanode::ShardStream>> Nodes::Open(const std::string& ad
                                                            const datanode::ShardPath& shard,
                                                            datanode::StreamOptions options) {
   options.confirms_end = false;
-  return GuardFlush(address, shard.id).and_then([&] {
+  return EnsureSafeToFlush(address, shard.id).and_then([&] {
     return datanode::ShardStream::Open(client_, address, shard, options);
   });
 }
 
 std::optional<datanode::ShardCounters> Nodes::ReadCounters(const std::string& address,
                                                            ShardId shard) {
-  const auto listing = witness_.figures().List(client_, address, listed_since_);
+  const auto listing = witness_.reports().List(client_, address, listed_since_);
   if (listing && (*listing)->contains(shard) && (*listing)->at(shard).state == "cold")
     return std::nullopt;
   return witness_.ReadCounters(client_, address, shard);
 }
 
-Result<datanode::Testimony> Nodes::Confirm(const ShardWork& shard, NodeId node,
-                                           const datanode::FileTally& files,
-                                           const std::optional<datanode::ShardCounters>& counters) {
+Result<datanode::StreamConfirmation> Nodes::Confirm(
+    const ShardWork& shard, NodeId node, const datanode::FileTally& files,
+    const std::optional<datanode::ShardCounters>& counters) {
   const std::string& address = AddressOf(node);
-  const datanode::StreamClaim claim{files, listed_since_, MayHaveFiles(shard, node), counters};
-  return Patiently(address,
-                   [&] { return witness_.Confirm(client_, address, shard.path.id, claim); });
+  const datanode::StreamToConfirm claim{files, listed_since_, MayHaveFiles(shard, node), counters};
+  return RetryWhileNodeIsBusy(
+      address, [&] { return witness_.Confirm(client_, address, shard.path.id, claim); });
 }
 
 }  // namespace almanac::backup

@@ -30,9 +30,9 @@ namespace almanac::backup {
     const std::vector<model::Node>& nodes);
 
 /// Tasks, grouped by the data node to which they send requests.
-using Lanes = std::map<NodeId, std::vector<std::function<void()>>>;
+using TasksByNode = std::map<NodeId, std::vector<std::function<void()>>>;
 /// Runs each node's tasks in order, for up to eight nodes at once. Returns when all have run.
-void RunLanes(const Lanes& lanes);
+void RunTasksByNode(const TasksByNode& tasks_by_node);
 
 struct QueueDoubts {
   /// For each shard, a message about each handoff queue that did not drain.
@@ -81,7 +81,7 @@ class Nodes {
                                                                     ShardId shard);
   /// Checks that `files` are all the files that the copy had at the last List() or at a later time.
   /// It sends no request if they agree with that listing.
-  [[nodiscard]] Result<datanode::Testimony> Confirm(
+  [[nodiscard]] Result<datanode::StreamConfirmation> Confirm(
       const ShardWork& shard, NodeId node, const datanode::FileTally& files,
       const std::optional<datanode::ShardCounters>& counters = std::nullopt);
 
@@ -94,14 +94,14 @@ class Nodes {
   /// prevents the reopening of a copy, and an upload delays listings. A node that still times out
   /// at the end is marked as down.
   template <typename Ask>
-  [[nodiscard]] auto Patiently(const std::string& address, const Ask& ask);
-  [[nodiscard]] Status GuardFlush(const std::string& address, ShardId shard);
+  [[nodiscard]] auto RetryWhileNodeIsBusy(const std::string& address, const Ask& ask);
+  [[nodiscard]] Status EnsureSafeToFlush(const std::string& address, ShardId shard);
 
   const datanode::Client client_;
   const datanode::HandoffProbe& probe_;
   std::map<NodeId, model::Node> nodes_;
   datanode::Witness witness_;
-  Instant listed_since_ = datanode::NodeFigures::kNow;  ///< When the last List began.
+  Instant listed_since_ = datanode::NodeReportCache::kNow;  ///< When the last List began.
   std::atomic<int> delete_pauses_ = 0;
   Listings failed_;  ///< Only List and AwaitQueues use it.
   std::mutex mutex_;

@@ -83,7 +83,7 @@ Status CheckSelection(const model::PublicState& state, const Selection& selectio
   return Fail(ErrorCode::kNotFound, "nothing in the cluster matches " + Describe(selection));
 }
 
-std::vector<std::string> Assess(const Listings& listings, ShardWork* shard) {
+std::vector<std::string> AssessListedCopies(const Listings& listings, ShardWork* shard) {
   const ShardId id = shard->path.id;
   std::vector<std::string> doubts;
   std::vector<NodeId> unlisted;

@@ -80,7 +80,8 @@ struct ShardWork {
 
 /// Sets the shard's `copies`, `need` and `unlisted` from the listings. Returns the doubts that the
 /// listings raise.
-[[nodiscard]] std::vector<std::string> Assess(const Listings& listings, ShardWork* shard);
+[[nodiscard]] std::vector<std::string> AssessListedCopies(const Listings& listings,
+                                                          ShardWork* shard);
 
 /// Keeps the shard's previous archive. Call it once confirmed streams have shown that the archive
 /// holds everything in the present copies.

@@ -24,7 +24,7 @@ class BackupPlan : public ::testing::Test {
   }
   Listing& at(std::uint64_t node) { return listings_[NodeId(node)]; }
   std::pair<Need, std::size_t> NeedAndDoubts() {
-    const std::size_t doubts = Assess(listings_, &shard_).size();
+    const std::size_t doubts = AssessListedCopies(listings_, &shard_).size();
     return {shard_.need, doubts};
   }
   static std::pair<Need, std::size_t> Is(Need need, std::size_t doubts) { return {need, doubts}; }

@@ -131,7 +131,8 @@ Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::strin
     return Fail(ErrorCode::kPrecondition,
                 JoinPath(directory, names->back()) + " " + cause + "; use another directory");
   };
-  if (!TimeOfName(newest->name)) return refuse("was renamed, so new backups would sort before it");
+  if (!TimeInFileName(newest->name))
+    return refuse("was renamed, so new backups would sort before it");
   if (newest->cluster_id != cluster_id) return refuse("is a backup of another cluster");
   if (newest->selection != selection) {
     const std::string flags = Describe(newest->selection);
@@ -164,7 +165,7 @@ Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
   }
   if (!lock) return tl::unexpected(lock.error());
   return std::unique_ptr<Repository>(
-      new Repository(files, ThroughLink(files, directory), std::move(*lock)));
+      new Repository(files, PathThroughSymlink(files, directory), std::move(*lock)));
 }
 
 Status Repository::Remove(const std::string& name) {
@@ -250,7 +251,7 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   }
   // Names must keep their order when the clock steps back, and no two runs may share one.
   const auto follow = [&now](const std::string& name) {
-    const WallTime time = TimeOfName(name).value_or(WallTime());
+    const WallTime time = TimeInFileName(name).value_or(WallTime());
     now = std::max(now, WallTime{ClampedSum(time.unix_nanos, kSecondNs)});
   };
   follow(newest.name);
@@ -287,17 +288,18 @@ Status Repository::ReplaceMeta(std::string_view meta_file, std::uint64_t metadat
 }
 
 Status Repository::WriteArchive(
-    ArchiveEntry* entry, const std::function<Result<datanode::Testimony>(ShardWriter&)>& fill) {
+    ArchiveEntry* entry,
+    const std::function<Result<datanode::StreamConfirmation>(ShardWriter&)>& fill) {
   ShardWriter writer(files_, directory_, stamp_,
                      {entry->database, entry->policy, entry->shard, "", 0, entry->copied_at});
-  const Result<datanode::Testimony> testimony = fill(writer);
-  if (!testimony) return tl::unexpected(testimony.error());
-  CHECK(!testimony->is_contradicted());
+  const Result<datanode::StreamConfirmation> confirmation = fill(writer);
+  if (!confirmation) return tl::unexpected(confirmation.error());
+  CHECK(!confirmation->is_contradicted());
   Result<ArchiveEntry> written = writer.Finish();
   if (!written) return tl::unexpected(written.error());
-  written->proof = testimony->is_whole() ? Proof::kStream : Proof::kNone;
+  written->proof = confirmation->is_whole() ? Proof::kStream : Proof::kNone;
   for (ArchiveEntry& part : written->set_aside) part.proof = written->proof;
-  if (testimony->is_whole() && written->set_aside.empty()) written->copies = entry->copies;
+  if (confirmation->is_whole() && written->set_aside.empty()) written->copies = entry->copies;
   *entry = std::move(*written);
   Manifest record = head_;
   record.files = {*entry};

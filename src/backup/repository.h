@@ -68,10 +68,11 @@ class Repository {
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& resumed() const { return resumed_; }
 
   /// Makes the archive that `fill` writes durable, and completes `*entry`. `fill` returns the
-  /// weakest testimony about its streams, which must not be a contradiction. An archive that is not
+  /// weakest confirmation of its streams, which must not be a contradiction. An archive that is not
   /// confirmed, or has set values aside, loses its `copies`, so that no later backup reuses it.
   [[nodiscard]] Status WriteArchive(
-      ArchiveEntry* entry, const std::function<Result<datanode::Testimony>(ShardWriter&)>& fill);
+      ArchiveEntry* entry,
+      const std::function<Result<datanode::StreamConfirmation>(ShardWriter&)>& fill);
   /// Adds to `*manifest` what Begin was given, and writes it.
   [[nodiscard]] Status Commit(Manifest* manifest);
 

@@ -52,7 +52,7 @@ struct BackupDirectory {
           };
           Status added = add(std::nullopt);
           if (added && step.sets_aside) added = add(tsm::ValueType::kInteger);
-          return added.map([] { return datanode::Testimony(); });
+          return added.map([] { return datanode::StreamConfirmation(); });
         });
       }
       // Only a node can confirm a stream.

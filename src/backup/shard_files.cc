@@ -25,13 +25,13 @@ constexpr std::uint64_t kTsmFileBytesMax = std::uint64_t{8} << 30;
 /// Builds a new file from `original` with `rewrite`, which must finish the writer and return the
 /// new size. Visits the new file unless it is empty.
 Status VisitRewritten(
-    const HeldFile& original, const ShardFileOptions& options,
+    const SpooledFile& original, const ShardFileOptions& options,
     const std::function<Result<std::uint64_t>(tsm::FileReader&, tsm::FileWriter&)>& rewrite,
-    const HeldVisitor& visit) {
+    const SpooledFileVisitor& visit) {
   Result<std::unique_ptr<File>> index_spool = nullptr;
   if (original.is_on_disk()) index_spool = OpenScratch(options);
   if (!index_spool) return tl::unexpected(index_spool.error());
-  HeldFile cut(options);
+  SpooledFile cut(options);
   tsm::FileWriter writer(cut.sink(), index_spool->get());
   return cut.Begin(original.size())
       .and_then([&] { return original.OpenAsTsm(); })
@@ -53,9 +53,9 @@ Result<std::optional<tsm::FileName>> NameInShard(const tsm::TarEntry& entry,
   return name;
 }
 
-Result<tsm::FileSummary> HoldChecked(const tsm::FileName& name, std::uint64_t size,
-                                     tsm::Source& content, const ShardFileOptions& options,
-                                     HeldFile* held) {
+Result<tsm::FileSummary> SpoolAndCheck(const tsm::FileName& name, std::uint64_t size,
+                                       tsm::Source& content, const ShardFileOptions& options,
+                                       SpooledFile* held) {
   const std::string label = tsm::FormatFileName(name);
   if (size > kTsmFileBytesMax) return Fail(ErrorCode::kCorrupt, label + " exceeds 8 GiB");
   Result<tsm::FileSummary> summary =
@@ -67,9 +67,9 @@ Result<tsm::FileSummary> HoldChecked(const tsm::FileName& name, std::uint64_t si
   return summary;
 }
 
-Status VisitRemainder(const tsm::FileName& name, const HeldFile& original,
-                      const tsm::FileSummary& summary, const tsm::Tombstones& deleted,
-                      const ShardFileOptions& options, const HeldVisitor& visit) {
+Status VisitKeptValues(const tsm::FileName& name, const SpooledFile& original,
+                       const tsm::FileSummary& summary, const tsm::Tombstones& deleted,
+                       const ShardFileOptions& options, const SpooledFileVisitor& visit) {
   if (summary.blocks == 0 || !options.keep.Overlaps(summary.times)) return {};
   if (deleted.empty() && options.keep.Contains(summary.times)) return visit(original);
   const auto cut = [&](tsm::FileReader& reader, tsm::FileWriter& writer) -> Result<std::uint64_t> {
@@ -81,9 +81,9 @@ Status VisitRemainder(const tsm::FileName& name, const HeldFile& original,
 }
 
 /// Records the file's fields in `*types`, and fails if a field has two types.
-Status CheckTypes(const HeldFile& file, FieldTypes* types) {
-  return types->Add(file).and_then([&](const std::set<tsm::ValueType>& foreign) -> Status {
-    if (foreign.empty()) return {};
+Status CheckTypes(const SpooledFile& file, FieldTypes* types) {
+  return types->Add(file).and_then([&](const std::set<tsm::ValueType>& conflicting) -> Status {
+    if (conflicting.empty()) return {};
     const TypeConflict conflict = types->Conflicts().front();
     return Fail(ErrorCode::kCorrupt, conflict.field + " has " + NameOfType(conflict.kept) +
                                          " and " + FormatList(conflict.others, " and ") +
@@ -100,21 +100,22 @@ struct ArchiveCleaner {
 
   Status Clean(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
                tsm::Tombstones deleted) {
-    const HeldVisitor check_and_visit = [&](const HeldFile& clean) {
+    const SpooledFileVisitor check_and_visit = [&](const SpooledFile& clean) {
       return CheckTypes(clean, &types).and_then([&] {
         return visit(name, clean.size(), *clean.ReadFrom(0));
       });
     };
-    if (newer == nullptr) return CleanFile(name, size, content, deleted, options, check_and_visit);
+    if (newer == nullptr)
+      return CheckAndFilterFile(name, size, content, deleted, options, check_and_visit);
     if (newer->Has(name)) return newer->AddFile(name, size, content);
-    HeldFile original(options);
-    const auto summary = HoldChecked(name, size, content, options, &original);
+    SpooledFile original(options);
+    const auto summary = SpoolAndCheck(name, size, content, options, &original);
     if (!summary) return tl::unexpected(summary.error());
     newer->AddDeletes(name, &deleted);
     return newer->AddFile(name, size, *original.ReadFrom(0))
         .and_then([&] { return newer->AddRetypedKeys(original, &deleted); })
         .and_then([&] {
-          return VisitRemainder(name, original, *summary, deleted, options, check_and_visit);
+          return VisitKeptValues(name, original, *summary, deleted, options, check_and_visit);
         });
   }
 };
@@ -126,20 +127,20 @@ std::string ShardPath(std::string_view database, std::string_view policy, ShardI
          "/";
 }
 
-Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
-                 const tsm::Tombstones& deleted, const ShardFileOptions& options,
-                 const HeldVisitor& visit) {
-  HeldFile original(options);
-  return HoldChecked(name, size, content, options, &original).and_then([&](const auto& summary) {
-    return VisitRemainder(name, original, summary, deleted, options, visit);
+Status CheckAndFilterFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
+                          const tsm::Tombstones& deleted, const ShardFileOptions& options,
+                          const SpooledFileVisitor& visit) {
+  SpooledFile original(options);
+  return SpoolAndCheck(name, size, content, options, &original).and_then([&](const auto& summary) {
+    return VisitKeptValues(name, original, summary, deleted, options, visit);
   });
 }
 
-Status SplitByType(const HeldFile& file, FieldTypes* types, const ShardFileOptions& options,
+Status SplitByType(const SpooledFile& file, FieldTypes* types, const ShardFileOptions& options,
                    const PartVisitor& visit) {
-  const Result<std::set<tsm::ValueType>> foreign = types->Add(file);
-  if (!foreign) return tl::unexpected(foreign.error());
-  if (foreign->empty()) return visit(std::nullopt, file);
+  const Result<std::set<tsm::ValueType>> conflicting = types->Add(file);
+  if (!conflicting) return tl::unexpected(conflicting.error());
+  if (conflicting->empty()) return visit(std::nullopt, file);
   const auto visit_part = [&](std::optional<tsm::ValueType> part) {
     const auto copy = [&](tsm::FileReader& from, tsm::FileWriter& to) -> Result<std::uint64_t> {
       while (true) {
@@ -147,22 +148,23 @@ Status SplitByType(const HeldFile& file, FieldTypes* types, const ShardFileOptio
         if (!next) return tl::unexpected(next.error());
         if (*next == nullptr) return to.Finish();
         const tsm::Block& block = **next;
-        if (types->IsForeign(block.key, block.type) ? part != block.type : part.has_value())
+        if (types->HasConflictingType(block.key, block.type) ? part != block.type
+                                                             : part.has_value())
           continue;
         if (Status added = to.Add(block); !added) return tl::unexpected(added.error());
       }
     };
     return VisitRewritten(file, options, copy, std::bind_front(visit, part));
   };
-  for (const tsm::ValueType type : *foreign) {
+  for (const tsm::ValueType type : *conflicting) {
     if (Status visited = visit_part(type); !visited) return visited;
   }
   return visit_part(std::nullopt);
 }
 
-Status NewerArchives::AddRetypedKeys(const HeldFile& file, tsm::Tombstones* deleted) const {
+Status NewerArchives::AddRetypedKeys(const SpooledFile& file, tsm::Tombstones* deleted) const {
   return ForEachKey(file, [&](const tsm::IndexReader& index) {
-    if (types_.IsForeign(index.key(), index.type())) deleted->Add(index.key(), {});
+    if (types_.HasConflictingType(index.key(), index.type())) deleted->Add(index.key(), {});
   });
 }
 

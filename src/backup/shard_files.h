@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "backup/field_types.h"
-#include "backup/held_file.h"
+#include "backup/spooled_file.h"
 #include "base/error.h"
 #include "base/strong_id.h"
 #include "tsm/file_reader.h"
@@ -35,21 +35,22 @@ using FileVisitor =
 [[nodiscard]] std::string ShardPath(std::string_view database, std::string_view policy,
                                     ShardId shard);
 
-using HeldVisitor = std::function<Status(const HeldFile& file)>;
+using SpooledFileVisitor = std::function<Status(const SpooledFile& file)>;
 
 /// Reads one TSM file of `size` bytes from `content` and checks it. Removes the values that
 /// `deleted` covers or that lie outside `options.keep`, and visits the result unless it is empty.
-[[nodiscard]] Status CleanFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
-                               const tsm::Tombstones& deleted, const ShardFileOptions& options,
-                               const HeldVisitor& visit);
+[[nodiscard]] Status CheckAndFilterFile(const tsm::FileName& name, std::uint64_t size,
+                                        tsm::Source& content, const tsm::Tombstones& deleted,
+                                        const ShardFileOptions& options,
+                                        const SpooledFileVisitor& visit);
 
 /// Receives one part of a split file. The type is unset for the main part, and otherwise is the
 /// conflicting type that all values of the part have.
-using PartVisitor = std::function<Status(std::optional<tsm::ValueType>, const HeldFile& part)>;
+using PartVisitor = std::function<Status(std::optional<tsm::ValueType>, const SpooledFile& part)>;
 
 /// Records the file's fields in `*types`, and splits the file into a main part and one part for
 /// each conflicting type. Visits each part that has values, as a TSM file.
-[[nodiscard]] Status SplitByType(const HeldFile& file, FieldTypes* types,
+[[nodiscard]] Status SplitByType(const SpooledFile& file, FieldTypes* types,
                                  const ShardFileOptions& options, const PartVisitor& visit);
 
 /// The newest and the oldest archive that contain a file with the same content. An archive's age is
@@ -73,7 +74,7 @@ class NewerArchives {
   /// Adds to `*deleted` the keys of `file` whose field has a different type in a newer archive. A
   /// field can change its type only after all of its values were deleted. If the old values were
   /// restored, a node would show them and hide the new ones.
-  [[nodiscard]] Status AddRetypedKeys(const HeldFile& file, tsm::Tombstones* deleted) const;
+  [[nodiscard]] Status AddRetypedKeys(const SpooledFile& file, tsm::Tombstones* deleted) const;
   /// Returns the first TSM file for which a tombstone was seen, but which is in no archive.
   [[nodiscard]] std::optional<tsm::FileName> FindMissing() const;
   [[nodiscard]] ArchiveAges AgesOf(const tsm::FileName& file) const { return files_.at(file).ages; }

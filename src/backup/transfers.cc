@@ -48,7 +48,7 @@ std::vector<NodeId> OrderCopies(const ShardWork& shard, NodeId preferred,
   return copies;
 }
 
-std::string DoubtOf(const TypeConflict& conflict) {
+std::string DescribeTypeConflict(const TypeConflict& conflict) {
   return conflict.field + " has several types; the archive has its " + NameOfType(conflict.kept) +
          " values, and restore -set-aside " + FormatList(conflict.others, " or ") +
          " restores the others";
@@ -78,7 +78,7 @@ Transfers::Transfers(const TransferEnvironment& environment)
     : env_(environment), clock_(env_.nodes.client().clock()) {}
 
 Status Transfers::Run(const std::vector<ShardWork*>& shards) {
-  Lanes lanes;
+  TasksByNode tasks_by_node;
   std::map<NodeId, std::uint64_t> load;
   for (ShardWork* shard : shards) {
     const std::vector<NodeId> copies = OrderCopies(*shard, env_.preferred_node, load);
@@ -87,11 +87,11 @@ Status Transfers::Run(const std::vector<ShardWork*>& shards) {
       load[node] += stamp.bytes + 1;
       progress_.bytes += stamp.bytes;
     }
-    lanes[copies.back()].emplace_back([this, shard, copies] { Save(*shard, copies); });
+    tasks_by_node[copies.back()].emplace_back([this, shard, copies] { Save(*shard, copies); });
   }
   progress_.shards = shards.size();
   began_ = clock_.Now();
-  RunLanes(lanes);
+  RunTasksByNode(tasks_by_node);
   return failure_;
 }
 
@@ -134,7 +134,7 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
 
 void Transfers::Accept(Attempt attempt, ShardWork& shard, Duration elapsed) {
   for (const TypeConflict& conflict : attempt.types.Conflicts())
-    shard.doubts.push_back(DoubtOf(conflict));
+    shard.doubts.push_back(DescribeTypeConflict(conflict));
   shard.doubts.insert(shard.doubts.end(), attempt.doubts.begin(), attempt.doubts.end());
   shard.unconfirmed = std::move(attempt.unconfirmed);
   shard.archive = std::move(attempt.entry);
@@ -164,18 +164,19 @@ Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
       &entry, [&](ShardWriter& writer) { return AddCopies(shard, attempt, writer); });
 }
 
-Result<datanode::Testimony> Transfers::AddCopies(const ShardWork& shard, Attempt& attempt,
-                                                 ShardWriter& writer) {
-  datanode::Testimony weakest;
+Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard, Attempt& attempt,
+                                                          ShardWriter& writer) {
+  datanode::StreamConfirmation weakest;
   for (const NodeId node : attempt.sources) {
     attempt.failed = node;
     const Status read = env_.nodes.Call(node, [&](const std::string&) {
       return AddCopy(shard, node, attempt, writer)
-          .and_then([&](const datanode::Testimony& testimony) -> Status {
-            attempt.is_contradicted = testimony.is_contradicted();
-            if (attempt.is_contradicted) return Fail(ErrorCode::kUnavailable, testimony.reason());
-            if (attempt.unconfirmed.empty()) weakest = testimony;
-            if (!testimony.is_whole()) attempt.unconfirmed.insert(node);
+          .and_then([&](const datanode::StreamConfirmation& confirmation) -> Status {
+            attempt.is_contradicted = confirmation.is_contradicted();
+            if (attempt.is_contradicted)
+              return Fail(ErrorCode::kUnavailable, confirmation.reason());
+            if (attempt.unconfirmed.empty()) weakest = confirmation;
+            if (!confirmation.is_whole()) attempt.unconfirmed.insert(node);
             return {};
           });
     });
@@ -189,8 +190,8 @@ Result<datanode::Testimony> Transfers::AddCopies(const ShardWork& shard, Attempt
   return weakest;
 }
 
-Result<datanode::Testimony> Transfers::AddCopy(const ShardWork& shard, NodeId node,
-                                               Attempt& attempt, ShardWriter& writer) {
+Result<datanode::StreamConfirmation> Transfers::AddCopy(const ShardWork& shard, NodeId node,
+                                                        Attempt& attempt, ShardWriter& writer) {
   const std::string& address = env_.nodes.AddressOf(node);
   auto stream = env_.nodes.Open(address, shard.path, {});
   if (!stream && stream.error().code == ErrorCode::kPrecondition) {
@@ -233,13 +234,14 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, Shar
     if (!deleted) return tl::unexpected(deleted.error());
     attempt.generation = base + file->name.generation;
     const tsm::FileName name{attempt.generation, file->name.sequence, false};
-    const auto add = [&](std::optional<tsm::ValueType> set_aside, const HeldFile& part) {
+    const auto add = [&](std::optional<tsm::ValueType> set_aside, const SpooledFile& part) {
       return writer.Add(set_aside, name, part.size(), *part.ReadFrom(0));
     };
-    const auto split = [&](const HeldFile& clean) {
+    const auto split = [&](const SpooledFile& clean) {
       return SplitByType(clean, &attempt.types, env_.file_options, add);
     };
-    Status status = CleanFile(file->name, file->size, content, *deleted, env_.file_options, split);
+    Status status =
+        CheckAndFilterFile(file->name, file->size, content, *deleted, env_.file_options, split);
     if (status) continue;
     if (!has_stream_failed && status.error().code != ErrorCode::kCorrupt) attempt.failed = NodeId();
     return status;

@@ -58,10 +58,11 @@ class Transfers {
   [[nodiscard]] Status WriteArchive(const ShardWork& shard, Attempt& attempt);
   /// Adds the copy of each of the attempt's sources. The result says that the streams are whole
   /// only if that was confirmed for every source.
-  [[nodiscard]] Result<datanode::Testimony> AddCopies(const ShardWork& shard, Attempt& attempt,
-                                                      ShardWriter& writer);
-  [[nodiscard]] Result<datanode::Testimony> AddCopy(const ShardWork& shard, NodeId node,
-                                                    Attempt& attempt, ShardWriter& writer);
+  [[nodiscard]] Result<datanode::StreamConfirmation> AddCopies(const ShardWork& shard,
+                                                               Attempt& attempt,
+                                                               ShardWriter& writer);
+  [[nodiscard]] Result<datanode::StreamConfirmation> AddCopy(const ShardWork& shard, NodeId node,
+                                                             Attempt& attempt, ShardWriter& writer);
   [[nodiscard]] Status AddFiles(datanode::ShardStream& stream, Attempt& attempt,
                                 ShardWriter& writer);
   void Accept(Attempt attempt, ShardWork& shard, Duration elapsed);

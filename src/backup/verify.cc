@@ -88,7 +88,7 @@ Result<std::vector<VerifiedBackup>> VerifyDirectory(
   options.depth = tsm::CheckDepth::kValues;
   const Result<std::vector<std::string>> names = ListManifests(options.files, directory);
   if (!names) return tl::unexpected(names.error());
-  const auto entries = options.files.List(ThroughLink(options.files, directory));
+  const auto entries = options.files.List(PathThroughSymlink(options.files, directory));
   if (!entries) return tl::unexpected(entries.error());
   std::vector<VerifiedBackup> backups = VerifyMetadataBackups(options.files, directory, *entries);
   const auto is_archive = [](const DirectoryEntry& entry) {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 
 namespace almanac::ctl {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "ctl/arguments.h"
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 #include "ctl/flag_table.h"
 #include "ctl/invocation.h"

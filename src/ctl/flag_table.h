@@ -27,7 +27,8 @@ struct FlagSpec {
   std::string_view name;
   std::string_view value;  ///< What it takes, as the help shows it; empty for a switch.
   std::string_view help;
-  /// A field of `Values`, or a function that finds the value elsewhere (see ctl/own_flags.h).
+  /// A field of `Values`, or a function that finds the value elsewhere (see
+  /// ctl/command_line/own_flags.h).
   std::variant<bool Values::*, std::string Values::*, Duration Values::*, FlagAddress (*)(Values*)>
       target;
 

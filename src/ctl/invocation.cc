@@ -16,11 +16,11 @@
 #include "base/text/shell_word.h"
 #include "credentials/saved_credential.h"
 #include "credentials/token.h"
+#include "ctl/command_line/new_password.h"
+#include "ctl/connection/refusals.h"
 #include "ctl/json_answers.h"
-#include "ctl/new_password.h"
 #include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
-#include "ctl/refusals.h"
 #include "http/url.h"
 #include "model/feature_level.h"
 
@@ -165,7 +165,7 @@ Result<http::ClientResponse> Invocation::SendAuthorized(const Question& question
     if (!is_refused()) return response;
     credential.swap(*flags_.verbatim_credential);
   }
-  if (const std::string_view doubt = WhyDoubtful(credential); !doubt.empty()) {
+  if (const std::string_view doubt = DescribeCredentialProblem(credential); !doubt.empty()) {
     Warn("the " + std::string(is_password ? "password" : "secret") + " in " + file + " " +
          std::string(doubt));
   }

@@ -6,7 +6,7 @@
 
 #include <boost/json.hpp>
 
-#include "ctl/shard_reader.h"
+#include "ctl/connection/shard_reader.h"
 #include "http/json_fields.h"
 
 namespace almanac::ctl {

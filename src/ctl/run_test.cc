@@ -8,8 +8,8 @@
 #include <boost/json.hpp>
 
 #include "credentials/token.h"
+#include "ctl/command_line/help.h"
 #include "ctl/commands.h"
-#include "ctl/help.h"
 #include "testing/kits/run_test_kit.h"
 #include "testing/temporary_directory.h"
 

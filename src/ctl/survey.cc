@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/text/lists.h"
-#include "ctl/shard_reader.h"
+#include "ctl/connection/shard_reader.h"
 #include "datanode/fixed_texts.h"
 
 namespace almanac::ctl {

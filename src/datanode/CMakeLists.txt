@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(datanode
   SOURCES backup_response.cc flush_proof.cc restart_watch.cc
-          client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc node_figures.cc
+          client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc node_report_cache.cc
           node_statistics.cc point_encoder.cc shard_stream.cc throttle.cc upload.cc witness.cc
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json)

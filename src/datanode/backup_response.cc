@@ -14,7 +14,7 @@ constexpr std::size_t kResponseBufferBytes = 16 * 1024;
 
 }  // namespace
 
-std::string ShardOn(ShardId shard, const std::string& address) {
+std::string NameShardOnNode(ShardId shard, const std::string& address) {
   return "shard " + std::to_string(shard.value()) + " on data node " + address;
 }
 
@@ -28,7 +28,7 @@ Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& cl
   if (!connection) return tl::unexpected(connection.error());
   auto response = std::make_unique<BackupResponse>();
   response->connection_ = std::move(*connection);
-  response->subject_ = ShardOn(shard, address);
+  response->subject_ = NameShardOnNode(shard, address);
   response->buffer_.resize(kResponseBufferBytes);
   const auto got =
       client.AwaitResponse(address, *response->connection_, response->buffer_, kSlowWorkMax);

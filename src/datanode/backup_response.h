@@ -24,7 +24,7 @@ namespace almanac::datanode {
 inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::max();
 
 /// Returns a phrase such as "shard 7 on data node a:8088".
-[[nodiscard]] std::string ShardOn(ShardId shard, const std::string& address);
+[[nodiscard]] std::string NameShardOnNode(ShardId shard, const std::string& address);
 
 /// The bytes of one response. Reading past its end is an error, because the reader of a complete
 /// tar stops at the end mark.
@@ -58,9 +58,7 @@ class BackupResponse final : public tsm::Source {
 
 /// Requests the shard's files, and first proves that its cache was flushed if `options` asks for
 /// that. The response is never null. The errors are described in shard_stream.h.
-[[nodiscard]] Result<std::unique_ptr<BackupResponse>> RequestFlushed(const Client& client,
-                                                                     const std::string& address,
-                                                                     ShardId shard,
-                                                                     const StreamOptions& options);
+[[nodiscard]] Result<std::unique_ptr<BackupResponse>> RequestBackupAfterFlush(
+    const Client& client, const std::string& address, ShardId shard, const StreamOptions& options);
 
 }  // namespace almanac::datanode

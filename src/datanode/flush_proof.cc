@@ -38,7 +38,7 @@ class FlushProof {
       Status step = RequireListed();
       if (step && is_last) {
         step = Fail(ErrorCode::kPrecondition,
-                    "cannot flush " + ShardOn(shard_, address_) +
+                    "cannot flush " + NameShardOnNode(shard_, address_) +
                         "; its disk may be full or failing, or it may be out of file descriptors, "
                         "so check its log, remove the cause, and restart it");
       }
@@ -105,8 +105,8 @@ class FlushProof {
 
 }  // namespace
 
-ResponseResult RequestFlushed(const Client& client, const std::string& address, ShardId shard,
-                              const StreamOptions& options) {
+ResponseResult RequestBackupAfterFlush(const Client& client, const std::string& address,
+                                       ShardId shard, const StreamOptions& options) {
   FlushProof proof(client, address, shard, options);
   return options.proves_flush ? proof.Run() : proof.Request(options.since);
 }

@@ -30,13 +30,13 @@ struct ShardStream::State {
     StreamOptions again = options;
     again.since = kSinceNever;
     again.proves_flush = false;
-    const auto confirmation = RequestFlushed(client, address, shard.id, again);
+    const auto confirmation = RequestBackupAfterFlush(client, address, shard.id, again);
     if (confirmation) return (*confirmation)->Discard();
     if (confirmation.error().code != ErrorCode::kNotFound) {
       return tl::unexpected(confirmation.error());
     }
     return Fail(ErrorCode::kUnavailable,
-                ShardOn(shard.id, address) + " was removed while it was being read");
+                NameShardOnNode(shard.id, address) + " was removed while it was being read");
   }
 
   [[nodiscard]] Status NoteLoneTombstone(ShardFile file) {
@@ -46,7 +46,7 @@ struct ShardStream::State {
 
   /// Nothing for an entry that holds no values.
   [[nodiscard]] Result<std::optional<tsm::FileName>> NameOf(const tsm::TarEntry& entry) const {
-    const std::string subject = ShardOn(shard.id, address);
+    const std::string subject = NameShardOnNode(shard.id, address);
     if (!entry.path.starts_with(shard.Directory())) {
       return Fail(ErrorCode::kInvalid,
                   subject + " is not a copy of " + shard.Directory() + ": it holds " + entry.path);
@@ -71,7 +71,7 @@ Result<std::unique_ptr<ShardStream>> ShardStream::Open(const Client& client,
                                                        const std::string& address,
                                                        const ShardPath& shard,
                                                        const StreamOptions& options) {
-  auto response = RequestFlushed(client, address, shard.id, options);
+  auto response = RequestBackupAfterFlush(client, address, shard.id, options);
   if (!response) return tl::unexpected(response.error());
   std::unique_ptr<State> state(new State{client, address, shard, options, std::move(*response)});
   return std::unique_ptr<ShardStream>(new ShardStream(std::move(state)));

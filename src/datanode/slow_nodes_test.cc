@@ -132,9 +132,8 @@ class SlowNode : public ::testing::Test, public Dialer {
   Status Prove() {
     return Run([&] {
       const StreamOptions options{.since = kNever};
-      return RequestFlushed(client_, "d", kSlowShard, options).and_then([](const auto& response) {
-        return response->Discard();
-      });
+      return RequestBackupAfterFlush(client_, "d", kSlowShard, options)
+          .and_then([](const auto& response) { return response->Discard(); });
     });
   }
   void Pause(Duration after, Duration length) {

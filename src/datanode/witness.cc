@@ -35,7 +35,7 @@ bool WasReopened(const ShardCounters& counters) { return counters.stored > count
 /// Returns whether the copy may have files that the node failed to load, which a flush would
 /// overwrite. A copy that was created since the node started has created the fields of its points.
 /// One that has cached points but has created no field must have been loaded from disk.
-bool MayFlushOverFiles(const ShardCounters& counters) {
+bool MayOverwriteUnloadedFiles(const ShardCounters& counters) {
   return counters.files == 0 && counters.cache_bytes > 0 && counters.fields_created == 0 &&
          !WasReopened(counters);
 }
@@ -43,7 +43,7 @@ bool MayFlushOverFiles(const ShardCounters& counters) {
 /// Returns whether the node may have failed to load the copy's write-ahead log, which hides the
 /// points that were not flushed. The sign is a log with entries, although the copy has no cached
 /// points and has had no writes since the node started.
-bool MayHideLog(const HeldShard& listed, const ShardCounters& counters) {
+bool MayHaveUnloadedLog(const HeldShard& listed, const ShardCounters& counters) {
   return counters.stored == 0 && counters.cache_bytes == 0 &&
          listed.size_bytes > counters.file_bytes + kBytesWithoutAPointMax;
 }
@@ -53,7 +53,7 @@ const ShardCounters* FindCounters(const NodeStatistics& statistics, ShardId shar
   return found == statistics.shards.end() ? nullptr : &found->second;
 }
 
-bool AreShown(const NodeStatistics& statistics) {
+bool AreStatisticsAvailable(const NodeStatistics& statistics) {
   return statistics.handoff.state == HandoffQueues::State::kListed;
 }
 
@@ -72,11 +72,12 @@ struct Witness::Copy {
   const std::string& address;
   ShardId shard;
 
-  [[nodiscard]] std::string name() const { return ShardOn(shard, address); }
+  [[nodiscard]] std::string name() const { return NameShardOnNode(shard, address); }
   /// Returns the result for a stream that the node's reports contradict. `held` is a phrase that
   /// says what the node reports instead.
-  [[nodiscard]] Testimony Contradiction(const FileTally& files, const std::string& held) const {
-    return {Testimony::Kind::kContradicted,
+  [[nodiscard]] StreamConfirmation Contradiction(const FileTally& files,
+                                                 const std::string& held) const {
+    return {StreamConfirmation::Kind::kContradicted,
             "data node " + address + " sent " + FormatCount(files.count, "file") + " of shard " +
                 std::to_string(shard.value()) + " (" + FormatCount(files.tsm_bytes, "byte") +
                 "), but " + held + std::string(kHiddenFaultAdvice)};
@@ -84,7 +85,7 @@ struct Witness::Copy {
 };
 
 Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
-  const auto listing = figures_.List(copy.client, copy.address, since);
+  const auto listing = reports_.List(copy.client, copy.address, since);
   if (!listing) return tl::unexpected(listing.error());
   const auto found = (*listing)->find(copy.shard);
   if (found == (*listing)->end()) {
@@ -96,27 +97,27 @@ Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
               copy.name() + " is not open (" + found->second.error + "); restart that node");
 }
 
-Status Witness::GuardFlush(const Client& client, const std::string& address, ShardId shard) {
-  const Instant since = figures_.SameProcessSince(client.clock(), address);
-  const auto listing = figures_.List(client, address, since);
+Status Witness::EnsureSafeToFlush(const Client& client, const std::string& address, ShardId shard) {
+  const Instant since = reports_.NoRestartSince(client.clock(), address);
+  const auto listing = reports_.List(client, address, since);
   if (!listing) return tl::unexpected(listing.error());
   const auto listed = (*listing)->find(shard);
   // A cold copy has nothing to flush.
   if (listed == (*listing)->end() || listed->second.state == "cold") return {};
   if (const std::lock_guard lock(mutex_); flushable_[address][shard] == listed->second) return {};
 
-  const auto statistics = figures_.Read(client, address, since);
+  const auto statistics = reports_.Read(client, address, since);
   if (!statistics) return tl::unexpected(statistics.error());
-  NodeFigures::Listing flushable;
+  NodeReportCache::Listing flushable;
   for (const auto& [id, held] : **listing) {
     const ShardCounters* counters = FindCounters(**statistics, id);
-    if (counters != nullptr && !MayFlushOverFiles(*counters)) flushable.emplace(id, held);
+    if (counters != nullptr && !MayOverwriteUnloadedFiles(*counters)) flushable.emplace(id, held);
   }
-  if (const std::lock_guard lock(mutex_); AreShown(**statistics)) {
+  if (const std::lock_guard lock(mutex_); AreStatisticsAvailable(**statistics)) {
     flushable_[address] = std::move(flushable);
   }
   const ShardCounters* counters = FindCounters(**statistics, shard);
-  if (counters == nullptr || !MayFlushOverFiles(*counters)) return {};
+  if (counters == nullptr || !MayOverwriteUnloadedFiles(*counters)) return {};
   return Reopen({client, address, shard}, **statistics);
 }
 
@@ -124,10 +125,10 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   const auto failure = Fail(ErrorCode::kPrecondition,
                             copy.name() + " may have opened without its points, and reopening it " +
                                 "failed; check that node's log, and restart it");
-  const Result<NodeFigures::Lease> hold = figures_.HoldUploads(copy.client, copy.address);
+  const Result<NodeReportCache::Lease> hold = reports_.BlockUploads(copy.client, copy.address);
   if (!hold) return tl::unexpected(hold.error());
   // Reopening a copy while a delete runs can deadlock the node.
-  if (IsAnyNodeDeleting(copy.client, figures_.nodes())) {
+  if (IsAnyNodeDeleting(copy.client, reports_.nodes())) {
     return Fail(ErrorCode::kUnavailable,
                 copy.name() + " must be reopened, which has to wait for a running DELETE or DROP");
   }
@@ -142,7 +143,7 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
     return reopened;
   }
   // This also replaces the cached listing, which no longer describes the copy.
-  if (const auto listed = Listed(copy, NodeFigures::kNow); !listed) {
+  if (const auto listed = Listed(copy, NodeReportCache::kNow); !listed) {
     return tl::unexpected(listed.error());
   }
   const std::optional<ShardCounters> counters = ReadCounters(copy.client, copy.address, copy.shard);
@@ -154,22 +155,22 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
 
 std::optional<ShardCounters> Witness::ReadCounters(const Client& client, const std::string& address,
                                                    ShardId shard) {
-  const auto statistics = figures_.Read(client, address, NodeFigures::kNow);
+  const auto statistics = reports_.Read(client, address, NodeReportCache::kNow);
   const ShardCounters* counters = statistics ? FindCounters(**statistics, shard) : nullptr;
   return counters != nullptr ? std::optional(*counters) : std::nullopt;
 }
 
-Result<Testimony> Witness::Confirm(const Client& client, const std::string& address, ShardId shard,
-                                   const StreamClaim& claim) {
+Result<StreamConfirmation> Witness::Confirm(const Client& client, const std::string& address,
+                                            ShardId shard, const StreamToConfirm& claim) {
   const Copy copy{client, address, shard};
-  Result<Testimony> testimony = Compare(copy, claim);
-  const bool is_empty = testimony && testimony->is_whole() && claim.files.count == 0;
-  return is_empty && claim.expects_files ? ConfirmEmpty(copy) : testimony;
+  Result<StreamConfirmation> confirmation = Compare(copy, claim);
+  const bool is_empty = confirmation && confirmation->is_whole() && claim.files.count == 0;
+  return is_empty && claim.expects_files ? ConfirmEmpty(copy) : confirmation;
 }
 
-Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
+Result<StreamConfirmation> Witness::Compare(const Copy& copy, const StreamToConfirm& claim) {
   const FileTally& files = claim.files;
-  const Testimony whole(Testimony::Kind::kWhole, "");
+  const StreamConfirmation whole(StreamConfirmation::Kind::kWhole, "");
   const bool is_counted = claim.counters && AgreesWithCounters(files, *claim.counters);
   if (is_counted && claim.counters->stored > 0) return whole;
 
@@ -181,14 +182,14 @@ Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
   if (!listed) return tl::unexpected(listed.error());
   if (AgreesWithListing(files, *listed)) return whole;
 
-  const auto statistics = figures_.Read(copy.client, copy.address, NodeFigures::kNow);
+  const auto statistics = reports_.Read(copy.client, copy.address, NodeReportCache::kNow);
   if (!statistics) return tl::unexpected(statistics.error());
-  if (!AreShown(**statistics)) {
+  if (!AreStatisticsAvailable(**statistics)) {
     return CompareWithoutStatistics(copy, files, *listed, (*statistics)->handoff.reason);
   }
   const ShardCounters* counted = FindCounters(**statistics, copy.shard);
   if (counted == nullptr) return copy.Contradiction(files, "its statistics lack the shard");
-  if (MayHideLog(*listed, *counted)) {
+  if (MayHaveUnloadedLog(*listed, *counted)) {
     return Reopen(copy, **statistics).map([&] {
       return copy.Contradiction(files, "it had not loaded its write-ahead log");
     });
@@ -200,12 +201,13 @@ Result<Testimony> Witness::Compare(const Copy& copy, const StreamClaim& claim) {
 
 // `listed` disagrees with the stream. That proves a fault only if the copy is not changing, so this
 // flushes the copy and lists it again to find out.
-Result<Testimony> Witness::CompareWithoutStatistics(const Copy& copy, const FileTally& files,
-                                                    const HeldShard& listed,
-                                                    const std::string& why_hidden) {
+Result<StreamConfirmation> Witness::CompareWithoutStatistics(const Copy& copy,
+                                                             const FileTally& files,
+                                                             const HeldShard& listed,
+                                                             const std::string& why_hidden) {
   const auto flush_and_list = [&] {
     return StreamsShard(copy.client, copy.address, copy.shard).and_then([&](bool) {
-      return Listed(copy, NodeFigures::kNow);
+      return Listed(copy, NodeReportCache::kNow);
     });
   };
   Result<HeldShard> again = flush_and_list();
@@ -216,7 +218,8 @@ Result<Testimony> Witness::CompareWithoutStatistics(const Copy& copy, const File
     // A log whose points were deleted stays in the listed size until the next write and flush.
     again = copy.client.WriteShard(copy.address, copy.shard, {}).and_then(flush_and_list);
     if (!again) return tl::unexpected(again.error());
-    if (AgreesWithListing(files, *again)) return Testimony(Testimony::Kind::kWhole, "");
+    if (AgreesWithListing(files, *again))
+      return StreamConfirmation(StreamConfirmation::Kind::kWhole, "");
   }
   const bool fits_tombstones =
       IsExactSize(again->size_bytes, files.tsm_bytes + files.tombstone_bytes);
@@ -224,17 +227,18 @@ Result<Testimony> Witness::CompareWithoutStatistics(const Copy& copy, const File
   if (files.count == 0 || (is_at_rest && !fits_tombstones)) {
     return copy.Contradiction(files, "it lists " + FormatCount(again->size_bytes, "byte"));
   }
-  return Testimony(Testimony::Kind::kUnconfirmed,
-                   "cannot confirm that all files of " + copy.name() + " were read: " + why_hidden);
+  return StreamConfirmation(
+      StreamConfirmation::Kind::kUnconfirmed,
+      "cannot confirm that all files of " + copy.name() + " were read: " + why_hidden);
 }
 
-Result<Testimony> Witness::ConfirmEmpty(const Copy& copy) {
-  const auto statistics = figures_.Read(
-      copy.client, copy.address, figures_.SameProcessSince(copy.client.clock(), copy.address));
+Result<StreamConfirmation> Witness::ConfirmEmpty(const Copy& copy) {
+  const auto statistics = reports_.Read(copy.client, copy.address,
+                                        reports_.NoRestartSince(copy.client.clock(), copy.address));
   if (!statistics) return tl::unexpected(statistics.error());
-  if (!AreShown(**statistics)) {
-    return Testimony(
-        Testimony::Kind::kUnconfirmed,
+  if (!AreStatisticsAvailable(**statistics)) {
+    return StreamConfirmation(
+        StreamConfirmation::Kind::kUnconfirmed,
         "cannot confirm that " + copy.name() + " has no files: " + (*statistics)->handoff.reason);
   }
   const ShardCounters* counters = FindCounters(**statistics, copy.shard);
@@ -244,7 +248,7 @@ Result<Testimony> Witness::ConfirmEmpty(const Copy& copy) {
     }
   }
   // Compare again, because a reopening after the stream may have found files.
-  return Compare(copy, {.since = figures_.SameProcessSince(copy.client.clock(), copy.address)});
+  return Compare(copy, {.since = reports_.NoRestartSince(copy.client.clock(), copy.address)});
 }
 
 }  // namespace almanac::datanode

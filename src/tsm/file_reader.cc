@@ -31,7 +31,7 @@ Status CheckIndexOffset(std::uint64_t offset, std::uint64_t file_size) {
 class FileReader::Cursor {
  public:
   /// The stretches have not been read yet. `index` includes the footer.
-  Cursor(Stretch blocks, Stretch index)
+  Cursor(SectionReader blocks, SectionReader index)
       : index_(std::move(index), blocks.remaining()), blocks_(std::move(blocks)) {}
 
   void Own(std::unique_ptr<Source> source) { sources_.push_back(std::move(source)); }
@@ -58,7 +58,7 @@ class FileReader::Cursor {
  private:
   std::vector<std::unique_ptr<Source>> sources_;
   IndexReader index_;
-  Stretch blocks_;
+  SectionReader blocks_;
   std::size_t next_entry_ = 0;
   Block block_;
   bool has_begun_ = false;
@@ -78,8 +78,8 @@ Result<FileReader> FileReader::Open(std::string_view file) {
   const Result<std::uint64_t> offset =
       ParseFooter(file.substr(file.size() - std::min(file.size(), kFooterBytes)), file.size());
   if (!offset) return tl::unexpected(offset.error());
-  return FileReader(
-      std::make_unique<Cursor>(Stretch(file.substr(0, *offset)), Stretch(file.substr(*offset))));
+  return FileReader(std::make_unique<Cursor>(SectionReader(file.substr(0, *offset)),
+                                             SectionReader(file.substr(*offset))));
 }
 
 Result<FileReader> FileReader::Open(File& file) {
@@ -106,8 +106,8 @@ Result<FileReader> FileReader::Open(Source& blocks, Source& index, std::uint64_t
   if (Status valid = CheckIndexOffset(index_offset, file_size); !valid) {
     return tl::unexpected(valid.error());
   }
-  return FileReader(std::make_unique<Cursor>(Stretch(blocks, index_offset),
-                                             Stretch(index, file_size - index_offset)));
+  return FileReader(std::make_unique<Cursor>(SectionReader(blocks, index_offset),
+                                             SectionReader(index, file_size - index_offset)));
 }
 
 Result<const Block*> FileReader::Next() { return cursor_->Next(); }

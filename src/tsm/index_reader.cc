@@ -74,7 +74,7 @@ Result<Block> IndexReader::BlockOf(const IndexEntry& entry, std::string_view byt
   return block;
 }
 
-Status ReadFileHeader(Stretch& blocks) {
+Status ReadFileHeader(SectionReader& blocks) {
   const Result<std::string_view> header = blocks.Take(kFileHeader.size());
   if (!header) return tl::unexpected(header.error());
   if (*header != kFileHeader) return Corrupt("the file is not a TSM file of version 1");

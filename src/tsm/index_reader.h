@@ -17,7 +17,7 @@
 
 #include "base/error.h"
 #include "tsm/file_reader.h"
-#include "tsm/stretch.h"
+#include "tsm/section_reader.h"
 
 namespace almanac::tsm {
 
@@ -33,7 +33,7 @@ struct IndexEntry {
 class IndexReader {
  public:
   /// `index` runs from `index_offset` to the end of the file, and has not been read yet.
-  IndexReader(Stretch index, std::uint64_t index_offset)
+  IndexReader(SectionReader index, std::uint64_t index_offset)
       : index_(std::move(index)), index_offset_(index_offset) {}
 
   /// Moves to the next key. False at the end of the index.
@@ -51,7 +51,7 @@ class IndexReader {
  private:
   [[nodiscard]] Status ReadKey();
 
-  Stretch index_;
+  SectionReader index_;
   std::uint64_t index_offset_;
   std::uint64_t next_offset_ = kFileHeader.size();
   std::string key_;
@@ -60,6 +60,6 @@ class IndexReader {
 };
 
 /// Reads the first bytes of a file; kCorrupt unless they are kFileHeader.
-[[nodiscard]] Status ReadFileHeader(Stretch& blocks);
+[[nodiscard]] Status ReadFileHeader(SectionReader& blocks);
 
 }  // namespace almanac::tsm

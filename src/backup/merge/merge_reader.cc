@@ -110,7 +110,7 @@ Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejecti
 
 Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit) {
   const auto wants_key = [this](std::string_view key) {
-    EnterKey(key);
+    NoteMeasurementOfKey(key);
     return selection_.measurement.empty() || measurement_ == selection_.measurement;
   };
   PreparedShard shard(options_);
@@ -119,7 +119,7 @@ Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisit
   });
 }
 
-void MergeReader::EnterKey(std::string_view key) {
+void MergeReader::NoteMeasurementOfKey(std::string_view key) {
   std::string name = datanode::KeyParts::Of(key).Measurement();
   if (name == measurement_) return;
   measurement_ = std::move(name);

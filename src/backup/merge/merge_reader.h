@@ -85,7 +85,7 @@ class MergeReader {
 
   [[nodiscard]] Status ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit);
   [[nodiscard]] Status CountSetAside(const MergeSource& source, Rejections* rejections);
-  void EnterKey(std::string_view key);
+  void NoteMeasurementOfKey(std::string_view key);
 
   const SavedBackup& saved_;
   const MergeSelection& selection_;

@@ -19,7 +19,7 @@ using TimedValue = std::pair<std::int64_t, std::uint64_t>;
 /// Reads one of the spooled TSM files key by key.
 class MemberCursor {
  public:
-  Status Open(const HeldFile& bytes, const HeldMember& member) {
+  Status Open(const SpooledFile& bytes, const SpooledMember& member) {
     return bytes.ReadIndexOffset(member.offset, member.size)
         .and_then([&](std::uint64_t index_offset) {
           blocks_ = bytes.ReadFrom(member.offset);
@@ -67,8 +67,8 @@ class MemberCursor {
 
 /// Returns whether `inputs` contain every value of `file`, as they do if `file` is the result of
 /// compacting them.
-Result<bool> IsRewriteOf(const HeldFile& bytes, const HeldMember& file,
-                         const std::vector<HeldMember>& inputs) {
+Result<bool> IsRewriteOf(const SpooledFile& bytes, const SpooledMember& file,
+                         const std::vector<SpooledMember>& inputs) {
   MemberCursor cursor;
   std::vector<MemberCursor> others(inputs.size());
   Status status = cursor.Open(bytes, file);
@@ -92,19 +92,19 @@ Result<bool> IsRewriteOf(const HeldFile& bytes, const HeldMember& file,
 
 }  // namespace
 
-Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
-                          std::vector<HeldMember>* members) {
-  const auto first_age = [&](const HeldMember& file) {
+Status RenameByPrecedence(const SpooledFile& bytes, const NewerArchives& archives,
+                          std::vector<SpooledMember>* members) {
+  const auto first_age = [&](const SpooledMember& file) {
     return archives.AgesOf(file.name).greatest;
   };
-  std::vector<HeldMember> by_age = *members;
+  std::vector<SpooledMember> by_age = *members;
   std::ranges::stable_sort(by_age, std::greater(), first_age);
   // The files that the node must have deleted, each with the age of the archive that proves it.
   std::map<tsm::FileName, std::size_t> deleted;
-  for (const HeldMember& file : by_age) {
-    std::vector<HeldMember> inputs;
+  for (const SpooledMember& file : by_age) {
+    std::vector<SpooledMember> inputs;
     std::vector<tsm::FileName> rivals;
-    for (const HeldMember& other : *members) {
+    for (const SpooledMember& other : *members) {
       if (first_age(other) <= first_age(file) || deleted.contains(other.name)) continue;
       if (other.name < file.name) inputs.push_back(other);
       if (other.name > file.name && archives.AgesOf(other.name).least > first_age(file)) {
@@ -118,11 +118,11 @@ Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
     for (const tsm::FileName& rival : rivals) deleted[rival] = first_age(file);
   }
   if (deleted.empty()) return {};
-  std::ranges::stable_sort(*members, std::greater(), [&](const HeldMember& file) {
+  std::ranges::stable_sort(*members, std::greater(), [&](const SpooledMember& file) {
     return deleted.contains(file.name) ? deleted.at(file.name) + 1 : 0;
   });
   std::uint64_t generation = 0;
-  for (HeldMember& member : *members) member.name.generation = ++generation;
+  for (SpooledMember& member : *members) member.name.generation = ++generation;
   return {};
 }
 

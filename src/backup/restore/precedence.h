@@ -12,15 +12,15 @@
 #include <cstdint>
 #include <vector>
 
-#include "backup/held_file.h"
 #include "backup/shard_files.h"
+#include "backup/spooled_file.h"
 #include "base/error.h"
 #include "tsm/tar.h"
 
 namespace almanac::backup {
 
 /// The name and position of one TSM file within a SpooledFile that holds several.
-struct HeldMember {
+struct SpooledMember {
   tsm::FileName name;
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
@@ -29,7 +29,7 @@ struct HeldMember {
 /// Renumbers the files if their names would let old values win. That is the case if a file has
 /// values that the older archives lack, but a lower name than files of those archives. `*members`
 /// must be sorted by name, and is sorted by name afterwards.
-[[nodiscard]] Status RenameByPrecedence(const HeldFile& bytes, const NewerArchives& archives,
-                                        std::vector<HeldMember>* members);
+[[nodiscard]] Status RenameByPrecedence(const SpooledFile& bytes, const NewerArchives& archives,
+                                        std::vector<SpooledMember>* members);
 
 }  // namespace almanac::backup

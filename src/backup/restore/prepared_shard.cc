@@ -22,13 +22,13 @@ Status PreparedShard::Read(const std::string& directory, const ShardArchives& ar
   NewerArchives seen;
   Status read = ReadArchives(directory, archives, options_, add, &seen);
   if (!read || archives.size() == 1) return read;
-  std::ranges::sort(members_, {}, &HeldMember::name);
+  std::ranges::sort(members_, {}, &SpooledMember::name);
   return RenameByPrecedence(bytes_, seen, &members_);
 }
 
 Status PreparedShard::Send(datanode::UploadWriter& writer) const {
   const auto write = [&writer](std::string_view bytes) { return writer.Write(bytes); };
-  for (const HeldMember& member : members_) {
+  for (const SpooledMember& member : members_) {
     if (Status added = writer.AddFile(member.name, member.size); !added) return added;
     Status sent = tsm::Copy(*bytes_.ReadFrom(member.offset), member.size, write);
     if (!sent) return sent;
@@ -37,7 +37,7 @@ Status PreparedShard::Send(datanode::UploadWriter& writer) const {
 }
 
 Result<PreparedShard::OpenFile> PreparedShard::Open(std::size_t position) const {
-  const HeldMember& member = members_.at(position);
+  const SpooledMember& member = members_.at(position);
   const Result<std::uint64_t> index_offset = bytes_.ReadIndexOffset(member.offset, member.size);
   if (!index_offset) return tl::unexpected(index_offset.error());
   auto blocks = bytes_.ReadFrom(member.offset);

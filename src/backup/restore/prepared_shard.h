@@ -46,8 +46,8 @@ class PreparedShard {
 
  private:
   const ShardFileOptions& options_;
-  HeldFile bytes_;
-  std::vector<HeldMember> members_;  ///< By name.
+  SpooledFile bytes_;
+  std::vector<SpooledMember> members_;  ///< By name.
 };
 
 }  // namespace almanac::backup

@@ -96,12 +96,13 @@ Status CheckSameServer(FileSystem& files, const Manifest& earlier, const SavedBa
                   " are backups of different servers; keep each server's in its own directory");
 }
 
-Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices, Repetition repetition,
-                          const std::map<ShardId, SavedShard>& shards, SavedBackup* saved) {
-  const auto entries = files.List(ThroughLink(files, choices.directory));
+Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices,
+                          ArchiveChoice archive_choice, const std::map<ShardId, SavedShard>& shards,
+                          SavedBackup* saved) {
+  const auto entries = files.List(PathThroughSymlink(files, choices.directory));
   if (!entries) return tl::unexpected(entries.error());
   WarnOfUnlistedArchives(*entries, saved->manifest, saved);
-  const bool unites = repetition == Repetition::kUnited;
+  const bool unites = archive_choice == ArchiveChoice::kUnited;
   std::vector<RunCoverage> later;
   if (unites) {
     later.emplace_back(saved->manifest);
@@ -173,7 +174,8 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
   if (!names) return tl::unexpected(names.error());
   // A manifest whose name has no time, such as a renamed copy, is sorted first so that it is not
   // mistaken for the newest.
-  std::ranges::stable_partition(*names, [](const std::string& name) { return !TimeOfName(name); });
+  std::ranges::stable_partition(*names,
+                                [](const std::string& name) { return !TimeInFileName(name); });
   if (const auto found = std::ranges::find(*names, chosen); found != names->end()) {
     names->erase(found + 1, names->end());
   } else if (!chosen.empty()) {
@@ -185,8 +187,8 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
     // the later backups are left out.
     const Result<Manifest> manifest = ReadManifest(files, choices.directory, chosen);
     if (!manifest) return tl::unexpected(manifest.error());
-    const std::optional<WallTime> time = TimeOfName(manifest->meta.file_name);
-    std::erase_if(*names, [&](const std::string& name) { return TimeOfName(name) >= time; });
+    const std::optional<WallTime> time = TimeInFileName(manifest->meta.file_name);
+    std::erase_if(*names, [&](const std::string& name) { return TimeInFileName(name) >= time; });
     names->push_back(chosen);
   }
   if (names->empty()) return tl::unexpected(ExplainMissingManifests(files, path));
@@ -195,11 +197,11 @@ Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
 }
 
 Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
-                                    Repetition repetition) {
+                                    ArchiveChoice archive_choice) {
   const std::string& directory = choices.directory;
   auto manifest = ReadManifest(files, directory, choices.manifests.back());
   if (!manifest) return tl::unexpected(manifest.error());
-  if (manifest->is_almanacs() && repetition == Repetition::kUnited) {
+  if (manifest->is_almanacs() && archive_choice == ArchiveChoice::kUnited) {
     return Fail(ErrorCode::kPrecondition, "-unite is only for backups of InfluxDB, and " +
                                               JoinPath(directory, manifest->name) +
                                               " is Almanac's, which is whole by itself");
@@ -210,7 +212,7 @@ Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choi
   const std::map<ShardId, SavedShard> shards = SavedShardsOf(saved.metadata.state);
   Status added = AddListedArchives(shards, &saved);
   if (added && !saved.manifest.is_almanacs()) {
-    added = AddEarlierArchives(files, choices, repetition, shards, &saved);
+    added = AddEarlierArchives(files, choices, archive_choice, shards, &saved);
   }
   if (!added) return tl::unexpected(added.error());
   return saved;

@@ -38,13 +38,13 @@ struct BackupChoices {
 
 /// Which archives are restored if several of InfluxDB's backups hold the same shard: only the
 /// newest, or all of them combined (-unite).
-enum class Repetition : std::uint8_t { kNewest, kUnited };
+enum class ArchiveChoice : std::uint8_t { kNewest, kUnited };
 
 /// Reads the last manifest of `choices`. A manifest that InfluxDB wrote lists only the shards of
 /// one run, so the earlier manifests supply the other shards, as in `influxd restore`. kUnited is
 /// refused for Almanac's backups, and for backups that come from different servers.
 [[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
-                                                  Repetition repetition);
+                                                  ArchiveChoice archive_choice);
 
 /// If a field has several types in a shard, a backup sets the values of each extra type aside in a
 /// separate archive. This keeps only those archives for `type`, in place of the main ones. Fails

@@ -21,9 +21,10 @@ struct OfferedCopy {
   std::string failure{};  ///< Why it is unknown whether the node has a copy.
 };
 
-OfferedCopy OfferOf(const datanode::Client& client, datanode::NodeFigures& figures, Instant since,
-                    const std::string& address, const datanode::NodeFigures::Listing& listing,
-                    const datanode::ShardPath& shard) {
+OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::NodeReportCache& reports,
+                              Instant since, const std::string& address,
+                              const datanode::NodeReportCache::Listing& listing,
+                              const datanode::ShardPath& shard) {
   const auto listed = listing.find(shard.id);
   if (listed == listing.end()) return {};
   const datanode::HeldShard& held = listed->second;
@@ -33,7 +34,7 @@ OfferedCopy OfferOf(const datanode::Client& client, datanode::NodeFigures& figur
   if (copy.is_cold) return {copy};
   // A copy is listed as hot until it is fully compacted, even if its cache is empty. Only the
   // node's statistics show the size of the cache.
-  const auto statistics = figures.Read(client, address, since);
+  const auto statistics = reports.Read(client, address, since);
   const bool is_flushed = statistics && (*statistics)->shards.contains(shard.id) &&
                           (*statistics)->shards.at(shard.id).cache_bytes == 0;
   return {copy, !is_flushed};
@@ -41,12 +42,12 @@ OfferedCopy OfferOf(const datanode::Client& client, datanode::NodeFigures& figur
 
 }  // namespace
 
-ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeFigures& figures,
+ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeReportCache& reports,
                           const std::vector<model::Node>& nodes,
                           const std::vector<ShardWork>& shards, bool may_flush) {
   const Instant since = client.clock().Now();
   const auto listings = datanode::AskEach(nodes, [&](const model::Node& node) {
-    return figures.List(client, node.tcp_address, since);
+    return reports.List(client, node.tcp_address, since);
   });
   std::map<NodeId, std::size_t> positions;
   for (std::size_t i = 0; i < nodes.size(); ++i) positions[nodes[i].id] = i;
@@ -63,9 +64,9 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeFigures&
       if (!positions.contains(owner)) continue;
       const std::string& address = nodes[positions[owner]].tcp_address;
       const auto& listing = listings[positions[owner]];
-      OfferedCopy offer = listing
-                              ? OfferOf(client, figures, since, address, **listing, shard.path)
-                              : OfferedCopy{.failure = address + ": " + listing.error().message};
+      OfferedCopy offer =
+          listing ? InspectListedCopy(client, reports, since, address, **listing, shard.path)
+                  : OfferedCopy{.failure = address + ": " + listing.error().message};
       if (!offer.failure.empty()) failure = offer.failure;
       if (rank(offer) > rank(best)) best = std::move(offer);
     }
@@ -81,11 +82,11 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeFigures&
 Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& witness,
                              const ChosenCopy& copy) {
   const ShardId id = copy.shard.id;
-  const auto stream = witness.GuardFlush(client, copy.address, id).and_then([&] {
+  const auto stream = witness.EnsureSafeToFlush(client, copy.address, id).and_then([&] {
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
   });
   if (!stream) return tl::unexpected(stream.error());
-  datanode::StreamClaim claim{.since = Instant::min()};
+  datanode::StreamToConfirm claim{.since = Instant::min()};
   // A compaction can replace the files of a hot copy during a long stream.
   if (!copy.is_cold && copy.bytes > options_.memory_bytes_max) {
     claim.counters = witness.ReadCounters(client, copy.address, id);
@@ -103,8 +104,9 @@ Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& 
   }
   claim.files = (*stream)->tally();
   return witness.Confirm(client, copy.address, id, claim)
-      .and_then([](const datanode::Testimony& testimony) -> Status {
-        if (testimony.is_contradicted()) return Fail(ErrorCode::kUnavailable, testimony.reason());
+      .and_then([](const datanode::StreamConfirmation& confirmation) -> Status {
+        if (confirmation.is_contradicted())
+          return Fail(ErrorCode::kUnavailable, confirmation.reason());
         return {};
       });
 }
@@ -123,11 +125,12 @@ Status UsageReader::AddFile(const tsm::FileName& name, std::uint64_t size, tsm::
     return content.Read(out).and_then(
         [this](std::size_t read) { return on_read_(read).map([read] { return read; }); });
   });
-  return CleanFile(name, size, counted, deleted, options_, [this](const HeldFile& file) {
-    return ForEachKey(file, [this](const tsm::IndexReader& index) {
-      breakdown_.Add(index.key(), index.entries());
-    });
-  });
+  return CheckAndFilterFile(name, size, counted, deleted, options_,
+                            [this](const SpooledFile& file) {
+                              return ForEachKey(file, [this](const tsm::IndexReader& index) {
+                                breakdown_.Add(index.key(), index.entries());
+                              });
+                            });
 }
 
 }  // namespace almanac::backup

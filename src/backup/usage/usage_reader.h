@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/held_file.h"
 #include "backup/manifest.h"
 #include "backup/plan.h"
+#include "backup/spooled_file.h"
 #include "backup/usage/breakdown.h"
 #include "datanode/witness.h"
 
@@ -62,7 +62,7 @@ class UsageReader {
 /// Chooses the largest replica of each shard. Unless `may_flush` is set, it considers only replicas
 /// without cached points. It skips the shards that were never written.
 [[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client,
-                                        datanode::NodeFigures& figures,
+                                        datanode::NodeReportCache& reports,
                                         const std::vector<model::Node>& nodes,
                                         const std::vector<ShardWork>& shards, bool may_flush);
 

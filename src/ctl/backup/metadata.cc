@@ -37,8 +37,8 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
 }
 
 // Outdated metadata could lack a shard, which the backup would then omit without reporting it.
-tl::expected<CurrentMetadata, CommandError> FetchForPoints(Invocation& invocation,
-                                                           const backup::Selection& selection) {
+tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
+    Invocation& invocation, const backup::Selection& selection) {
   auto metadata = FetchMetadata(invocation);
   if (!metadata) return metadata;
   if (!metadata->is_confirmed) {

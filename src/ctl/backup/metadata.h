@@ -9,7 +9,7 @@
 #include <set>
 
 #include "backup/manifest.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 
 namespace almanac::ctl {
 
@@ -19,7 +19,7 @@ namespace almanac::ctl {
 
 /// Like FetchMetadata(), but also fails if the metadata may be out of date, or lacks something that
 /// `selection` names.
-[[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchForPoints(
+[[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection);
 
 /// Returns the shards that the cluster has recorded as lost. On a data node they look like shards

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 #include "http/client/byte_stream.h"
 #include "http/client/identify.h"

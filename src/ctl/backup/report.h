@@ -13,7 +13,7 @@
 #include "backup/repository.h"
 #include "backup/transfers.h"
 #include "ctl/backup/run.h"
-#include "ctl/progress_report.h"
+#include "ctl/output/progress_report.h"
 
 namespace almanac::ctl {
 

@@ -12,9 +12,9 @@
 #include <set>
 #include <utility>
 
+#include "backup/metadata_check.h"
 #include "backup/nodes.h"
-#include "backup/settlement.h"
-#include "backup/survey.h"
+#include "backup/shards_to_copy.h"
 #include "backup/transfers.h"
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
@@ -93,7 +93,7 @@ class PointBackup {
     BackupSummary summary;
     summary.shards = shards_.size();
     for (backup::ShardWork& shard : shards_) {
-      static_cast<void>(backup::Assess(listings, &shard));
+      static_cast<void>(backup::AssessListedCopies(listings, &shard));
       const bool is_empty = shard.need == backup::Need::kRecheck && !shard.archive;
       if (shard.need == backup::Need::kNothing || is_empty) continue;
       ++summary.copied;
@@ -106,11 +106,11 @@ class PointBackup {
                                                 CurrentMetadata* saved) {
     BackupSummary summary;
     AwaitHandoff(&summary.manifest);
-    if (CommandResult ready = Survey(); !ready) return tl::unexpected(ready.error());
+    if (CommandResult ready = FindShardsToCopy(); !ready) return tl::unexpected(ready.error());
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
-    DoubtLostShards(*saved);
-    const auto deleted = Settle(repository, saved);
+    AddDoubtsForLostShards(*saved);
+    const auto deleted = CheckAgainstMetadata(repository, saved);
     if (!deleted) return tl::unexpected(deleted.error());
     for (backup::ShardWork& shard : shards_) {
       if (shard.has_conflicts) {
@@ -157,13 +157,13 @@ class PointBackup {
     for (const auto& [address, reason] : queues_.unseen) manifest->unseen_queues.push_back(address);
   }
 
-  CommandResult Survey() {
+  CommandResult FindShardsToCopy() {
     backup::Listings listings = nodes_.List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return any;
-    WarnOfSilentNodes(backup::Survey(nodes_, std::move(listings), shards_, throttle_));
+    WarnOfSilentNodes(backup::FindShardsToCopy(nodes_, std::move(listings), shards_, throttle_));
     for (const auto& [address, reason] : queues_.unseen) {
       invocation_.Warn("the backup may lack writes that are queued on data node " + address + ": " +
-                       WithToolsFlags(reason));
+                       ReplaceSettingsWithFlags(reason));
     }
     for (backup::ShardWork& shard : shards_) {
       const auto queued = queues_.doubts.find(shard.path.id);
@@ -204,29 +204,31 @@ class PointBackup {
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
   }
 
-  void DoubtLostShards(const CurrentMetadata& metadata) {
+  void AddDoubtsForLostShards(const CurrentMetadata& metadata) {
     const std::set<ShardId> lost = ReadLostShards(invocation_, metadata);
     for (backup::ShardWork& shard : shards_) {
       if (!lost.contains(shard.path.id)) continue;
       shard.doubts.emplace_back("the cluster has recorded its files as lost");
-      // Settle() must not create an empty copy where the operator may put the files back.
+      // CheckAgainstMetadata() must not create an empty copy where the operator may put the files
+      // back.
       shard.unlisted.clear();
     }
   }
 
   /// If shards were deleted during the backup, replaces the saved metadata with the current one.
   /// Otherwise a restore would create a dropped database without its points.
-  tl::expected<std::vector<ShardId>, CommandError> Settle(backup::Repository& repository,
-                                                          CurrentMetadata* saved) {
+  tl::expected<std::vector<ShardId>, CommandError> CheckAgainstMetadata(
+      backup::Repository& repository, CurrentMetadata* saved) {
     tl::expected<CurrentMetadata, CommandError> current;
     const auto read = [&]() -> Result<model::PublicState> {
-      current = FetchForPoints(invocation_, options_.selection);
+      current = FetchMetadataForPointsBackup(invocation_, options_.selection);
       if (!current) return Fail(ErrorCode::kUnavailable, current.error().message);
       return current->state;
     };
-    auto deleted = backup::Settle({nodes_, options_.selection, read,
-                                   std::min<Duration>(options_.patience, backup::kDropPatience)},
-                                  shards_);
+    auto deleted =
+        backup::CheckAgainstMetadata({nodes_, options_.selection, read,
+                                      std::min<Duration>(options_.patience, backup::kDropPatience)},
+                                     shards_);
     if (!deleted) return tl::unexpected(current.error());
     if (deleted->empty()) return *deleted;
     *saved = std::move(*current);

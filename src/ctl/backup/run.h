@@ -15,7 +15,7 @@
 
 #include "backup/repository.h"
 #include "ctl/backup/options.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 
 namespace almanac::ctl {
 

@@ -45,7 +45,7 @@ Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation, const Comm
   return StatisticsAccess{std::make_unique<ClosingSender>(std::move(*client)), std::move(access)};
 }
 
-std::string WithToolsFlags(std::string reason) {
+std::string ReplaceSettingsWithFlags(std::string reason) {
   constexpr std::string_view kSettings = "set [shards] debug-user and debug-password";
   const std::size_t at = reason.find(kSettings);
   if (at != std::string::npos)

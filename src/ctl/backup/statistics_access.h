@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/invocation.h"
 #include "datanode/handoff.h"
 
@@ -25,6 +25,6 @@ struct StatisticsAccess {
 
 /// Rewrites a message of datanode::HandoffProbe for the tool: advice to change a server's settings
 /// becomes advice to add the equivalent flags.
-[[nodiscard]] std::string WithToolsFlags(std::string reason);
+[[nodiscard]] std::string ReplaceSettingsWithFlags(std::string reason);
 
 }  // namespace almanac::ctl

@@ -11,8 +11,8 @@
 #include <boost/json.hpp>
 
 #include "base/text/nearest_word.h"
+#include "ctl/command_line/new_password.h"
 #include "ctl/commands/definitions.h"
-#include "ctl/new_password.h"
 #include "ctl/output/access_tables.h"
 #include "http/url.h"
 #include "model/permissions.h"

@@ -19,7 +19,7 @@
 #include "ctl/backup/report.h"
 #include "ctl/backup/run.h"
 #include "ctl/commands/definitions.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 
 namespace almanac::ctl {
 namespace {
@@ -37,7 +37,7 @@ CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory)
   const auto stamp = backup::FreeStamp(files, directory, environment.clock.WallNow());
   if (!stamp) return OperationError(stamp.error().message);
   const std::string name = *stamp + ".meta";
-  const std::string target = backup::ThroughLink(files, directory);
+  const std::string target = backup::PathThroughSymlink(files, directory);
   const Status saved = ReplaceFile(files, target, name, fetched->bytes).and_then([&] {
     return WriteChecksumFile(files, target, name, fetched->bytes);
   });
@@ -108,7 +108,7 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
 CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, BackupOptions options) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
-  auto metadata = FetchForPoints(invocation, options.selection);
+  auto metadata = FetchMetadataForPointsBackup(invocation, options.selection);
   if (!metadata) return tl::unexpected(metadata.error());
   const CommandFlags flags =
       WithDetectedDataTls(invocation, given, metadata->state.data_nodes->nodes);

@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "base/text/roff.h"
+#include "ctl/command_line/help.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/connection/layers.h"
-#include "ctl/help.h"
 
 namespace almanac::ctl {
 namespace {

@@ -15,12 +15,12 @@
 #include "base/os/waiting.h"
 #include "base/text/lists.h"
 #include "base/text/shell_word.h"
+#include "ctl/command_line/own_flags.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/dry_run/plans.h"
 #include "ctl/jobs/job_client.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
-#include "ctl/own_flags.h"
-#include "ctl/progress_report.h"
 
 namespace almanac::ctl {
 namespace {
@@ -47,7 +47,7 @@ struct MaintenanceFlags {
   }
 };
 
-bool MayStepPass(const Refusal& refusal) {
+bool IsTransientStepFailure(const Refusal& refusal) {
   return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503 ||
          refusal.is_outcome_unknown();
 }
@@ -81,7 +81,8 @@ class MaintenanceRun {
         clock_(invocation.environment().clock),
         flags_(flags),
         node_(std::move(node)),
-        leader_(invocation, {.patience = kMaintenanceLeaderPatience, .may_pass = MayStepPass}) {}
+        leader_(invocation,
+                {.patience = kMaintenanceLeaderPatience, .is_transient = IsTransientStepFailure}) {}
 
   CommandResult Start() {
     const JsonReply before = Send("start", /*is_dry_run=*/true);
@@ -141,7 +142,7 @@ class MaintenanceRun {
                                                 {"for", FormatGoDuration(flags_.lifetime())},
                                                 {"force", flags_.force ? "true" : "false"},
                                                 {"dry-run", is_dry_run ? "true" : "false"}}});
-    is_leaderless_ = !answer && MayStepPass(answer.error());
+    is_leaderless_ = !answer && IsTransientStepFailure(answer.error());
     if (!answer) {
       const Refusal& refusal = answer.error();
       if (refusal.status == 400 || refusal.status == 409) {

@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "base/text/lists.h"
+#include "ctl/command_line/own_flags.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/output/table.h"
-#include "ctl/own_flags.h"
 #include "http/url.h"
 
 namespace almanac::ctl {

@@ -19,7 +19,7 @@
 #include "base/os/named_file.h"
 #include "client/cache/snapshot_answer.h"
 #include "ctl/commands.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/absent_copies.h"
 #include "ctl/restore/command.h"

@@ -12,13 +12,14 @@ Answer LeaderClient::Attempt(Question question) {
   question.address = servers_.current();
   sent_at_ = invocation_.environment().clock.Now();
   Answer answer = invocation_.Ask(question);
-  if (!answer && rule_.may_pass(answer.error())) servers_.Advance();
+  if (!answer && rule_.is_transient(answer.error())) servers_.Advance();
   return answer;
 }
 
 bool LeaderClient::IsFinal(const Answer& answer) const {
-  if (answer || !rule_.may_pass(answer.error())) return true;
-  return servers_.size() == 1 && !(rule_.may_pass_alone && rule_.may_pass_alone(answer.error()));
+  if (answer || !rule_.is_transient(answer.error())) return true;
+  return servers_.size() == 1 &&
+         !(rule_.is_transient_if_alone && rule_.is_transient_if_alone(answer.error()));
 }
 
 Answer LeaderClient::Ask(const Question& question) {

@@ -22,10 +22,10 @@ struct RetryRule {
   /// How long to retry after the first failure. The flag -timeout overrides it.
   Duration patience{};
   /// Whether a later attempt may succeed after this failure.
-  bool (*may_pass)(const Refusal& refusal) = nullptr;
+  bool (*is_transient)(const Refusal& refusal) = nullptr;
   /// A further condition for a retry if the server given by -bind names no other member, which
   /// usually means that -bind is wrong or that the server is down. If null, there is no retry then.
-  std::function<bool(const Refusal& refusal)> may_pass_alone = nullptr;
+  std::function<bool(const Refusal& refusal)> is_transient_if_alone = nullptr;
   /// Whether the last failure is returned when `patience` runs out. If false, the first failure is
   /// returned, unless a later one leaves the outcome unknown.
   bool reports_last_failure = false;

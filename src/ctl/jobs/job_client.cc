@@ -18,7 +18,7 @@ constexpr std::chrono::seconds kLeaderPatience{15};
 /// A server that does not answer a poll within this time is passed over.
 constexpr std::chrono::seconds kJobPollTimeout{5};
 
-bool MayPass(const Refusal& refusal) {
+bool IsTransientJobFailure(const Refusal& refusal) {
   return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503;
 }
 
@@ -53,7 +53,7 @@ bool HasJobEnded(const boost::json::object& job) {
 
 JobClient::JobClient(Invocation& invocation)
     : invocation_(invocation),
-      leader_(invocation, {.patience = kLeaderPatience, .may_pass = MayPass}) {}
+      leader_(invocation, {.patience = kLeaderPatience, .is_transient = IsTransientJobFailure}) {}
 
 JsonReply JobClient::Get(const std::string& path) {
   return ReplyOf(invocation_, leader_.Ask(Question{"GET", "", path, {}}));
@@ -92,7 +92,7 @@ JsonReply JobClient::Await(const Watch& watch) {
   Progress progress{.text = "Job " + id};
   const auto poll = [&] {
     const Answer answer = leader_.Attempt(question);
-    if (!answer && MayPass(answer.error())) {
+    if (!answer && IsTransientJobFailure(answer.error())) {
       progress.activity = "waiting for a leader: " + answer.error().message;
     } else {
       job = ReplyOf(invocation_, answer);

@@ -13,7 +13,7 @@
 
 #include <boost/json.hpp>
 
-#include "ctl/progress_report.h"
+#include "ctl/output/progress_report.h"
 
 namespace almanac::ctl {
 

@@ -7,7 +7,7 @@
 
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
-#include "ctl/progress_report.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/survey.h"
 
 namespace almanac::ctl {

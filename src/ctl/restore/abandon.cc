@@ -10,7 +10,7 @@
 
 namespace almanac::ctl {
 
-std::uint64_t NewRestoreRunner() { return SystemRandom().Next() | 1; }
+std::uint64_t NewRestoreRunnerId() { return SystemRandom().Next() | 1; }
 
 CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
                             RestoreClient& meta) {
@@ -35,7 +35,7 @@ CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& clie
 
 CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
                              const datanode::Client& client, std::uint64_t id) {
-  RestoreClient meta(invocation, NewRestoreRunner());
+  RestoreClient meta(invocation, NewRestoreRunnerId());
   const auto shown = meta.Show(id);
   if (!shown) return tl::unexpected(shown.error());
   const auto live = meta.ReadMetadata();

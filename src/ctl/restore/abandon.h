@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 #include "ctl/restore/restore_client.h"
 #include "datanode/client.h"
@@ -17,7 +17,7 @@ namespace almanac::ctl {
 
 /// Returns a random nonzero id that distinguishes this process from others that work on the same
 /// restore.
-[[nodiscard]] std::uint64_t NewRestoreRunner();
+[[nodiscard]] std::uint64_t NewRestoreRunnerId();
 
 /// Deletes the loaded copies from the data nodes, and aborts the restore. `meta` must already have
 /// begun the restore or taken it over.

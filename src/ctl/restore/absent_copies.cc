@@ -5,7 +5,7 @@
 #include <set>
 #include <string_view>
 
-#include "ctl/shard_reader.h"
+#include "ctl/connection/shard_reader.h"
 
 namespace almanac::ctl {
 namespace {

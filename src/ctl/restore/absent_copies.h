@@ -7,7 +7,7 @@
 #pragma once
 
 #include "backup/restore/present_owners.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 
 namespace almanac::ctl {
 

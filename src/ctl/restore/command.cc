@@ -42,7 +42,7 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
     return UsageError("-rp and -newdb need -db");
   }
   if (options.policy.empty() && !options.new_policy.empty()) return UsageError("-newrp needs -rp");
-  if (!flags.set_aside.empty() && !backup::TypeNamed(flags.set_aside)) {
+  if (!flags.set_aside.empty() && !backup::ParseTypeName(flags.set_aside)) {
     return UsageError("-set-aside must be float, integer, unsigned, boolean or string");
   }
   if (!flags.set_aside.empty() && options.new_database.empty()) {
@@ -153,9 +153,10 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   if (!choices) return OperationError(choices.error().message);
   if (flags.list) return ListSavedBackups(invocation, *choices);
   auto saved = backup::ReadSavedBackup(
-      files, *choices, flags.unite ? backup::Repetition::kUnited : backup::Repetition::kNewest);
+      files, *choices,
+      flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
-  const std::optional<tsm::ValueType> set_aside = backup::TypeNamed(flags.set_aside);
+  const std::optional<tsm::ValueType> set_aside = backup::ParseTypeName(flags.set_aside);
   if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
       !found) {
     return OperationError(found.error().message + "; nothing was restored");

@@ -10,8 +10,8 @@
 #include "base/text/shell_word.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
-#include "ctl/progress_report.h"
 #include "ctl/restore/merge_client.h"
 #include "ctl/restore/merge_review.h"
 #include "ctl/restore/points_restore.h"
@@ -92,7 +92,8 @@ class MergeRun {
 
   void WarnOfBackup(const backup::RestoreSelection& held,
                     const std::vector<backup::MergeSource>& sources) {
-    const std::vector<ShardId> omitted = backup::FindOmissions(saved_, held, planned_, {}).shards;
+    const std::vector<ShardId> omitted =
+        backup::FindUnrestoredItems(saved_, held, planned_, {}).shards;
     const std::set<ShardId> may_have_had_points(omitted.begin(), omitted.end());
     std::set<ShardId> shards;
     std::vector<ShardId> lacking;
@@ -133,7 +134,7 @@ class MergeRun {
   }
 
   std::vector<std::string> ShowPlan(const CommandFlags& flags) {
-    if (const std::string warning = WarnOfTruncatedGroups(plan_); !warning.empty()) {
+    if (const std::string warning = TruncatedGroupsWarning(plan_); !warning.empty()) {
       invocation_.Warn(warning);
     }
     std::vector<std::string> would = DescribeMergePlan(selection_, plan_);

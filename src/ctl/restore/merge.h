@@ -11,7 +11,7 @@
 
 #include "backup/merge/merge_reader.h"
 #include "backup/restore/selection.h"
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 #include "datanode/client.h"
 

@@ -26,11 +26,11 @@ constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
 MergeClient::MergeClient(Invocation& invocation)
     : invocation_(invocation),
       leader_(invocation, {.patience = kMergeLeaderPatience,
-                           .may_pass =
+                           .is_transient =
                                [](const Refusal& refusal) {
                                  return refusal.status == 0 || refusal.status >= 500;
                                },
-                           .may_pass_alone =
+                           .is_transient_if_alone =
                                [this](const Refusal& refusal) {
                                  return refusal.status != 0 || has_reached_server_;
                                },

@@ -147,7 +147,7 @@ std::vector<std::string> DescribeMergePlan(const backup::MergeSelection& selecti
   return would;
 }
 
-std::string WarnOfTruncatedGroups(const backup::MergePlan& plan) {
+std::string TruncatedGroupsWarning(const backup::MergePlan& plan) {
   if (plan.truncated_groups.empty()) return "";
   return "the selection spans the truncated " +
          NameList("shard group", plan.truncated_groups, kMergeNamesShownMax) +

@@ -40,7 +40,7 @@ struct MergeTarget {
                                                          const backup::MergePlan& plan);
 /// Returns a warning that points may be duplicated, or an empty string if the plan touches no
 /// truncated shard group.
-[[nodiscard]] std::string WarnOfTruncatedGroups(const backup::MergePlan& plan);
+[[nodiscard]] std::string TruncatedGroupsWarning(const backup::MergePlan& plan);
 
 /// Returns the reasons why the merge could not write to every replica now.
 [[nodiscard]] std::vector<CommandError> FindMergeObstacles(const Invocation& invocation,

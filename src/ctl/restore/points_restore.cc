@@ -11,16 +11,16 @@
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/node_access.h"
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
-#include "ctl/progress_report.h"
 #include "ctl/restore/abandon.h"
 #include "ctl/restore/homes.h"
 #include "ctl/restore/merge.h"
-#include "ctl/restore/omission_text.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
 #include "ctl/restore/skipped_copies.h"
+#include "ctl/restore/unrestored_text.h"
 #include "model/restores.h"
 
 namespace almanac::ctl {
@@ -56,7 +56,7 @@ class PointsRestoreRun {
         saved_(saved),
         selection_(selection),
         options_{*invocation.environment().files, ScratchDirectory(invocation.environment())},
-        meta_(invocation, NewRestoreRunner()),
+        meta_(invocation, NewRestoreRunnerId()),
         homes_(invocation) {}
 
   CommandResult Run(const CommandFlags& flags) {
@@ -118,11 +118,11 @@ class PointsRestoreRun {
       return SuggestMerge(invocation_, flags, saved_, database);
     };
     review_ = ReviewRestore(saved_, selection_, target_);
-    if (flags.grants) grants_ = std::exchange(review_.omissions.grants, {});
+    if (flags.grants) grants_ = std::exchange(review_.unrestored.grants, {});
     for (const backup::SavedGrant& grant : grants_) {
       review_.would.push_back("grant " + SavedGrantText(grant));
     }
-    left_out_ = OmissionTexts(invocation_, review_.omissions);
+    left_out_ = DescribeUnrestoredItems(invocation_, review_.unrestored);
     for (const std::string& text : left_out_) review_.would.push_back("leave out " + text);
     return homes_.Choose(saved_, selection_, target_, &review_);
   }
@@ -394,7 +394,7 @@ class PointsRestoreRun {
     std::vector<std::string> names;
     names.reserve(selection_.databases.size());
     for (const model::RestoredDatabase& each : selection_.databases) names.push_back(each.name);
-    const std::vector<ShardId>& lacking = review_.omissions.shards;
+    const std::vector<ShardId>& lacking = review_.unrestored.shards;
     invocation_.Report(
         "Restored " + FormatCount(names.size(), "database") + " with " +
             FormatCount(review_.archives.size(), "shard") + " (" + FormatBytes(review_.bytes) +

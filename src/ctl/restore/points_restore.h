@@ -10,7 +10,7 @@
 
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
 #include "datanode/client.h"
 

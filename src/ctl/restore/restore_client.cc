@@ -45,9 +45,9 @@ RestoreClient::RestoreClient(Invocation& invocation, std::uint64_t runner)
       runner_(runner),
       leader_(invocation,
               {.patience = kRestoreLeaderPatience,
-               .may_pass = IsServerFault,
+               .is_transient = IsServerFault,
                // Once the restore is open, -bind is known to be right, and its server may return.
-               .may_pass_alone =
+               .is_transient_if_alone =
                    [this](const Refusal& refusal) { return refusal.status != 0 || id_ != 0; },
                .reports_last_failure = true}) {}
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "backup/restore/omissions.h"
+#include "backup/restore/unrestored_items.h"
 #include "ctl/connection/leader_client.h"
 #include "ctl/errors.h"
 #include "model/cluster.h"

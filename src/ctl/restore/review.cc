@@ -50,9 +50,9 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
   review.source = std::to_string(source.Finish().value);
 }
 
-/// Needs the review's archives and omissions.
+/// Needs the review's archives and unrestored items.
 void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
-  std::set<ShardId> selected(review.omissions.shards.begin(), review.omissions.shards.end());
+  std::set<ShardId> selected(review.unrestored.shards.begin(), review.unrestored.shards.end());
   for (const backup::ShardArchives* archives : review.archives) {
     selected.insert(archives->front().shard);
   }
@@ -181,7 +181,7 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
                          selection.warnings.end());
   ReviewArchives(saved, selection, review);
   ReviewUsers(selection.finish, target, review);
-  review.omissions = backup::FindOmissions(saved, selection, target.state, target.roles);
+  review.unrestored = backup::FindUnrestoredItems(saved, selection, target.state, target.roles);
   ReviewDoubts(saved, review);
   ReviewNames(selection, target, review);
   ReviewNodes(selection, target, review);

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "backup/restore/omissions.h"
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
 #include "backup/restore/target_nodes.h"
+#include "backup/restore/unrestored_items.h"
 #include "ctl/errors.h"
 #include "ctl/restore/restore_client.h"
 #include "model/homes.h"
@@ -38,7 +38,7 @@ struct RestoreReview {
   std::vector<std::string> would;
   std::vector<std::string> kept_users;
   std::vector<std::string> kept_roles;
-  backup::Omissions omissions;
+  backup::UnrestoredItems unrestored;
   std::vector<std::string> warnings;
   std::vector<CommandError> against;
 };

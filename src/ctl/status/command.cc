@@ -65,7 +65,7 @@ class VerdictSearch {
  private:
   /// False if another round may have a better result.
   bool AskEach(Deadline deadline) {
-    bool may_pass = false;
+    bool is_transient = false;
     // NOLINTNEXTLINE(modernize-loop-convert): LearnMembers() extends the list.
     for (std::size_t i = 0; i < servers_.size(); ++i) {
       if (invocation_.environment().clock.Now() >= deadline) return true;
@@ -87,9 +87,9 @@ class VerdictSearch {
       const bool is_member = !is_frozen && LearnMembers(server);
       const bool lacks_leader =
           (refusal.status == 0 || refusal.status == 503) && (is_member || refusal.node != server);
-      may_pass = may_pass || lacks_leader || refusal.kind == http::ErrorKind::kStarting;
+      is_transient = is_transient || lacks_leader || refusal.kind == http::ErrorKind::kStarting;
     }
-    return !may_pass;
+    return !is_transient;
   }
 
   [[nodiscard]] tl::expected<ClusterVerdict, Refusal> Ask(const std::string& server) {

@@ -16,8 +16,8 @@
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
-#include "ctl/current_metadata.h"
-#include "ctl/progress_report.h"
+#include "ctl/connection/current_metadata.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/restore/points_restore.h"
 #include "ctl/usage/usage_text.h"
 #include "datanode/throttle.h"
@@ -131,7 +131,7 @@ CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given
   const datanode::HandoffProbe probe(clock, *access->sender, std::move(access->credentials));
   datanode::Witness witness(probe, [&nodes] { return backup::AddressesOf(nodes); });
   const backup::ChosenCopies chosen =
-      backup::ChooseCopies(client, witness.figures(), nodes,
+      backup::ChooseCopies(client, witness.reports(), nodes,
                            backup::SelectShards(metadata->state, options.selection), flags.force);
 
   UsagePlan plan{.unread = chosen.unread};

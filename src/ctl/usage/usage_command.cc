@@ -81,7 +81,7 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
   const auto saved =
       backup::FindBackups(files, options.directory)
           .and_then([&](const backup::BackupChoices& choices) {
-            return backup::ReadSavedBackup(files, choices, backup::Repetition::kNewest);
+            return backup::ReadSavedBackup(files, choices, backup::ArchiveChoice::kNewest);
           });
   if (!saved) {
     return tl::unexpected(

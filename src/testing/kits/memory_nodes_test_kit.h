@@ -25,7 +25,7 @@
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
-#include "datanode/node_figures.h"
+#include "datanode/node_report_cache.h"
 #include "testing/data_node/node_codec.h"
 #include "testing/manual_clock.h"
 #include "tsm/file_writer.h"

@@ -13,7 +13,7 @@ constexpr int kSearchAttemptsMax = 4;
 }  // namespace
 
 Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed) {
-  const Status guarded = has_scanned_ ? Status() : reader_.GuardFlush();
+  const Status guarded = has_scanned_ ? Status() : reader_.EnsureSafeToFlush();
   Result<KnownFiles> files = guarded.and_then([&] { return reader_.Scan(evidence, is_needed); });
   const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
   has_scanned_ = true;

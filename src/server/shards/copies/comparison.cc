@@ -59,8 +59,8 @@ class Comparison {
     }
     for (const Side side : kBothSides) {
       if (!is_witnessed_[side] || copies_[side].is_absent()) continue;
-      const datanode::Testimony& testimony = copies_[side].reader().testimony();
-      if (!testimony.is_whole()) report_.unconfirmed = testimony.reason();
+      const datanode::StreamConfirmation& confirmation = copies_[side].reader().confirmation();
+      if (!confirmation.is_whole()) report_.unconfirmed = confirmation.reason();
     }
     if (options_.counts_surplus) report_.surplus = surplus_;
     if (options_.mode != Mode::kCompare) {

@@ -141,8 +141,8 @@ tl::unexpected<Error> CopyReader::KeepsChanging() const {
                                            " were compacted while they were being read");
 }
 
-Status CopyReader::GuardFlush() const {
-  return operation_.shared.witness.GuardFlush(operation_.client, node(), key_.second);
+Status CopyReader::EnsureSafeToFlush() const {
+  return operation_.shared.witness.EnsureSafeToFlush(operation_.client, node(), key_.second);
 }
 
 Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
@@ -177,32 +177,33 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   return true;
 }
 
-Result<datanode::Testimony> CopyReader::Confirm() {
-  if (!claim_) return testimony_;
-  datanode::StreamClaim claim = *claim_;
+Result<datanode::StreamConfirmation> CopyReader::Confirm() {
+  if (!claim_) return confirmation_;
+  datanode::StreamToConfirm claim = *claim_;
   std::set<std::pair<tsm::FileName, Digest>> files;
   for (const KnownFile& file : last_.files) {
     claim.files.Add(file.tsm_size, file.tombstone_size);
     files.emplace(file.name, file.tsm_digest);
   }
   // A cut can then have hidden only what was written after the confirmed scan.
-  if (witnessed_ && std::ranges::includes(files, *witnessed_)) return testimony_;
-  auto testimony = operation_.shared.witness.Confirm(operation_.client, node(), key_.second, claim);
-  if (!testimony && testimony.error().code == ErrorCode::kNotFound) {
-    return Fail(ErrorCode::kUnavailable, testimony.error().message + " any more");
+  if (witnessed_ && std::ranges::includes(files, *witnessed_)) return confirmation_;
+  auto confirmation =
+      operation_.shared.witness.Confirm(operation_.client, node(), key_.second, claim);
+  if (!confirmation && confirmation.error().code == ErrorCode::kNotFound) {
+    return Fail(ErrorCode::kUnavailable, confirmation.error().message + " any more");
   }
-  if (testimony && !testimony->is_contradicted()) {
-    testimony_ = *testimony;
+  if (confirmation && !confirmation->is_contradicted()) {
+    confirmation_ = *confirmation;
     witnessed_ = std::move(files);
   }
-  return testimony;
+  return confirmation;
 }
 
 Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
   const Tuning& tuning = operation_.shared.tuning;
   // A scan whose files do not add up is repeated with fewer left out.
   const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
-  datanode::NodeFigures::Lease hold;
+  datanode::NodeReportCache::Lease hold;
   for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
     const Result<bool> adds_up = ScanOnce(evidence, thresholds.at(step), is_needed);
     if (!adds_up) return tl::unexpected(adds_up.error());
@@ -210,21 +211,21 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
       ++step;
       continue;
     }
-    const Result<datanode::Testimony> testimony = Confirm();
-    if (!testimony) return tl::unexpected(testimony.error());
-    if (!testimony->is_contradicted()) return last_.files;
+    const Result<datanode::StreamConfirmation> confirmation = Confirm();
+    if (!confirmation) return tl::unexpected(confirmation.error());
+    if (!confirmation->is_contradicted()) return last_.files;
 
     last_.listing.reset();
     last_.is_whole = false;
     operation_.shared.notes.SetLastScan(key_, last_);
     step = std::max(step, contradictions);
     if (++contradictions == kContradictionsMax) {
-      return Fail(ErrorCode::kUnknownOutcome, testimony->reason());
+      return Fail(ErrorCode::kUnknownOutcome, confirmation->reason());
     }
     // The files that were just read have not changed, and the witness checks their exact number and
     // size. An upload to the node would delay its figures until they no longer describe the scan.
     evidence = Evidence::kAny;
-    auto held = operation_.shared.witness.figures().HoldUploads(operation_.client, node());
+    auto held = operation_.shared.witness.reports().BlockUploads(operation_.client, node());
     if (!held) return tl::unexpected(held.error());
     hold = std::move(*held);
   }

@@ -35,22 +35,22 @@ class CopyReader {
   CopyReader(const CopyReader&) = delete;
   CopyReader& operator=(const CopyReader&) = delete;
 
-  /// Call it before the first stream of an operation; see datanode::Witness::GuardFlush().
-  [[nodiscard]] Status GuardFlush() const;
+  /// Call it before the first stream of an operation; see datanode::Witness::EnsureSafeToFlush().
+  [[nodiscard]] Status EnsureSafeToFlush() const;
   /// From now on, Scan() has the node confirm its result. The arguments are as in
-  /// datanode::StreamClaim.
+  /// datanode::StreamToConfirm.
   void RequireWitness(Instant since, bool expects_files) {
     if (!claim_) claim_ = {.since = since, .expects_files = expects_files};
   }
   /// The files that the node streams after a flush. Those that `is_needed` selects are streamed, if
-  /// it is set. They hold all that the node had accepted only if testimony() says so.
+  /// it is set. They hold all that the node had accepted only if confirmation() says so.
   /// kUnknownOutcome, besides the errors of the witness: the node keeps cutting its streams.
   [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
   /// For the last Scan(). It is never a contradiction.
-  [[nodiscard]] const datanode::Testimony& testimony() const { return testimony_; }
+  [[nodiscard]] const datanode::StreamConfirmation& confirmation() const { return confirmation_; }
   /// VersionOf() the last Scan(), for a deletion. Empty unless those files are the whole copy.
   [[nodiscard]] std::string WholeVersion() const {
-    return testimony_.is_whole() ? VersionOf(last_.files) : "";
+    return confirmation_.is_whole() ? VersionOf(last_.files) : "";
   }
 
   /// Says where a file's bytes go. With a null sink, the file is left out.
@@ -80,7 +80,7 @@ class CopyReader {
   [[nodiscard]] Result<bool> ScanOnce(Evidence evidence, std::uint64_t threshold,
                                       const FileFilter& is_needed);
   /// Asks the witness about `last_`, unless that still has every file that it has confirmed.
-  [[nodiscard]] Result<datanode::Testimony> Confirm();
+  [[nodiscard]] Result<datanode::StreamConfirmation> Confirm();
   /// Nothing for a small copy, and if the node does not respond in time.
   [[nodiscard]] std::optional<HeldShard> Listing() const;
   /// The files that arrive. Lone tombstones go to the files of `skipped`. Nothing if one has no
@@ -95,9 +95,9 @@ class CopyReader {
   const CopyKey key_;
   LastScan last_;
   FileStreams streams_;
-  std::optional<datanode::StreamClaim> claim_;  ///< Nothing: no witness is required.
-  datanode::Testimony testimony_;
-  /// The files to which `testimony_` applies; nothing before the witness was first asked.
+  std::optional<datanode::StreamToConfirm> claim_;  ///< Nothing: no witness is required.
+  datanode::StreamConfirmation confirmation_;
+  /// The files to which `confirmation_` applies; nothing before the witness was first asked.
   std::optional<std::set<std::pair<tsm::FileName, Digest>>> witnessed_;
 };
 

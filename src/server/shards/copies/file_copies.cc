@@ -75,7 +75,7 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
   };
   for (int checks = 1;; ++checks) {
     const auto files =
-        reader.GuardFlush().and_then([&] { return reader.Stream(nullptr, check_file); });
+        reader.EnsureSafeToFlush().and_then([&] { return reader.Stream(nullptr, check_file); });
     if (files) return {.outcome = Outcome::kDone};
     if (reader.streams().TakeFileGoneFlag() && checks < kChecksMax) continue;
     const Failure failure = FirstReadFailure(files.error()).value();
@@ -88,10 +88,10 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
 Attempt<std::uint64_t> PrepareSource(const Operation& operation, const std::string& node,
                                      bool expects_files) {
   CopyReader source(operation, node);
-  const auto first_bytes = source.GuardFlush().and_then([&] { return source.Peek(); });
+  const auto first_bytes = source.EnsureSafeToFlush().and_then([&] { return source.Peek(); });
   if (!first_bytes) return FirstReadFailure(first_bytes.error());
   if (*first_bytes > 0 || !expects_files) return *first_bytes;
-  source.RequireWitness(datanode::NodeFigures::kNow, expects_files);
+  source.RequireWitness(datanode::NodeReportCache::kNow, expects_files);
   const auto files = source.Scan(Evidence::kAny);
   if (!files) return ReadFailure(files.error(), Side::kSource);
   return files->empty() ? 0 : files->front().size();
@@ -105,16 +105,17 @@ class FileRelay {
 
   /// `is_long`: other operations should not have to wait for its end.
   Attempt<> Run(bool is_long) {
-    datanode::NodeFigures& figures = operation_.shared.witness.figures();
+    datanode::NodeReportCache& reports = operation_.shared.witness.reports();
     if (is_long) {
-      // These responses then serve GuardFlush() until the upload ends. Without them it only waits.
+      // These responses then serve EnsureSafeToFlush() until the upload ends. Without them it only
+      // waits.
       static_cast<void>(
-          figures.Read(operation_.client, pair_.destination, datanode::NodeFigures::kNow));
+          reports.Read(operation_.client, pair_.destination, datanode::NodeReportCache::kNow));
       static_cast<void>(
-          figures.List(operation_.client, pair_.destination, datanode::NodeFigures::kNow));
+          reports.List(operation_.client, pair_.destination, datanode::NodeReportCache::kNow));
     }
     const Status uploaded =
-        figures.BeginUpload(operation_.client, pair_.destination).and_then([&](const auto&) {
+        reports.BeginUpload(operation_.client, pair_.destination).and_then([&](const auto&) {
           return datanode::UploadShard(
               operation_.client, pair_.destination, operation_.path(),
               [this](datanode::UploadWriter& writer) { return Send(writer); },
@@ -291,8 +292,9 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
   const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
   CopyReader reader(task.get(), node);
   // The proof has dealt with a copy that has no files. One that has lost them has another version.
-  reader.RequireWitness(datanode::NodeFigures::kNow, /*expects_files=*/false);
-  const auto files = reader.GuardFlush().and_then([&] { return reader.Scan(Evidence::kWhole); });
+  reader.RequireWitness(datanode::NodeReportCache::kNow, /*expects_files=*/false);
+  const auto files =
+      reader.EnsureSafeToFlush().and_then([&] { return reader.Scan(Evidence::kWhole); });
   if (files) return !version.empty() && reader.WholeVersion() == version;
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;

@@ -59,9 +59,9 @@ Status FileCursor::OpenIndex() {
   }
   const auto form = file_.kept != nullptr ? file_.kept->form : KeptBytes::Form::kNothing;
   if (form == KeptBytes::Form::kWhole) {
-    index_ =
-        std::make_unique<tsm::IndexReader>(tsm::Stretch(file_.kept->bytes.substr(offset)), offset);
-    blocks_ = std::make_unique<tsm::Stretch>(file_.kept->bytes.substr(0, offset));
+    index_ = std::make_unique<tsm::IndexReader>(
+        tsm::SectionReader(file_.kept->bytes.substr(offset)), offset);
+    blocks_ = std::make_unique<tsm::SectionReader>(file_.kept->bytes.substr(0, offset));
     return tsm::ReadFileHeader(*blocks_);
   }
   if (Status charged = ChargeStream(); !charged) return charged;
@@ -76,7 +76,7 @@ Status FileCursor::OpenIndex() {
   }
   tsm::Source& source = packed_index_ != nullptr ? *packed_index_ : *index_stream_;
   index_ = std::make_unique<tsm::IndexReader>(
-      tsm::Stretch(source, file_.tsm_size - offset, ReadAhead(shared.tuning)), offset);
+      tsm::SectionReader(source, file_.tsm_size - offset, ReadAhead(shared.tuning)), offset);
   return tsm::Skip(source, offset - from);
 }
 
@@ -84,8 +84,8 @@ Status FileCursor::OpenBlocks() {
   auto stream = streams_.At(file_);
   if (!stream) return tl::unexpected(stream.error());
   block_stream_ = std::move(*stream);
-  blocks_ = std::make_unique<tsm::Stretch>(*block_stream_, file_.index_offset,
-                                           ReadAhead(streams_.operation().shared.tuning));
+  blocks_ = std::make_unique<tsm::SectionReader>(*block_stream_, file_.index_offset,
+                                                 ReadAhead(streams_.operation().shared.tuning));
   return tsm::ReadFileHeader(*blocks_);
 }
 

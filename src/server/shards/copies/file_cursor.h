@@ -81,7 +81,7 @@ class FileCursor {
   std::unique_ptr<FileStream> index_stream_;
   std::unique_ptr<tsm::IndexReader> index_;
   std::unique_ptr<FileStream> block_stream_;
-  std::unique_ptr<tsm::Stretch> blocks_;
+  std::unique_ptr<tsm::SectionReader> blocks_;
 
   bool has_key_ = false;
   std::span<const tsm::TimeRange> deleted_;

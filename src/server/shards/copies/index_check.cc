@@ -119,9 +119,10 @@ class IndexCheck {
     const Attempt<std::uint64_t> before =
         counts && mode != IndexMode::kCheck ? CountIndexed() : Attempt<std::uint64_t>(0);
     if (!before) return tl::unexpected(before.error());
-    const Status scanned = reader_.GuardFlush().and_then([&] { return Scan(); }).and_then([&] {
-      return Visit([&](std::string_view series) { return series_.Add(series); });
-    });
+    const Status scanned =
+        reader_.EnsureSafeToFlush().and_then([&] { return Scan(); }).and_then([&] {
+          return Visit([&](std::string_view series) { return series_.Add(series); });
+        });
     if (!scanned) return FirstReadFailure(scanned.error());
     series_.Seal();
     const std::uint64_t surplus = series_.size() - std::min(series_.size(), *before);
@@ -144,11 +145,11 @@ class IndexCheck {
   using SeriesVisitor = std::function<Status(std::string_view)>;
 
   Attempt<IndexKind> KindOfIndex() {
-    datanode::NodeFigures& figures = operation_.shared.witness.figures();
+    datanode::NodeReportCache& reports = operation_.shared.witness.reports();
     const Clock& clock = operation_.client.clock();
     const Instant earlier = clock.Now() - kIndexKindAgeMax;
-    for (const Instant since : {earlier, figures.SameProcessSince(clock, reader_.node())}) {
-      const auto statistics = figures.Read(operation_.client, reader_.node(), since);
+    for (const Instant since : {earlier, reports.NoRestartSince(clock, reader_.node())}) {
+      const auto statistics = reports.Read(operation_.client, reader_.node(), since);
       if (!statistics) return ReadFailure(statistics.error(), Side::kSource);
       const auto counters = (*statistics)->shards.find(operation_.shard.id);
       if (counters == (*statistics)->shards.end()) continue;

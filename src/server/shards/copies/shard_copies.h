@@ -98,7 +98,7 @@ struct MergeOptions {
   /// The result will only decide whether to continue, and a later merge checks the same values. So
   /// the source's node need not confirm its stream.
   bool is_provisional = false;
-  /// These two are as in datanode::StreamClaim.
+  /// These two are as in datanode::StreamToConfirm.
   Instant since = Instant::max();
   bool expects_files = false;
 };
@@ -138,7 +138,7 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
-  bool expects_files = false;  ///< As in datanode::StreamClaim, of the source.
+  bool expects_files = false;  ///< As in datanode::StreamToConfirm, of the source.
 };
 
 struct UploadReport {

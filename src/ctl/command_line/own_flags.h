@@ -24,7 +24,7 @@
 #include <any>
 
 #include "base/check.h"
-#include "ctl/command_flags.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/flag_table.h"
 
 namespace almanac::ctl {

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "backup/survey.h"
+#include "backup/shards_to_copy.h"
 
 #include <algorithm>
 #include <optional>
@@ -26,11 +26,11 @@ constexpr std::int64_t kFileTimeRoundingNs = 500'000'000;
 /// copy's size and time, so it must precede the listing that this backup records. Otherwise the
 /// next backup would see a change and copy the shard again.
 bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
-  Lanes lanes;
+  TasksByNode tasks_by_node;
   for (const ShardWork& shard : shards) {
     if (shard.need != Need::kCopy) continue;
     for (const auto& copy : shard.copies) {
-      lanes[copy.first].emplace_back([&nodes, node = copy.first, id = shard.path.id] {
+      tasks_by_node[copy.first].emplace_back([&nodes, node = copy.first, id = shard.path.id] {
         // A failure is ignored here. The transfer flushes again, checks that flush, and reports
         // errors.
         static_cast<void>(
@@ -38,14 +38,14 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
       });
     }
   }
-  RunLanes(lanes);
-  return !lanes.empty();
+  RunTasksByNode(tasks_by_node);
+  return !tasks_by_node.empty();
 }
 
 /// A copy in which a stream found nothing that the shard's archive lacks.
 struct UnchangedCopy {
   datanode::FileTally files;
-  datanode::Testimony testimony;
+  datanode::StreamConfirmation confirmation;
 };
 
 /// Returns whether the node sends a file or a tombstone that is newer than `time`. A false result
@@ -96,9 +96,10 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
       return tl::unexpected(read.error());
   }
   const datanode::FileTally files = (*stream)->tally();
-  return nodes.Confirm(shard, node, files).map([&](const datanode::Testimony& testimony) {
-    return std::optional(UnchangedCopy{files, testimony});
-  });
+  return nodes.Confirm(shard, node, files)
+      .map([&](const datanode::StreamConfirmation& confirmation) {
+        return std::optional(UnchangedCopy{files, confirmation});
+      });
 }
 
 /// Decides the need of a shard in the state kRecheck by streaming its copies. After any failure the
@@ -120,8 +121,8 @@ void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
         copy = found;
       });
     }));
-    if (!copy || copy->testimony.is_contradicted()) return;
-    if (!copy->testimony.is_whole()) unconfirmed.insert(node);
+    if (!copy || copy->confirmation.is_contradicted()) return;
+    if (!copy->confirmation.is_whole()) unconfirmed.insert(node);
     if (is_unrecorded && copy->files.tsm_bytes == shard.archive->tsm_bytes)
       has_archives_size = true;
   }
@@ -140,11 +141,11 @@ void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
 
 }  // namespace
 
-Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
-                datanode::Throttle& throttle) {
+Listings FindShardsToCopy(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
+                          datanode::Throttle& throttle) {
   const Clock& clock = nodes.client().clock();
   const auto assess = [&] {
-    for (ShardWork& shard : shards) shard.doubts = Assess(listings, &shard);
+    for (ShardWork& shard : shards) shard.doubts = AssessListedCopies(listings, &shard);
   };
   assess();
   if (FlushChangedCopies(nodes, shards)) {
@@ -162,16 +163,16 @@ Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
   if (!uneven.empty()) {
     SleepFor(clock, kFirstWriteLag);
     listings = nodes.List();
-    for (ShardWork* shard : uneven) shard->doubts = Assess(listings, shard);
+    for (ShardWork* shard : uneven) shard->doubts = AssessListedCopies(listings, shard);
   }
   SleepFor(clock, kFileTimeLag);
-  Lanes lanes;
+  TasksByNode tasks_by_node;
   for (ShardWork& shard : shards) {
     if (shard.need != Need::kRecheck) continue;
-    lanes[shard.copies.begin()->first].emplace_back(
+    tasks_by_node[shard.copies.begin()->first].emplace_back(
         [&nodes, &throttle, work = &shard] { Recheck(nodes, throttle, *work); });
   }
-  RunLanes(lanes);
+  RunTasksByNode(tasks_by_node);
   return listings;
 }
 

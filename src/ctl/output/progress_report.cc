@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/progress_report.h"
+#include "ctl/output/progress_report.h"
 
 #include <algorithm>
 #include <utility>

@@ -29,7 +29,7 @@ struct NodeAddresses {
 using NodeDirectory = std::function<std::vector<NodeAddresses>()>;
 
 /// Nodes are named by their TCP addresses. Thread-safe.
-class NodeFigures {
+class NodeReportCache {
  public:
   using Listing = std::map<ShardId, HeldShard>;
   /// A lease ends when it is destroyed. It must not outlive the cache.
@@ -39,7 +39,7 @@ class NodeFigures {
   static constexpr Instant kNow = Instant::max();
 
   /// `probe` must outlive this object.
-  NodeFigures(const HandoffProbe& probe, NodeDirectory directory)
+  NodeReportCache(const HandoffProbe& probe, NodeDirectory directory)
       : probe_(probe), directory_(std::move(directory)) {}
 
   /// Returns the node's list of shards, from the cache if that list was requested after `since`.
@@ -54,13 +54,13 @@ class NodeFigures {
                                                                    Instant since);
   /// Returns a time so recent that the node cannot have completed a restart since then. As `since`,
   /// it therefore selects only reports from the node's current process.
-  [[nodiscard]] Instant SameProcessSince(const Clock& clock, const std::string& address);
+  [[nodiscard]] Instant NoRestartSince(const Clock& clock, const std::string& address);
 
   /// A node sends neither report while it receives an upload, so this process alternates between
   /// uploads and requests. BlockUploads() waits for the running uploads to end, and keeps new ones
   /// from starting while its lease lasts, including during that wait. BeginUpload() waits until no
   /// such lease is left. The only error is kClosed.
-  [[nodiscard]] Result<Lease> HoldUploads(const Client& client, const std::string& address);
+  [[nodiscard]] Result<Lease> BlockUploads(const Client& client, const std::string& address);
   [[nodiscard]] Result<Lease> BeginUpload(const Client& client, const std::string& address);
 
   [[nodiscard]] std::vector<NodeAddresses> nodes() const { return directory_(); }

@@ -17,7 +17,8 @@ namespace almanac::backup {
 /// Sets each shard's `copies`, its initial `doubts`, and its `need`, which is never left at
 /// kRecheck. `listings` must be current. `throttle` limits the rate at which copies are read.
 /// Returns the listings on which the result is based, which may be newer than the given ones.
-[[nodiscard]] Listings Survey(Nodes& nodes, Listings listings, std::vector<ShardWork>& shards,
-                              datanode::Throttle& throttle);
+[[nodiscard]] Listings FindShardsToCopy(Nodes& nodes, Listings listings,
+                                        std::vector<ShardWork>& shards,
+                                        datanode::Throttle& throttle);
 
 }  // namespace almanac::backup

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "backup/held_file.h"
+#include "backup/spooled_file.h"
 
 #include <algorithm>
 #include <atomic>
@@ -25,13 +25,13 @@ Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
   }
 }
 
-Status HeldFile::Begin(std::uint64_t size) {
+Status SpooledFile::Begin(std::uint64_t size) {
   if (size > options_.memory_bytes_max) return MoveToDisk();
   memory_.reserve(size);
   return {};
 }
 
-Status HeldFile::Append(std::string_view bytes) {
+Status SpooledFile::Append(std::string_view bytes) {
   if (disk_ == nullptr && size_ + bytes.size() > options_.memory_bytes_max) {
     if (Status moved = MoveToDisk(); !moved) return moved;
   }
@@ -41,27 +41,27 @@ Status HeldFile::Append(std::string_view bytes) {
   return {};
 }
 
-tsm::Sink HeldFile::sink() {
+tsm::Sink SpooledFile::sink() {
   return [this](std::string_view bytes) { return Append(bytes); };
 }
 
-Result<tsm::FileReader> HeldFile::OpenAsTsm() const {
+Result<tsm::FileReader> SpooledFile::OpenAsTsm() const {
   return disk_ != nullptr ? tsm::FileReader::Open(*disk_) : tsm::FileReader::Open(memory_);
 }
 
-std::unique_ptr<tsm::Source> HeldFile::ReadFrom(std::uint64_t offset) const {
+std::unique_ptr<tsm::Source> SpooledFile::ReadFrom(std::uint64_t offset) const {
   if (disk_ != nullptr) return std::make_unique<tsm::FileSource>(*disk_, offset);
   return std::make_unique<tsm::MemorySource>(std::string_view(memory_).substr(offset));
 }
 
-Result<std::uint64_t> HeldFile::ReadIndexOffset(std::uint64_t begin, std::uint64_t size) const {
+Result<std::uint64_t> SpooledFile::ReadIndexOffset(std::uint64_t begin, std::uint64_t size) const {
   std::string footer(std::min<std::uint64_t>(size, tsm::kFooterBytes), '\0');
   return tsm::ReadExactly(*ReadFrom(begin + size - footer.size()), footer).and_then([&] {
     return tsm::ParseFooter(footer, size);
   });
 }
 
-Status HeldFile::MoveToDisk() {
+Status SpooledFile::MoveToDisk() {
   Result<std::unique_ptr<File>> file = OpenScratch(options_);
   if (!file) return tl::unexpected(file.error());
   disk_ = std::move(*file);

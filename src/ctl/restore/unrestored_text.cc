@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/restore/omission_text.h"
+#include "ctl/restore/unrestored_text.h"
 
 #include "base/text/shell_word.h"
 
@@ -18,19 +18,19 @@ std::string GrantCommand(const Invocation& invocation, const backup::SavedGrant&
   return invocation.RunHere(command + " -database " + ShellWord(grant.database));
 }
 
-std::vector<std::string> OmissionTexts(const Invocation& invocation,
-                                       const backup::Omissions& omissions) {
+std::vector<std::string> DescribeUnrestoredItems(const Invocation& invocation,
+                                                 const backup::UnrestoredItems& unrestored) {
   std::vector<std::string> texts;
-  if (!omissions.shards.empty()) {
-    texts.push_back(backup::NameShardIds(omissions.shards) +
+  if (!unrestored.shards.empty()) {
+    texts.push_back(backup::NameShardIds(unrestored.shards) +
                     " of the backup, without an archive: never written, or not saved");
   }
-  texts.insert(texts.end(), omissions.others.begin(), omissions.others.end());
-  for (const backup::SavedGrant& grant : omissions.grants) {
+  texts.insert(texts.end(), unrestored.others.begin(), unrestored.others.end());
+  for (const backup::SavedGrant& grant : unrestored.grants) {
     texts.push_back("the grant of " + SavedGrantText(grant) +
                     ", which needs -grants, or afterwards: " + GrantCommand(invocation, grant));
   }
-  for (const auto& [user, role] : omissions.memberships) {
+  for (const auto& [user, role] : unrestored.memberships) {
     texts.push_back(
         "the existing user " + user + " as a member of role " + role + "; to add it afterwards: " +
         invocation.RunHere("role add-users " + ShellWord(role) + " " + ShellWord(user)));

@@ -20,7 +20,7 @@ namespace almanac::ctl {
 
 /// Why a credential from a file may not be what its author typed, such as "has more than one line";
 /// empty if there is no reason.
-[[nodiscard]] std::string_view WhyDoubtful(std::string_view text);
+[[nodiscard]] std::string_view DescribeCredentialProblem(std::string_view text);
 
 /// From `file` if that is not empty, else from INFLUXD_CTL_NEW_PWD, else from standard input. A
 /// terminal is asked twice, without echo. Fails unless the server would store exactly what was

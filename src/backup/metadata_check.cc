@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "backup/settlement.h"
+#include "backup/metadata_check.h"
 
 #include <algorithm>
 #include <map>
@@ -34,9 +34,9 @@ Status RemoveCopyOfDropped(const datanode::Client& client, const std::string& ad
   return client.EnsureRemoved(address, spare.id).and_then([&] { return removed; });
 }
 
-class Settlement {
+class FinalMetadataCheck {
  public:
-  Settlement(const SettlementEnvironment& environment, std::vector<ShardWork>& shards)
+  FinalMetadataCheck(const MetadataCheckEnvironment& environment, std::vector<ShardWork>& shards)
       : env_(environment), clock_(env_.nodes.client().clock()), shards_(shards) {}
 
   Result<std::vector<ShardId>> Run() {
@@ -103,17 +103,18 @@ class Settlement {
   /// Asks the owners that do not list a shard to create it. No other request distinguishes a shard
   /// that was never written from one that failed to open. Returns whether it sent any request.
   bool CreateUnlistedCopies() {
-    Lanes lanes;
+    TasksByNode tasks_by_node;
     for (ShardWork& shard : shards_) {
       const ShardId id = shard.path.id;
       std::vector<NodeId> owners = std::exchange(shard.unlisted, {});
       std::erase_if(owners, [&](NodeId node) { return listings_.at(node).copies.contains(id); });
       if (owners.empty() || moved_.contains(id)) continue;
       created_.emplace_back(shard.path, owners);
-      lanes[owners.front()].emplace_back([this, owners, work = &shard] { Create(owners, *work); });
+      tasks_by_node[owners.front()].emplace_back(
+          [this, owners, work = &shard] { Create(owners, *work); });
     }
-    RunLanes(lanes);
-    return !lanes.empty();
+    RunTasksByNode(tasks_by_node);
+    return !tasks_by_node.empty();
   }
 
   void Create(const std::vector<NodeId>& owners, ShardWork& shard) {
@@ -143,7 +144,7 @@ class Settlement {
     }
   }
 
-  const SettlementEnvironment& env_;
+  const MetadataCheckEnvironment& env_;
   const Clock& clock_;
   std::vector<ShardWork>& shards_;
   model::PublicState state_;
@@ -156,9 +157,9 @@ class Settlement {
 
 }  // namespace
 
-Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
-                                    std::vector<ShardWork>& shards) {
-  return Settlement(environment, shards).Run();
+Result<std::vector<ShardId>> CheckAgainstMetadata(const MetadataCheckEnvironment& environment,
+                                                  std::vector<ShardWork>& shards) {
+  return FinalMetadataCheck(environment, shards).Run();
 }
 
 }  // namespace almanac::backup

@@ -22,7 +22,7 @@ namespace almanac::backup {
 inline constexpr std::chrono::seconds kDropPatience{10};
 
 /// The referenced objects belong to the caller.
-struct SettlementEnvironment {
+struct MetadataCheckEnvironment {
   Nodes& nodes;
   const Selection& selection;
   /// Returns the current metadata.
@@ -35,7 +35,7 @@ struct SettlementEnvironment {
 /// asks each owner in `unlisted` to create its copy, which fails if the owner has a copy that it
 /// cannot open. If the shard is dropped meanwhile, the new copy is removed again. The function
 /// fails only if `read_metadata` fails.
-[[nodiscard]] Result<std::vector<ShardId>> Settle(const SettlementEnvironment& environment,
-                                                  std::vector<ShardWork>& shards);
+[[nodiscard]] Result<std::vector<ShardId>> CheckAgainstMetadata(
+    const MetadataCheckEnvironment& environment, std::vector<ShardWork>& shards);
 
 }  // namespace almanac::backup

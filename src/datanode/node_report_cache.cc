@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "datanode/node_figures.h"
+#include "datanode/node_report_cache.h"
 
 #include <algorithm>
 
@@ -17,14 +17,15 @@ constexpr std::chrono::milliseconds kLeasePollInterval{10};
 }  // namespace
 
 template <typename T, typename Ask>
-Result<std::shared_ptr<const T>> NodeFigures::Get(const Client& client, const std::string& address,
-                                                  Response<T> Node::* kept, Instant since,
-                                                  const Ask& ask) {
+Result<std::shared_ptr<const T>> NodeReportCache::Get(const Client& client,
+                                                      const std::string& address,
+                                                      Response<T> Node::* kept, Instant since,
+                                                      const Ask& ask) {
   {
     const std::lock_guard lock(mutex_);
     if (const Response<T>& last = nodes_[address].*kept; last.asked_at > since) return last.value;
   }
-  const Result<Lease> hold = HoldUploads(client, address);
+  const Result<Lease> hold = BlockUploads(client, address);
   if (!hold) return tl::unexpected(hold.error());
   const Instant asked_at = client.clock().Now();
   Result<T> response = ask();
@@ -36,16 +37,15 @@ Result<std::shared_ptr<const T>> NodeFigures::Get(const Client& client, const st
   return value;
 }
 
-Result<std::shared_ptr<const NodeFigures::Listing>> NodeFigures::List(const Client& client,
-                                                                      const std::string& address,
-                                                                      Instant since) {
+Result<std::shared_ptr<const NodeReportCache::Listing>> NodeReportCache::List(
+    const Client& client, const std::string& address, Instant since) {
   return Get(client, address, &Node::listing, since,
              [&] { return client.ListShards(address, kSilenceMax); });
 }
 
-Result<std::shared_ptr<const NodeStatistics>> NodeFigures::Read(const Client& client,
-                                                                const std::string& address,
-                                                                Instant since) {
+Result<std::shared_ptr<const NodeStatistics>> NodeReportCache::Read(const Client& client,
+                                                                    const std::string& address,
+                                                                    Instant since) {
   return Get(client, address, &Node::statistics, since, [&]() -> Result<NodeStatistics> {
     const std::vector<NodeAddresses> all = directory_();
     const auto node = std::ranges::find(all, address, &NodeAddresses::tcp);
@@ -59,7 +59,7 @@ Result<std::shared_ptr<const NodeStatistics>> NodeFigures::Read(const Client& cl
   });
 }
 
-Instant NodeFigures::SameProcessSince(const Clock& clock, const std::string& address) {
+Instant NodeReportCache::NoRestartSince(const Clock& clock, const std::string& address) {
   const std::lock_guard lock(mutex_);
   const Node& node = nodes_[address];
   const auto shards = node.listing.value ? std::ssize(*node.listing.value) : 0;
@@ -68,7 +68,7 @@ Instant NodeFigures::SameProcessSince(const Clock& clock, const std::string& add
   return alive_since - std::max(kRestartTimeMin, shards * kShardOpeningTimeMin);
 }
 
-Status NodeFigures::Await(const Client& client, const std::function<bool()>& is_ready) {
+Status NodeReportCache::Await(const Client& client, const std::function<bool()>& is_ready) {
   for (;;) {
     if (const std::lock_guard lock(mutex_); is_ready()) return {};
     Status paused = PauseUnlessStopped(client.clock(), kLeasePollInterval, client.stop());
@@ -76,15 +76,16 @@ Status NodeFigures::Await(const Client& client, const std::function<bool()>& is_
   }
 }
 
-NodeFigures::Lease NodeFigures::LeaseOn(const std::string& address, unsigned Node::* counter) {
+NodeReportCache::Lease NodeReportCache::LeaseOn(const std::string& address,
+                                                unsigned Node::* counter) {
   return {this, [this, address, counter](void*) {
             const std::lock_guard lock(mutex_);
             --(nodes_[address].*counter);
           }};
 }
 
-Result<NodeFigures::Lease> NodeFigures::HoldUploads(const Client& client,
-                                                    const std::string& address) {
+Result<NodeReportCache::Lease> NodeReportCache::BlockUploads(const Client& client,
+                                                             const std::string& address) {
   {
     const std::lock_guard lock(mutex_);
     ++nodes_[address].holds;
@@ -93,8 +94,8 @@ Result<NodeFigures::Lease> NodeFigures::HoldUploads(const Client& client,
   return Await(client, [&] { return nodes_[address].uploads == 0; }).map([&] { return lease; });
 }
 
-Result<NodeFigures::Lease> NodeFigures::BeginUpload(const Client& client,
-                                                    const std::string& address) {
+Result<NodeReportCache::Lease> NodeReportCache::BeginUpload(const Client& client,
+                                                            const std::string& address) {
   const auto begin = [&] {
     Node& node = nodes_[address];
     if (node.holds > 0) return false;

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "backup/restore/omissions.h"
+#include "backup/restore/unrestored_items.h"
 
 #include <algorithm>
 #include <map>
@@ -26,9 +26,9 @@ bool HasRole(const std::vector<model::Grantee>& roles, const std::string& name) 
   return std::ranges::find(roles, name, &model::Grantee::name) != roles.end();
 }
 
-class OmissionSearch {
+class UnrestoredItemSearch {
  public:
-  OmissionSearch(const SavedBackup& saved, const RestoreSelection& selection)
+  UnrestoredItemSearch(const SavedBackup& saved, const RestoreSelection& selection)
       : saved_(saved), options_(selection.options) {
     for (const model::RestoredDatabase& database : selection.databases) {
       restored_[options_.database.empty() ? database.name : options_.database] = database.name;
@@ -88,7 +88,7 @@ class OmissionSearch {
     }
   }
 
-  [[nodiscard]] Omissions Take() {
+  [[nodiscard]] UnrestoredItems Take() {
     if (saved_.metadata.has_unread_parts) {
       found_.others.push_back("the parts of " + saved_.manifest.meta.file_name +
                               " that Almanac cannot read; in a backup of InfluxDB Enterprise these "
@@ -107,7 +107,7 @@ class OmissionSearch {
     if (!group.is_live() || saved_.archives.contains(shard)) return false;
     if (saved_.only_shard != ShardId()) return false;
     if (manifest.is_almanacs()) return manifest.doubts.contains(shard);
-    const std::optional<WallTime> began = TimeOfName(manifest.meta.file_name);
+    const std::optional<WallTime> began = TimeInFileName(manifest.meta.file_name);
     return !began || group.start_time <= began->unix_nanos;
   }
 
@@ -157,15 +157,15 @@ class OmissionSearch {
   const SavedBackup& saved_;
   const RestoreOptions& options_;
   std::map<std::string, std::string> restored_;  ///< The new name of each restored database.
-  Omissions found_;
+  UnrestoredItems found_;
 };
 
 }  // namespace
 
-Omissions FindOmissions(const SavedBackup& saved, const RestoreSelection& selection,
-                        const model::PublicState& live,
-                        const std::vector<model::Grantee>& live_roles) {
-  OmissionSearch search(saved, selection);
+UnrestoredItems FindUnrestoredItems(const SavedBackup& saved, const RestoreSelection& selection,
+                                    const model::PublicState& live,
+                                    const std::vector<model::Grantee>& live_roles) {
+  UnrestoredItemSearch search(saved, selection);
   saved.metadata.state.databases.ForEach(
       [&](const model::Database& database) { search.AddDatabase(database); });
   search.AddAccess(live, live_roles);

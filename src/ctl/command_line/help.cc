@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/help.h"
+#include "ctl/command_line/help.h"
 
 #include <algorithm>
 #include <string>

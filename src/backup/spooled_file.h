@@ -34,10 +34,10 @@ struct ShardFileOptions {
 [[nodiscard]] Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options);
 
 /// Thread-compatible.
-class HeldFile {
+class SpooledFile {
  public:
   /// `options` must outlive this object.
-  explicit HeldFile(const ShardFileOptions& options) : options_(options) {}
+  explicit SpooledFile(const ShardFileOptions& options) : options_(options) {}
 
   /// Prepares for a file of about `size` bytes. The call is optional, and the file may grow larger.
   [[nodiscard]] Status Begin(std::uint64_t size);

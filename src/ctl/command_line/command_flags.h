@@ -67,7 +67,7 @@ struct CommandFlags {
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);
   Duration wait{};
-  std::any own;  ///< The command's own struct of flags; see ctl/own_flags.h.
+  std::any own;  ///< The command's own struct of flags; see ctl/command_line/own_flags.h.
 };
 
 }  // namespace almanac::ctl

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/flag_order.h"
+#include "ctl/command_line/flag_order.h"
 
 #include <algorithm>
 #include <cstddef>

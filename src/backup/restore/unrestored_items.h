@@ -31,7 +31,7 @@ struct SavedMembership {
   std::string role;
 };
 
-struct Omissions {
+struct UnrestoredItems {
   /// The backup's ids of shards in the restored policies that have no archive, although they may
   /// have had points.
   std::vector<ShardId> shards;
@@ -41,8 +41,9 @@ struct Omissions {
 };
 
 /// `live` and `live_roles` describe the cluster before the restore.
-[[nodiscard]] Omissions FindOmissions(const SavedBackup& saved, const RestoreSelection& selection,
-                                      const model::PublicState& live,
-                                      const std::vector<model::Grantee>& live_roles);
+[[nodiscard]] UnrestoredItems FindUnrestoredItems(const SavedBackup& saved,
+                                                  const RestoreSelection& selection,
+                                                  const model::PublicState& live,
+                                                  const std::vector<model::Grantee>& live_roles);
 
 }  // namespace almanac::backup

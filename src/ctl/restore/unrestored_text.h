@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "backup/restore/omissions.h"
+#include "backup/restore/unrestored_items.h"
 #include "ctl/invocation.h"
 
 namespace almanac::ctl {
@@ -20,7 +20,7 @@ namespace almanac::ctl {
                                        const backup::SavedGrant& grant);
 
 /// Returns one phrase for each item, with the command that adds it afterwards if there is one.
-[[nodiscard]] std::vector<std::string> OmissionTexts(const Invocation& invocation,
-                                                     const backup::Omissions& omissions);
+[[nodiscard]] std::vector<std::string> DescribeUnrestoredItems(
+    const Invocation& invocation, const backup::UnrestoredItems& unrestored);
 
 }  // namespace almanac::ctl

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/refusals.h"
+#include "ctl/connection/refusals.h"
 
 #include <string_view>
 

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/new_password.h"
+#include "ctl/command_line/new_password.h"
 
 #include <optional>
 #include <string_view>
@@ -32,7 +32,7 @@ Result<std::string> ReadPasswordFile(FileSystem& files, const std::string& path)
   const auto saved = credentials::ReadCredential(files, path);
   if (!saved) return Annotate(saved.error(), "-new-pwd-file");
   const std::string subject = "-new-pwd-file: " + path + ": the new password ";
-  if (const std::string_view cause = WhyDoubtful(saved->value); !cause.empty()) {
+  if (const std::string_view cause = DescribeCredentialProblem(saved->value); !cause.empty()) {
     return Fail(ErrorCode::kInvalid,
                 subject + std::string(cause) +
                     (saved->value.empty()
@@ -67,7 +67,7 @@ Result<std::string> PromptForPassword(const Environment& environment) {
 
 }  // namespace
 
-std::string_view WhyDoubtful(std::string_view text) {
+std::string_view DescribeCredentialProblem(std::string_view text) {
   if (text.empty()) return "is empty";
   if (text.find_first_of("\r\n") != std::string_view::npos) return "has more than one line";
   for (const std::string_view space : {" ", "\t", "\u00a0"}) {

@@ -19,10 +19,10 @@
 namespace almanac::tsm {
 
 /// Reads from memory or from a source. It never reads the source beyond the given size.
-class Stretch {
+class SectionReader {
  public:
-  explicit Stretch(std::string_view bytes) : ready_(bytes) {}
-  Stretch(Source& source, std::uint64_t size, std::size_t read_ahead = 256 << 10)
+  explicit SectionReader(std::string_view bytes) : ready_(bytes) {}
+  SectionReader(Source& source, std::uint64_t size, std::size_t read_ahead = 256 << 10)
       : source_(&source), unread_(size), read_ahead_(read_ahead) {}
 
   [[nodiscard]] std::uint64_t remaining() const { return ready_.size() + unread_; }

@@ -14,8 +14,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ctl/command_line/flag_order.h"
 #include "ctl/commands.h"
-#include "ctl/flag_order.h"
 #include "testing/answering_node.h"
 #include "testing/kits/run_test_kit.h"
 #include "testing/kits/socket_test_kit.h"

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/shard_reader.h"
+#include "ctl/connection/shard_reader.h"
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "ctl/current_metadata.h"
+#include "ctl/connection/current_metadata.h"
 
 #include <algorithm>
 #include <utility>
