@@ -200,13 +200,18 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
   for (const ShardId shard : lost)
     databases.insert(model::FindShard(cluster, shard).database->name);
   const std::string disks = OtherDisksText(cluster);
-  HealthReason reason{Verdict::kDegraded, "shards-lost",
-                      "the files of " + NameShards(lost) + " (" +
-                          NameList("database", databases, kLostDatabasesNamed) +
-                          ") are gone from every owner, or fail to open" + disks,
-                      std::string(disks.empty() ? kRepeatDrop : "") +
+  // The leader does not notice files that are copied onto another disk.
+  const std::string way_back =
+      disks.empty() ? std::string(kRepeatDrop) +
                           "check the owners' disks and logs; stop a node to put its files back; "
-                          "otherwise restore the points from a backup, and give the shards up"};
+                    : "check the owners' disks and logs; stop a node to mount its earlier volume "
+                      "in place of the present one; ";
+  HealthReason reason{
+      Verdict::kDegraded, "shards-lost",
+      "the files of " + NameShards(lost) + " (" +
+          NameList("database", databases, kLostDatabasesNamed) +
+          ") are gone from every owner, or fail to open" + disks,
+      way_back + "otherwise restore the points from a backup, and give the shards up"};
   reason.hides_points = true;
   reason.dangerous.push_back({std::move(command), "gives up the points that " +
                                                       FormatCount(lost.size(), "shard") +
