@@ -15,23 +15,31 @@ namespace json = boost::json;
 
 constexpr std::chrono::seconds kStatusTimeout{5};
 
+/// A node that is being added is also "disjoined" for a moment, but already has its servers.
+Pong PongOf(const http::ClientResponse& response) {
+  const json::object fields = http::ParseJsonObject(response.body);
+  return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
+              http::JsonTexts(fields, "metaAddrs").empty()};
+}
+
 }  // namespace
 
-Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& address) {
+// A node that leaves its cluster keeps its open connections, and serves them with its old services.
+// Those say "disjoined" even after it has joined again, so only a new connection can confirm that.
+Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& address,
+                                                            bool needs_own_connection) {
   http::ClientRequest request;
   request.url = scheme_ + "://" + address + "/status";
   request.deadline = clock_.Now() + kStatusTimeout;
+  request.needs_own_connection = needs_own_connection;
   return http::Fetch(client_, std::move(request));
 }
 
 Result<Pong> HttpDataNodeProbe::Ping(const std::string& address) {
   if (Status parsed = CheckDataNodeAddress(address); !parsed) return tl::unexpected(parsed.error());
-  const auto answer = FetchStatus(address);
-  if (!answer) return tl::unexpected(answer.error());
-  // A node that is being added is also "disjoined" for a moment, but already has its servers.
-  const json::object fields = http::ParseJsonObject(answer->body);
-  return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
-              http::JsonTexts(fields, "metaAddrs").empty()};
+  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false).map(PongOf);
+  if (!pong || !pong->is_detached) return pong;
+  return FetchStatus(address, /*needs_own_connection=*/true).map(PongOf);
 }
 
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {
@@ -39,7 +47,7 @@ Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) 
   if (const auto parsed = CheckDataNodeAddress(address); !parsed) {
     return Fail(ErrorCode::kRejected, parsed.error().message);
   }
-  const auto answer = FetchStatus(address);
+  const auto answer = FetchStatus(address, /*needs_own_connection=*/true);
   const auto explained = [&](const Error& error) {
     return Diagnose(error, clock_, address, scheme_ == "https");
   };

@@ -43,7 +43,8 @@ class HttpDataNodeProbe final : public DataNodeProbe {
   [[nodiscard]] Result<Pong> Ping(const std::string& address);
 
  private:
-  [[nodiscard]] Result<http::ClientResponse> FetchStatus(const std::string& address);
+  [[nodiscard]] Result<http::ClientResponse> FetchStatus(const std::string& address,
+                                                         bool needs_own_connection);
 
   http::Sender& client_;
   const std::string scheme_;

@@ -44,6 +44,8 @@ struct ClientRequest {
   /// runs, the client reads nothing; false ends the request with an error. The response then has
   /// only the start of the body. Optional.
   std::function<bool(std::string_view)> on_body = nullptr;
+  /// The request gets a new connection, which no other request uses.
+  bool needs_own_connection = false;
 };
 
 struct ClientResponse {

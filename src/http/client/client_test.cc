@@ -125,6 +125,16 @@ TEST_F(ClientTest, KeepsConnectionsForLaterRequests) {
   EXPECT_EQ(server.accepted(), 1);
 }
 
+TEST_F(ClientTest, ARequestCanHaveAConnectionOfItsOwn) {
+  RawServer server(Mirror);
+  ASSERT_TRUE(Get(server.Url("/")));
+  ClientRequest request = To(server.Url("/"));
+  request.needs_own_connection = true;
+  ASSERT_TRUE(Fetch(*client_, std::move(request)));
+  ASSERT_TRUE(Get(server.Url("/")));
+  EXPECT_EQ(server.accepted(), 2);
+}
+
 // The name may lead to another machine by now.
 TEST_F(ClientTest, KeepsNoConnectionForEver) {
   RawServer server(Mirror);

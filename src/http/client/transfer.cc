@@ -146,6 +146,8 @@ Status Transfer::Prepare(const ClientOptions& options, Duration remaining, OpenS
   Set(handle, CURLOPT_TCP_KEEPIDLE, kKeepAliveSeconds);
   Set(handle, CURLOPT_TCP_KEEPINTVL, kKeepAliveSeconds);
   Set(handle, CURLOPT_MAXLIFETIME_CONN, static_cast<long>(options.connection_age_max.count()));
+  Set(handle, CURLOPT_FRESH_CONNECT, request_.needs_own_connection ? 1L : 0L);
+  Set(handle, CURLOPT_FORBID_REUSE, request_.needs_own_connection ? 1L : 0L);
   Set(handle, CURLOPT_FOLLOWLOCATION, request_.follow_redirects ? 1L : 0L);
   Set(handle, CURLOPT_MAXREDIRS, kRedirectsMax);
   Set(handle, CURLOPT_POSTREDIR, static_cast<long>(CURL_REDIR_POST_ALL));
