@@ -26,7 +26,7 @@ class CatchingUp : public ::testing::Test {
     NodeActivity activity{read_at};
     const std::pair queue(NodeId(2), ShardId(1));
     activity.statistics.handoff.queues[queue] = {
-        .failed = 1, .bytes_read = bytes_read, .disk_bytes = 1000 + bytes_read};
+        .failed = failures_, .bytes_read = bytes_read, .disk_bytes = 1000 + bytes_read};
     if (is_pending) activity.pending.insert(queue);
     CensusReport report{
         cluster_, {DataNodeReport(), DataNodeReport()}, nullptr, std::max(read_at, returned_at_)};
@@ -40,6 +40,7 @@ class CatchingUp : public ::testing::Test {
 
   const Instant returned_at_ = Instant() + std::chrono::hours(1);
   std::shared_ptr<const model::Cluster> cluster_ = model::EmptyCluster();
+  std::uint64_t failures_ = 1;
   CatchUpWatch watch_;
 };
 
@@ -57,6 +58,16 @@ TEST_F(CatchingUp, LastsUntilTheBytesThatWereQueuedAtTheReturnAreDelivered) {
 
 TEST_F(CatchingUp, EndsAtOnceIfNothingIsQueued) {
   EXPECT_FALSE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
+}
+
+TEST_F(CatchingUp, EndsIfAQueueThatWasOpenedAgainIsNeverTried) {
+  failures_ = 0;
+  const auto is_behind_after = [&](int seconds) {
+    return Report(returned_at_ + std::chrono::seconds(seconds), 0, false).nodes[1].is_catching_up;
+  };
+  EXPECT_TRUE(is_behind_after(0));
+  EXPECT_TRUE(is_behind_after(14));
+  EXPECT_FALSE(is_behind_after(15));
 }
 
 TEST_F(CatchingUp, KeepsClientsAwayOnlyForAStatedTime) {
