@@ -32,6 +32,7 @@ import network  # noqa: E402
 MINUTE = 60
 #: The group of the first node's process, by which the firewall tells its packets from the server's.
 FIRST_GROUP = "4242"
+SHARD_DIRECTORY = (DATABASE, "rp", "1")
 CLIENT_ERRORS = (OSError, http.client.HTTPException, data_node.RequestError)
 
 
@@ -192,26 +193,38 @@ def mend_shard(world):
     disk_kit.restart(world.last, lambda: [os.remove(manifest), os.removedirs(os.path.dirname(manifest))])
 
 
-def lose_only_copy(world):
+def take_away(world, *place):
+    """Moves a directory out of the first node's `dir` and `wal-dir`, while the server is down too."""
     world.wait_until("the copy is listed", lambda found: found["data_nodes"][0]["user_bytes"] > 0, MINUTE)
     time.sleep(15)  # The leader notes a new copy in its next round, which no route shows.
-    world.now += 400 * DAY
     world.first.stop()
     world.server.stop()
     for part in ("data", "wal"):
-        if os.path.exists(path := os.path.join(world.first.root, part)):
-            os.rename(path, path + "-lost")
+        if os.path.exists(path := os.path.join(world.first.root, part, *place)):
+            os.rename(path, os.path.join(world.first.root, part + "-lost"))
     world.server.start()
+
+
+def put_back(world, *place):
+    def move_back():
+        for part in ("data", "wal"):
+            if os.path.exists(lost := os.path.join(world.first.root, part + "-lost")):
+                shutil.rmtree(path := os.path.join(world.first.root, part, *place), ignore_errors=True)
+                os.renames(lost, path)
+    disk_kit.restart(world.first, move_back)
+
+
+def lose_only_copy(world):
+    """The disk keeps its marker. The clients continue in another shard."""
+    take_away(world, *SHARD_DIRECTORY)
+    world.now += 400 * DAY
     world.first.start()
 
 
-def return_only_copy(world):
-    def move_back():
-        for part in ("data", "wal"):
-            place = os.path.join(DATABASE, "rp", "1")
-            if os.path.exists(lost := os.path.join(world.first.root, part + "-lost", place)):
-                os.renames(lost, os.path.join(world.first.root, part, place))
-    disk_kit.restart(world.first, move_back)
+def lose_only_disk(world):
+    """The clients create the shard again on the empty disk."""
+    take_away(world)
+    world.first.start()
 
 
 def set_clock(offset):
@@ -265,8 +278,9 @@ FAULTS = [
           "writes-failing", culprit=0, handoff={"enabled": False}, needs_real_nodes=True),
     Fault("http_ports_hang", hang_http, lambda w: w.undo.close(), "handoff-unknown", culprit=None, nodes=3),
     Fault("shard_fails_to_open", damage_shard, mend_shard, "shards-under-replicated", culprit=None),
-    Fault("only_copy_lost", lose_only_copy, return_only_copy, "shards-lost", True, culprit=None, nodes=1,
-          fails_clients=False),
+    Fault("only_copy_lost", lose_only_copy, lambda w: put_back(w, *SHARD_DIRECTORY), "shards-lost", True, culprit=None,
+          nodes=1, fails_clients=False),
+    Fault("only_disk_lost", lose_only_disk, put_back, "shards-lost", True, nodes=1, fails_clients=False),
     Fault("clock_ahead", set_clock("+3h"), set_clock("+0"), "clock-offset", culprit=None, fails_clients=False),
 ]
 
