@@ -36,7 +36,7 @@ OTHER = b"other v=1 %d" % START
 REFUSED = [
     (b"m,a#!~#b=c v=1", OTHER, "#!~#"),
     (b"m \t=1,v=2", OTHER, "empty"),
-    (b"m v=1", b"m v=1i %d" % (START + 5), "type conflict"),
+    (b"m v=1", b"m v=1i %d" % (START + 5), 'field "v" of measurement "m" has two types'),
 ]
 
 
