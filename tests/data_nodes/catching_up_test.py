@@ -36,6 +36,22 @@ class CatchingUp(VolumeCase):
             self.assertEqual(numbers_on(stopped), list(range(written)))
             self.assertEqual(self.readiness(stopped.tcp), "ok")
 
+    def test_a_delivered_queue_that_was_opened_again_holds_no_node_back(self):
+        """A real node keeps the file of such a queue, and never makes an attempt that would show that it is empty."""
+        self.cluster = self.enterContext(kit.Cluster(1))
+        sender, target = self.cluster.begin(2, settings=data_node.Settings())
+        sender.write(DATABASE, lines([0]), consistency="all")
+        self.cluster.let_the_leader_see()
+        target.stop()
+        sender.write(DATABASE, lines(range(1, 100)))
+        target.start()
+        pc.wait_for("the handoff", lambda: numbers_on(target) == list(range(100)), 30, 0.5)
+        for node in (sender, target):
+            disk_kit.restart(node)
+            self.cluster.let_the_leader_see()
+            wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", 45)
+            self.assertEqual(self.readiness(node.tcp), "ok")
+
     def test_a_node_with_a_full_disk_is_out_and_the_advice_brings_it_back(self):
         full, other = self.begin(2, small_disks=1)
         self.cluster.let_the_leader_see()
