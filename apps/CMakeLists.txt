@@ -20,6 +20,7 @@ include_directories(${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/gen)
 
 almanac_library(influxd_meta SOURCES influxd_meta/command_line.cc influxd_meta/import_command.cc influxd_meta/usage.cc
   DEPS almanac_daemon PRIVATE_DEPS almanac_credentials)
+target_include_directories(almanac_influxd_meta INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/gen)
 almanac_program(influxd-meta SOURCES influxd_meta/main.cc DEPS almanac_influxd_meta)
 if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its own.
   target_sources(influxd-meta PRIVATE influxd_meta/allocator.cc)

@@ -33,7 +33,7 @@ struct Ends {
 
 bool IsOver(Step step) { return step == Step::kDone || step == Step::kFailed; }
 
-class TlsTest : public testing::Test {
+class TlsTest : public ::testing::Test {
  protected:
   [[nodiscard]] std::shared_ptr<ServerContext> Server(const PairFiles& files, Policy policy = {}) {
     return ServerContext::Load({files.certificate, files.key, std::move(policy)}, clock_).value();

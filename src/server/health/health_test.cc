@@ -11,8 +11,8 @@
 namespace almanac::server {
 namespace {
 
-using testing::HasSubstr;
-using testing::Not;
+using ::testing::HasSubstr;
+using ::testing::Not;
 
 /// The leader of three, all of them well.
 HealthFacts Leader() {

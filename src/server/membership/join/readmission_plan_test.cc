@@ -145,7 +145,7 @@ TEST_F(ReadmissionPlan, ASuccessorThatIsEmptiedGetsAnotherId) {
 }
 
 TEST(CallWatch, OnlyAProvedCallCountsForGood) {
-  const auto at = [](int seconds) { return Instant(std::chrono::seconds(100 + seconds)); };
+  const auto at = [](int second) { return Instant(std::chrono::seconds(100 + second)); };
   CallWatch watch(std::chrono::seconds(3));
   watch.Begin(at(0));
   EXPECT_EQ(watch.standing(at(2)), Standing::kListening);
