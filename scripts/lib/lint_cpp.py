@@ -22,6 +22,8 @@ SCAN = "clang-scan-deps-19"
 HEADER_SUFFIXES = (".h", ".hpp")
 DIAGNOSTIC = re.compile(r"^(?=\S+:\d+:\d+: (?:warning|error): )", re.M)
 PLAIN_COMMENT = re.compile(rb"^ *//(?!.*NOLINT)[ -[\]-~]*$", re.M)
+#: The analyzer needs about five seconds for each test, and a job must end well within the tools' timeout.
+TESTS_PER_JOB_MAX = 150
 
 
 def relative(path: str) -> str:
@@ -135,6 +137,19 @@ def tidy(paths: list[str], flags: list[str], cached: Path | None, exempt: set[st
     return findings
 
 
+def split_by_tests(group: list[str]) -> list[list[str]]:
+    parts: list[list[str]] = [[]]
+    in_part = 0
+    for path in group:
+        tests = len(re.findall(r"^TEST", (ROOT / path).read_text("utf-8", "replace"), re.M))
+        if parts[-1] and in_part + tests > TESTS_PER_JOB_MAX:
+            parts.append([])
+            in_part = 0
+        parts[-1].append(path)
+        in_part += tests
+    return parts
+
+
 def jobs(paths: list[str]) -> list[Job]:
     """One job per unit of sources, and one per header that none of these sources includes."""
     known, units = configured_sources()
@@ -154,4 +169,5 @@ def jobs(paths: list[str]) -> list[Job]:
             cached = cache_file(first, flags[first], sorted({file for path in group for file in inputs[path]}), version)
         return functools.partial(tidy, group, flags[first], cached, exempt)
 
-    return [job(group) for group in sorted(groups.values(), key=len, reverse=True)]
+    parts = [part for group in groups.values() for part in split_by_tests(group)]
+    return [job(part) for part in sorted(parts, key=len, reverse=True)]
