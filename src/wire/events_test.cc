@@ -36,7 +36,7 @@ constexpr bool AreDecided(std::variant<T...>*) {
 }
 static_assert(AreDecided(static_cast<Command*>(nullptr)));
 
-class Events : public testing::Test {
+class Events : public ::testing::Test {
  protected:
   void Do(const Command& command) {
     const Applied applied = Apply(cluster_, command, context_);
