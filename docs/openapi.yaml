@@ -1748,7 +1748,7 @@ components:
         percent: {type: integer, description: "0 to 100. A running task counts by its step; 100 only when every task has finished."}
         bytes: {type: integer}
         bytes-done: {type: integer}
-        seconds-left: {type: [integer, "null"], description: "An estimate; null until a task has finished, and while the job is blocked."}
+        seconds-left: {type: [integer, "null"], description: "An estimate; null until a task has succeeded, and while the job is blocked."}
         clears-strays: {type: boolean, description: Its first task merges or deletes a copy on a node that does not own it.}
         waiting: {type: string, description: What the first running task does or waits for.}
         next-offset: {type: [integer, "null"]}

@@ -3,6 +3,7 @@
 #include "server/shards/job_advance.h"
 
 #include <algorithm>
+#include <chrono>
 
 namespace almanac::server {
 namespace {
@@ -53,6 +54,36 @@ JobAdvance AdvanceOf(const model::ShardJob& job) {
   if (progress.bytes > 0) percent = (percent + bytes / real(progress.bytes)) / 2;
   advance.percent = static_cast<std::uint64_t>(std::min(percent, 99.0));
   return advance;
+}
+
+std::uint64_t BytesDone(const model::ShardJob& job) {
+  std::uint64_t bytes = job.progress().finished_bytes;
+  static_cast<void>(job.tasks.Scan(
+      [](const model::JobProgress& part) { return part.failed + part.cancelled > 0; },
+      [&bytes](std::size_t, const model::Ref<model::ShardTask>& task) {
+        const bool is_undone =
+            model::IsFailure(task->result) || task->result == model::TaskResult::kCancelled;
+        if (task->step == model::TaskStep::kFinished && is_undone) bytes -= task->bytes;
+        return false;
+      }));
+  return bytes;
+}
+
+// A task costs time by its size, and a fixed time for its waits, so both shares count equally.
+std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now) {
+  const model::JobProgress& progress = job.progress();
+  const std::size_t succeeded = progress.finished - progress.failed - progress.cancelled;
+  if (job.state != model::JobState::kRunning || succeeded == 0) return std::nullopt;
+  const auto share = [](std::uint64_t part, std::uint64_t rest) {
+    return static_cast<double>(part) / static_cast<double>(part + rest);
+  };
+  double done = share(succeeded, progress.unfinished);
+  const std::uint64_t bytes_done = BytesDone(job);
+  const std::uint64_t bytes_left = progress.bytes - progress.finished_bytes;
+  if (bytes_done + bytes_left > 0) done = (done + share(bytes_done, bytes_left)) / 2;
+  const std::chrono::duration<double> elapsed =
+      std::chrono::nanoseconds(now.unix_nanos - job.started_at);
+  return static_cast<std::uint64_t>(std::max(elapsed.count() * (1 - done) / done, 0.0));
 }
 
 }  // namespace almanac::server

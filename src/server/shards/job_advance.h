@@ -9,7 +9,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
+#include "base/clock.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::server {
@@ -21,5 +23,12 @@ struct JobAdvance {
 
 /// Linear in the number of unfinished tasks.
 [[nodiscard]] JobAdvance AdvanceOf(const model::ShardJob& job);
+
+/// The size of the finished tasks, without those that failed or were cancelled.
+[[nodiscard]] std::uint64_t BytesDone(const model::ShardJob& job);
+
+/// Estimates a running job's remaining time from its successful tasks. Returns nothing until one
+/// has succeeded, because a task that is refused ends much sooner than one that does its work.
+[[nodiscard]] std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now);
 
 }  // namespace almanac::server

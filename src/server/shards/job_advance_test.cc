@@ -41,5 +41,23 @@ TEST(JobAdvance, RisesWithEachStepAndEndsAtAHundred) {
   }
 }
 
+TEST(JobAdvance, EstimatesTheTimeLeftOnlyFromTasksThatSucceeded) {
+  using model::TaskResult;
+  const auto left_after_a_minute = [](const std::vector<TaskResult>& results) {
+    std::vector<model::Ref<model::ShardTask>> tasks;
+    tasks.reserve(results.size());
+    for (const TaskResult result : results) {
+      const TaskStep step = result == TaskResult::kNone ? TaskStep::kCopy : TaskStep::kFinished;
+      tasks.emplace_back(model::ShardTask{.bytes = 100, .step = step, .result = result});
+    }
+    return SecondsLeft({.tasks = model::ShardTasks::FromVector(std::move(tasks))},
+                       WallTime{60'000'000'000});
+  };
+  EXPECT_EQ(left_after_a_minute({TaskResult::kRefused, TaskResult::kCancelled, TaskResult::kNone}),
+            std::nullopt);
+  EXPECT_EQ(left_after_a_minute({TaskResult::kDone, TaskResult::kNone}), 60U);
+  EXPECT_EQ(left_after_a_minute({TaskResult::kRefused, TaskResult::kDone, TaskResult::kNone}), 60U);
+}
+
 }  // namespace
 }  // namespace almanac::server

@@ -3,6 +3,7 @@
 #include "server/api/shards/jobs_json.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/go/go_time.h"
@@ -86,37 +87,12 @@ bool Passes(TaskPage::Filter filter, const model::ShardTask& task) {
   return task.step == TaskStep::kFinished && !is_plain;
 }
 
-/// Extrapolates from the finished tasks. A task costs time by its size, and a fixed time for its
-/// waits, so both shares count equally.
-boost::json::value SecondsLeft(const model::ShardJob& job, WallTime now) {
-  const model::JobProgress& progress = job.progress();
-  if (job.state != model::JobState::kRunning || progress.finished == 0) return nullptr;
-  const auto real = [](auto number) { return static_cast<double>(number); };
-  double done = real(progress.finished) / real(job.tasks.size());
-  if (progress.bytes > 0) done = (done + real(progress.finished_bytes) / real(progress.bytes)) / 2;
-  const double elapsed = real(now.unix_nanos - job.started_at) / real(kNanosPerSecond);
-  return static_cast<std::uint64_t>(std::max(elapsed * (1 - done) / done, 0.0));
-}
-
 /// A job of `strays merge` or `strays delete`.
 bool ClearsStrays(const model::ShardJob& job) {
   if (job.tasks.empty()) return false;
   const model::TaskKind kind = job.tasks.at(0)->kind;
   return kind == model::TaskKind::kErase ||
          (kind == model::TaskKind::kRetire && job.kind == model::JobKind::kRepair);
-}
-
-/// Without the tasks that failed or were cancelled.
-std::uint64_t BytesDone(const model::ShardJob& job) {
-  std::uint64_t bytes = job.progress().finished_bytes;
-  static_cast<void>(job.tasks.Scan(
-      [](const model::JobProgress& part) { return part.failed + part.cancelled > 0; },
-      [&bytes](std::size_t, const model::Ref<model::ShardTask>& task) {
-        const std::string_view state = TaskStateName(*task);
-        if (state == "failed" || state == "cancelled") bytes -= task->bytes;
-        return false;
-      }));
-  return bytes;
 }
 
 std::string WaitingText(const model::ShardJob& job, const TaskActivity& activity) {
@@ -185,6 +161,7 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
                             bool is_blocked, WallTime now) {
   const model::JobProgress& progress = job.progress();
   const JobAdvance advance = AdvanceOf(job);
+  const std::optional<std::uint64_t> left = is_blocked ? std::nullopt : SecondsLeft(job, now);
   boost::json::object out = {
       {"id", job.id.value()},
       {"kind", model::Name(job.kind)},
@@ -200,7 +177,7 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"percent", advance.percent},
       {"bytes", progress.bytes},
       {"bytes-done", BytesDone(job)},
-      {"seconds-left", is_blocked ? boost::json::value() : SecondsLeft(job, now)},
+      {"seconds-left", left ? boost::json::value(*left) : boost::json::value()},
       {"clears-strays", ClearsStrays(job)},
       {"waiting", WaitingText(job, activity)}};
   if (model::HasEnded(job.state)) out["finished"] = WholeSeconds(job.advanced_at);
