@@ -79,10 +79,11 @@ class OtherDisks(Case):
                 self.assertNotEqual(status(self.cluster)["verdict"], "ok")
                 self.wait_for_job(2)
                 self.cluster.wait_for_count(DATABASE, 100, 5)
-                self.assertIn("strays delete", self.assert_ends(2, "refused"))
+                self.assertRegex(self.assert_ends(2, "refused"), "(?s)strays delete.*merge.*bring them back")
                 self.assertEqual(numbers_on(kept), list(range(1000, 1100)))
-                (strays,) = [r for r in status(self.cluster)["reasons"] if r["code"] == "stray-copies"]
-                self.assertIn("returned with an old disk", strays["do"])
+                advice = {reason["code"]: reason["do"] for reason in status(self.cluster)["reasons"]}
+                self.assertIn("returned with an old disk", advice["stray-copies"])
+                self.assertIn("first delete or merge the stray copies", advice["shards-under-replicated"])
                 stop = self.cluster.ctl("maintenance", "start", kept.tcp, "-force", "-wait", "0")
                 self.assertRegex(stop.stderr, "must not stop.*only owner; run heal")
                 self.assert_ends(self.start("strays", "delete", swapped.tcp))
@@ -137,6 +138,14 @@ class OtherDisks(Case):
         self.assert_ends(self.start("heal"))
         self.assert_only_on([kept, emptied], range(1001))
         self.wait_readiness(emptied, "ok")
+
+    def test_the_status_names_the_node_that_is_being_refilled(self):
+        _, emptied = self.begin_marked({**REFILLING, "move-grace": "1m"})
+        self.swap(emptied)
+        job = self.wait_for_job()
+        wait_status(self.cluster, "the refill", lambda found: any(
+            f"on a new or old disk: {emptied.tcp}" in reason["text"] and f"wait for job {job}" in reason["do"]
+            for reason in found["reasons"]))
 
     def test_heal_does_not_replace_a_down_owner_from_an_emptied_one(self):
         down, emptied = self.begin_marked()

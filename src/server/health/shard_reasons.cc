@@ -71,6 +71,12 @@ std::string OtherDisksText(const model::Cluster& cluster) {
   return OtherDisksText(nodes);
 }
 
+bool IsOnOldDisk(const CensusReport& report, const DataNodeReport& node) {
+  const model::NodeDisk* disk =
+      report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
+  return disk != nullptr && disk->may_hold_deleted_points();
+}
+
 HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
                           std::string text) {
   HealthReason reason{Verdict::kDegraded,
@@ -80,9 +86,7 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
                       "points included; delete the others",
                       {"influxd-ctl strays"}};
   AddStrayCommands(node, &reason);
-  const model::NodeDisk* disk =
-      report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
-  if (disk == nullptr || !disk->may_hold_deleted_points()) return reason;
+  if (!IsOnOldDisk(report, node)) return reason;
   const std::string& address = node.node.tcp_address;
   reason.advice =
       "the node has returned with an old disk; if points were deleted since that disk was in use, "
@@ -96,10 +100,37 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   return reason;
 }
 
+/// The nodes that a job is refilling. A refill names its node in `replaced`.
+std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::JobId job) {
+  std::set<NodeId> refilled;
+  model::FindJob(*report.cluster, job)
+      ->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+        if (task.kind == model::TaskKind::kRepair) refilled.insert(task.replaced);
+        return false;
+      });
+  std::vector<std::string> nodes;
+  for (const DataNodeReport& node : report.nodes) {
+    if (refilled.contains(node.node.id)) nodes.push_back(node.node.tcp_address);
+  }
+  return nodes;
+}
+
+/// The nodes whose old disks hold stray copies. `heal` cannot refill those copies.
+std::vector<std::string> NodesWithOldStrays(const CensusReport& report) {
+  std::vector<std::string> nodes;
+  for (const DataNodeReport& node : report.nodes) {
+    if (IsOnOldDisk(report, node) && std::ranges::any_of(node.unowned, &UnownedCopy::is_stray)) {
+      nodes.push_back(node.node.tcp_address);
+    }
+  }
+  return nodes;
+}
+
 /// For under-replicated shards whose owners all run.
 void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   const auto lacks_copy = [](const ShardFault& fault) { return !fault.standing.missing.empty(); };
   if (const model::JobId job = JobOfUnderReplicated(report); job != model::JobId()) {
+    reason->text += OtherDisksText(NodesBeingRefilled(report, job));
     reason->advice = "wait for job " + std::to_string(job.value());
     reason->commands.back() = "influxd-ctl jobs show " + std::to_string(job.value());
   } else if (!report.shards->displaced.empty()) {
@@ -110,6 +141,10 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
     }
     reason->text += OtherDisksText(nodes);
     reason->advice = "refill those nodes from the other owners; an old disk is never merged";
+  } else if (const std::vector<std::string> old = NodesWithOldStrays(report); !old.empty()) {
+    reason->advice = "first delete or merge the stray copies on the old disk of " +
+                     AbridgeList(old, kDownNodesNamed) + "; then restore the replicas";
+    reason->commands.front() = "influxd-ctl strays";
   } else if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
     reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
   }

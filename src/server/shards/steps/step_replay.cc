@@ -331,6 +331,12 @@ StepReplay::Nodes StepReplay::DonorsWithFirst(NodeId first) const {
 
 std::string StepReplay::StrayAdvice(NodeId node) const {
   const std::string copy = Address(node) + " " + std::to_string(task_.shard.value());
+  const model::NodeDisk* disk = model::DisksOf(cluster_).Find(node);
+  if (disk != nullptr && disk->may_hold_deleted_points()) {
+    return "run `strays delete " + copy +
+           "` if points were deleted since its old disk was in use, " +
+           "because `strays merge` would bring them back";
+  }
   return "run `strays merge " + copy + "` or `strays delete " + copy + "`";
 }
 
