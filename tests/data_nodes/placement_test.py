@@ -61,6 +61,20 @@ class Placement(unittest.TestCase):
             cluster.must("heal", *TO_THE_END)
             self.assertNotIn(lost.tcp, self.assert_together(cluster))
 
+    def test_a_plan_that_completes_the_work_of_an_active_job_predicts_no_split(self):
+        with kit.Cluster(1) as cluster:
+            cluster.form()
+            cluster.must("placement", "together")
+            (source,) = cluster.join_data(1, QUICK)
+            cluster.create_database(DATABASE, copies=1)
+            write_days(cluster, DATABASE, range(2))
+            (destination,) = cluster.join_data(1, QUICK)
+            move = ("move-shard", source.tcp, destination.tcp)
+            self.assertIn("split after this job", cluster.must(*move, "2", "-dry-run"))
+            cluster.must(*move, "1", "-y")
+            cluster.must("jobs", "pause", "1")
+            self.assertNotIn("split after this job", cluster.must(*move, "2", "-dry-run"))
+
     def test_rebalance_moves_one_whole_database_at_a_time(self):
         with kit.Cluster(1) as cluster:
             cluster.form()

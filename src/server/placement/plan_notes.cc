@@ -11,6 +11,7 @@
 #include "model/homes.h"
 #include "model/lookups.h"
 #include "model/planned_owners.h"
+#include "model/shard_jobs.h"
 
 namespace almanac::server::placement {
 namespace {
@@ -32,6 +33,31 @@ model::ShardOwners ReplaceOwner(const model::ShardOwners& owners, NodeId leaving
   return {std::move(after)};
 }
 
+/// Applies a task's change of owners to `planned`. Returns the task's database, or null if the task
+/// changes no owner of a user's shard. A refill is a repair that names its node in `replaced`.
+const model::Database* PlanOwners(const model::Cluster& cluster, const model::ShardTask& task,
+                                  model::PlannedOwners* planned) {
+  const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
+  if (!leaves && task.kind != model::TaskKind::kAdd && task.replaced == NodeId()) return nullptr;
+  const model::ShardView shard = model::FindShard(cluster, task.shard);
+  if (!shard || shard.database->name == model::kInternalDatabase) return nullptr;
+  model::ShardOwners& owners = planned->try_emplace(task.shard, *shard.owners).first->second;
+  owners = ReplaceOwner(owners, leaves ? task.source : task.replaced, task.destination);
+  return shard.database;
+}
+
+/// The owners that the shards will have when the active jobs have ended.
+model::PlannedOwners OwnersAfterActiveJobs(const model::Cluster& cluster) {
+  model::PlannedOwners planned;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.result == model::TaskResult::kNone) PlanOwners(cluster, task, &planned);
+      return false;
+    });
+  }
+  return planned;
+}
+
 }  // namespace
 
 std::string NameDatabases(const std::set<std::string>& names) {
@@ -43,18 +69,14 @@ std::string NameDatabases(const std::set<std::string>& names) {
 
 std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
                                           const std::vector<model::ShardTask>& tasks) {
-  model::PlannedOwners planned;
+  model::PlannedOwners planned = OwnersAfterActiveJobs(cluster);
   std::map<std::string_view, const model::Database*> changed;
   std::set<std::string> uploaded;
   for (const model::ShardTask& task : tasks) {
-    const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
-    if (!leaves && task.kind != model::TaskKind::kAdd) continue;
-    const model::ShardView shard = model::FindShard(cluster, task.shard);
-    if (!shard || shard.database->name == model::kInternalDatabase) continue;
-    model::ShardOwners& owners = planned.try_emplace(task.shard, *shard.owners).first->second;
-    owners = ReplaceOwner(owners, leaves ? task.source : task.replaced, task.destination);
-    changed.emplace(shard.database->name, shard.database);
-    if (task.destination != NodeId() && task.bytes > 0) uploaded.insert(shard.database->name);
+    const model::Database* database = PlanOwners(cluster, task, &planned);
+    if (database == nullptr) continue;
+    changed.emplace(database->name, database);
+    if (task.destination != NodeId() && task.bytes > 0) uploaded.insert(database->name);
   }
   std::set<std::string> spread;
   std::set<std::string> together;

@@ -20,8 +20,8 @@ namespace almanac::server::placement {
 [[nodiscard]] std::string NameDatabases(const std::set<std::string>& names);
 
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
-/// SHOW statements will wait for an upload. It visits every shard group of the databases whose
-/// owners change.
+/// SHOW statements will wait for an upload. It assumes that the active jobs succeed, and visits
+/// every shard group of the databases whose owners change.
 [[nodiscard]] std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
                                                         const std::vector<model::ShardTask>& tasks);
 
