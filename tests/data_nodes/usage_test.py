@@ -85,6 +85,9 @@ class Usage(job_kit.JobCase):
 
     def test_it_flushes_only_when_asked_and_names_what_it_left_out(self):
         (node,) = self.begin()
+        done = self.cluster.ctl("usage", "-db", DATABASE)
+        self.assertEqual((done.returncode, done.stdout), (1, ""), done)
+        self.assertRegex(done.stderr, r"(?s)no shard was read.* -flush")
         self.flush_all()
         node.write(DATABASE, [f"new v=1 {START + DAY}"])
         done = self.cluster.ctl("usage", "-db", DATABASE)

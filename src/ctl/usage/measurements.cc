@@ -145,6 +145,13 @@ CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given
     plan.busy.push_back(copy.shard.id);
     busy_bytes += copy.bytes;
   }
+  const bool is_all_left_out = !plan.busy.empty() && plan.steps.empty() && plan.unread.empty();
+  if (is_all_left_out) {
+    return tl::unexpected(CommandError{
+        false,
+        "no shard was read, because each may have recent writes, and reading it flushes its cache",
+        "add -flush, or examine a backup"});
+  }
   if (!plan.busy.empty()) {
     invocation.Warn("left out " + backup::NameShardIds(plan.busy) + " (" + FormatBytes(busy_bytes) +
                     "), because reading a shard with recent writes flushes its cache; add -flush "
