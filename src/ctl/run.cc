@@ -196,6 +196,18 @@ CommandResult CheckFilters(const Command& command, CommandFlags* flags,
   return {};
 }
 
+/// As in Go, a repeated flag keeps its last value. A filter then selects less than was meant.
+void WarnOfRepeatedFilters(const Command& command, CommandFlags* flags,
+                           const std::vector<std::string>& named, Invocation& invocation) {
+  if (!command.refuses_empty_values) return;
+  for (const FlagSpec<CommandFlags>& flag : command.flags) {
+    const bool is_text = std::holds_alternative<std::string*>(flag.AddressIn(flags));
+    if (!is_text || std::ranges::count(named, flag.name) < 2) continue;
+    invocation.Warn("-" + std::string(flag.name) +
+                    " is repeated, and only its last value counts; run one command for each value");
+  }
+}
+
 /// Runs one command; the exit status is 2 for usage, but 1 where that is recorded.
 int RunCommand(const Command& command, const Arguments& rest, Invocation& invocation) {
   const Environment& environment = invocation.environment();
@@ -222,6 +234,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   }
   invocation.Begin(flags.output == "json" ? Output::kJson : Output::kText,
                    CommandLine(command, rest));
+  WarnOfRepeatedFilters(command, &flags, named, invocation);
   CommandResult result = CheckFilters(command, &flags, named);
   if (result) result = RunChecked(command, flags, arguments, invocation);
   if (!result && result.error().is_usage && is_new) result.error().is_recorded = false;

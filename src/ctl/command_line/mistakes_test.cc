@@ -207,6 +207,14 @@ TEST(CtlFilters, MustNotBeEmpty) {
   }
 }
 
+TEST(CtlFilters, WarnIfOneIsRepeated) {
+  const auto errors_of = [](const std::string& first, const std::string& second) {
+    return Call("influxd-ctl", {"-bind", kNobody, "show-shards", first, second}).err;
+  };
+  EXPECT_THAT(errors_of("-db=a", "-db=b"), HasSubstr("-db is repeated"));
+  EXPECT_THAT(errors_of("-db=a", "-rp=b"), ::testing::Not(HasSubstr("is repeated")));
+}
+
 TEST(CtlHelp, AboutOneCommandShowsItsFlags) {
   const Ran ran = Call("influxd-ctl", {"help", "copy-shard"});
   EXPECT_EQ(ran.status, 0);
