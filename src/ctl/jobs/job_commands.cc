@@ -238,7 +238,7 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
     out << "... and " << jobs.size() - shown.size() << " older; -v lists them\n";
   }
   out << "\n";
-  PrintWrapped("Self-healing: " + http::JsonText(*reply, "self-healing"), out);
+  PrintWrapped("Self-healing (heal-after): " + http::JsonText(*reply, "self-healing"), out);
   return {};
 }
 

@@ -112,7 +112,7 @@ std::string CountIfAny(const boost::json::object& object, std::string_view key,
 std::string VerifiedShareText(const boost::json::object& shards,
                               const boost::json::object* backlog) {
   const std::uint64_t replicated = JsonNumber(shards, "replicated");
-  if (replicated == 0) return "no shard has several replicas";
+  if (replicated == 0) return "nothing to compare while no shard has two owners";
   if (backlog == nullptr) {
     return NumberText(shards, "verified_percent") + "%, " + NumberText(shards, "verified") +
            " of " + FormatCount(replicated, "replicated shard");
@@ -208,9 +208,11 @@ class StatusScreen {
     if (const boost::json::object* shards = http::FindJsonObject(status_, "shards"))
       PrintShardCounts(*shards);
     if (const boost::json::object* survives = http::FindJsonObject(status_, "survives")) {
+      const std::string of_nodes =
+          FormatCount(JsonNumber(*survives, "data_nodes"), "more data node");
       Line("Survives", "the failure of " +
-                           FormatCount(JsonNumber(*survives, "servers"), "more server") + " and " +
-                           FormatCount(JsonNumber(*survives, "data_nodes"), "more data node"));
+                           FormatCount(JsonNumber(*survives, "servers"), "more server") +
+                           (nodes.empty() ? "" : " and " + of_nodes));
     }
     PrintActivities("Jobs", JsonObjects(status_, "jobs"), StatusJobText);
     const boost::json::object* backup = http::FindJsonObject(status_, "last_backup");
