@@ -225,6 +225,7 @@ class RestoresOfLevel6(Restores):
         self.upgrade_all()
         self.cluster.let_the_leader_see()
         self.directory = restore_kit.back_up(self.cluster, name="after_the_upgrade")
+        self.assertIn("needs influxd-ctl 0.4.0", self.cluster.ctl(*self.restore_as("copy")).stderr)
         self.cluster.bin_dir = harness.BIN
         self.cluster.must(*self.restore_as("copy"))
         self.assert_restored("copy")

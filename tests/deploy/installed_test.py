@@ -126,14 +126,17 @@ class Chart(release.Case):
 
 
 class Released(release.Case):
+    commit, version = released.LEVEL_5, "0.2.0"
+
     def other_images(self):
-        programs = released.programs(released.LEVEL_5)
-        return {images.META + ":0.2.0": {name: f"{programs}/{name}" for name in ("influxd-meta", "influxd-ctl")}}
+        programs = released.programs(self.commit)
+        return {f"{images.META}:{self.version}":
+                {name: f"{programs}/{name}" for name in ("influxd-meta", "influxd-ctl")}}
 
     def test_upgrade_from_the_released_chart(self):
         """The kept values name the old image, so the chart must first work with the old programs."""
         root = self.cluster.root
-        kit.run("git", "-C", harness.ROOT, "archive", f"--output={root}/chart.tar", released.LEVEL_5, "deploy")
+        kit.run("git", "-C", harness.ROOT, "archive", f"--output={root}/chart.tar", self.commit, "deploy")
         kit.run("tar", "-C", root, "-xf", root / "chart.tar")
         self.helm("install", "data.replicas=3", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s",
                   chart=root / "deploy/helm/almanac")
@@ -146,6 +149,10 @@ class Released(release.Case):
         self.shrink_at_the_second_attempt()
         for number in range(2):
             self.assert_count(number)
+
+
+class LastReleased(Released):
+    commit, version = released.LEVEL_6, "0.3.0"
 
 
 class Others(kubernetes.Case):
