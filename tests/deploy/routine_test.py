@@ -20,9 +20,12 @@ def seconds_of(text):
 
 
 class Routine(release.Case):
-    def start_traffic(self):
+    def start_traffic(self, homes=()):
+        """Keeps the database on the data nodes with the numbers `homes`, or else spreads it over all."""
         client = self.client()
         self.until("the database is created", lambda: client.query("CREATE DATABASE db WITH REPLICATION 2"))
+        nodes = ",".join(host("data", number) + ":8088" for number in homes)
+        self.ctl("placement", *(["together", "-on", nodes] if homes else ["spread"]), "-db", "db")
         # No other points: a data node can count nothing if it asks a peer only for shards that lack the measurement.
         self.traffic = self.enterContext(Traffic(client))
         self.until("there are settled points", lambda: len(self.traffic.settled()) > 10)
@@ -80,7 +83,7 @@ class Routine(release.Case):
     def test_lost_volume_and_lost_meta_servers(self):
         """Without a start delay, only the leader's decision keeps clients from the empty node."""
         self.helm("install", "data.replicas=3", "data.startDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")
-        self.start_traffic()
+        self.start_traffic(homes=(0, 1))
         self.replace_a_volume()
         with self.unnoticed("no meta server"):
             self.kubectl("scale", "statefulset/db-meta", "--replicas=0")
@@ -125,7 +128,7 @@ class Routine(release.Case):
         self.apply("data.replicas=1", image)
         self.apply("data.replicas=3", "meta.replicas=5", image)
         self.assertEqual(self.members(), (5, 3))
-        self.start_traffic()
+        self.start_traffic(homes=(0, 2))
         with self.unnoticed("removal by hand"):
             self.assertTrue(self.shards_of(2))
             for commands in steps("Scale without the hook"):
