@@ -67,9 +67,9 @@ class NewerArchives {
  public:
   /// Returns whether a newer archive has a file of this name, which then replaces the older file.
   [[nodiscard]] bool Has(const tsm::FileName& file) const { return files_.contains(file); }
-  /// Adds to `*deleted` what the newer archives delete from `file`. The tombstones of files with
-  /// greater names count too: such a file may be a compaction of this one, and a write after the
-  /// delete would be in a file with a still greater name.
+  /// Adds to `*deleted` the newer archives' deletions from `file`. This includes tombstones of
+  /// later TSM files, which may have been compacted from `file`. That is safe, because a point
+  /// written after the delete is in an even later file.
   void AddDeletes(const tsm::FileName& file, tsm::Tombstones* deleted) const;
   /// Adds to `*deleted` the keys of `file` whose field has a different type in a newer archive. A
   /// field can change its type only after all of its values were deleted. If the old values were

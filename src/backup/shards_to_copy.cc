@@ -19,7 +19,7 @@ namespace {
 constexpr std::chrono::milliseconds kFileTimeLag{20};
 /// The time that the first write to a shard is given to reach all of its owners.
 constexpr std::chrono::milliseconds kFirstWriteLag{500};
-/// A stream rounds the times of its files to the nearest second.
+/// A node's backup stream rounds the modification time of each file to the nearest second.
 constexpr std::int64_t kFileTimeRoundingNs = 500'000'000;
 
 /// Flushes the caches of changed copies, and returns whether there were any. A flush changes a
@@ -102,8 +102,8 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
       });
 }
 
-/// Decides the need of a shard in the state kRecheck by streaming its copies. After any failure the
-/// shard is copied, and the transfer reports the error if it occurs again.
+/// Streams the copies of a shard marked kRecheck, to decide whether it must be backed up. After
+/// any failure it is backed up, and the transfer reports the error if it occurs again.
 void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
   shard.need = Need::kCopy;
   const bool is_unrecorded = shard.archive && shard.archive->proof == Proof::kUnrecorded;

@@ -21,8 +21,8 @@ using CommandAdapter = std::function<std::string(const std::string&)>;
 /// Returns the next step. It contains no commands, unless the server is too old to separate them.
 [[nodiscard]] std::string AdviceOf(const boost::json::object& reason);
 
-/// Prints the ordinary commands and then, set apart and with what they lose, the dangerous ones: at
-/// most `limit` of each. A command is neither wrapped nor cut, so that it can be copied.
+/// Prints the suggested commands: first the safe ones, then the dangerous ones with the loss that
+/// they cause, at most `limit` of each. Commands are not wrapped or cut, so they can be copied.
 void PrintCommands(const boost::json::object& reason, const CommandAdapter& adapt,
                    std::size_t limit, std::ostream& out);
 

@@ -70,8 +70,8 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
   std::uint64_t failures = 0;
   const bool has_mostly_failed =
       std::ranges::any_of(found, [](const auto& entry) { return entry.second.has_mostly_failed; });
-  // When most writes begin to fail, request one early read of the statistics. If the failures
-  // continue and no fault is confirmed, the clients are causing them.
+  // When most writes begin to fail, request an early read of the statistics, but only once. If
+  // that read confirms no fault of the node, further failures are attributed to the clients.
   is_suspect_ = has_mostly_failed && !had_mostly_failed_;
   had_mostly_failed_ = has_mostly_failed;
   for (const auto& [key, evidence] : found) {

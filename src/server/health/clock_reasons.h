@@ -12,8 +12,8 @@
 
 namespace almanac::server {
 
-/// Only the cluster's status has these reasons. A clock that the leader has not read counts as
-/// correct.
+/// Reports clocks that differ from most others; clocks that the leader has not read are ignored.
+/// These reasons appear in the cluster's status, but not in a single server's health.
 [[nodiscard]] std::vector<HealthReason> ClockReasons(const ClusterFacts& facts);
 
 }  // namespace almanac::server

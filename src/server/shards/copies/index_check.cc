@@ -241,7 +241,7 @@ class IndexCheck {
     bytes_ = 0;
     Status step = operation_.client.WriteShard(reader_.node(), operation_.shard.id,
                                                std::exchange(points_, {}));
-    // The node drops these points by design, and reports that as a partial write.
+    // The node indexes each series, drops its dummy point, and reports a partial write.
     if (step || step.error().code == ErrorCode::kExhausted) {
       step = operation_.shared.written_values.Take(count, operation_.client.stop());
     }

@@ -10,7 +10,7 @@ namespace {
 
 using FractionalSeconds = std::chrono::duration<double>;
 
-/// The configured verify-rate seeds the estimate, with the weight of a measurement this long.
+/// The speed estimate starts as if verify-rate had been measured for this many seconds.
 constexpr double kAssumedSeconds = 4;
 /// Beyond this much measured time, the totals are halved, so that old measurements fade.
 constexpr double kRememberedSeconds = 3600;
