@@ -13,6 +13,7 @@ import access_kit as kit
 from scenario import DAY, START, data_node, harness, pc
 
 wire = harness.wire
+RESTORES = 20
 
 
 def backed_up(name, shard):
@@ -22,14 +23,29 @@ def backed_up(name, shard):
 
 
 def restore_metadata(node, name):
-    """The first step of `influxd restore -portable`, on the node's snapshot service. Returns the new shard id."""
+    """The first step of `influxd restore -portable`, on the node's snapshot service. Returns the new shard id,
+    or None if the node closes the connection without a response."""
     counters = ("Term", "Index", "ClusterID", "MaxNodeID", "MaxShardGroupID", "MaxShardID")
     backup = wire.encode("Data", {**dict.fromkeys(counters, 7), "Databases": [backed_up(name, 7)]})
     host, port = node.tcp.split(":")
     with socket.create_connection((host, int(port)), 30) as connection:
         connection.sendall(b"\x03\x06" + json.dumps({"Type": 6, "UploadSize": len(backup)}).encode() + b"\n" + backup)
         with connection.makefile("rb") as answer:
-            return struct.unpack(">4Q", answer.read())[3]
+            response = answer.read()
+    return struct.unpack(">4Q", response)[3] if response else None
+
+
+def restore_beside_adoptions(node, name):
+    """The leader adopts the shards of earlier restores. A restore that overlaps with that is told to run again."""
+    def refusals():
+        with open(node.log, encoding="utf-8", errors="replace") as log:
+            return log.read().count("was created or changed in the meantime")
+    while True:
+        before = refusals()
+        if shard := restore_metadata(node, name):
+            return shard
+        pc.wait_for("the node logs that refusal", lambda: refusals() > before, 10)
+        assert refusals() <= RESTORES, "each shard is adopted only once"
 
 
 class StaleRestore(unittest.TestCase):
@@ -66,7 +82,7 @@ class StaleRestore(unittest.TestCase):
             creating = pool.submit(create_users)
             try:
                 pc.wait_for("users are being created", lambda: len(users) > 20)
-                shards = {f"restored{number}": restore_metadata(node, f"restored{number}") for number in range(20)}
+                shards = {f"restored{n}": restore_beside_adoptions(node, f"restored{n}") for n in range(RESTORES)}
             finally:
                 stopped.set()
             creating.result()
