@@ -44,6 +44,7 @@ class CatchingUp(VolumeCase):
         self.cluster.let_the_leader_see()
         target.stop()
         sender.write(DATABASE, lines(range(1, 100)))
+        self.cluster.let_the_leader_see()   # The leader may not read the queue again before the sender's restart.
         target.start()
         pc.wait_for("the handoff", lambda: numbers_on(target) == list(range(100)), 30, 0.5)
         for node in (sender, target):

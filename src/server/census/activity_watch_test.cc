@@ -234,6 +234,15 @@ TEST_F(ActivityWatchTest, ARestartOfTheSenderProvesNoDelivery) {
   EXPECT_FALSE(IsStalledAfter(1));
 }
 
+TEST_F(ActivityWatchTest, AQueueThatWasDeliveredJustBeforeARestartStopsPending) {
+  queue() = {.failed = 1, .bytes_written = 100};
+  EXPECT_EQ(After(1).pending.size(), 1U);
+  Restart();
+  queue() = {.disk_bytes = 116};
+  EXPECT_EQ(After(2).pending.size(), 1U) << "its first attempt may still come";
+  EXPECT_TRUE(After(1).pending.empty());
+}
+
 TEST_F(ActivityWatchTest, AQueueThatHasDroppedWritesIsDrainedWhenItsFileIsRead) {
   queue() = {.failed = 9, .dropped = 5, .bytes_written = 700, .disk_bytes = 224};
   EXPECT_TRUE(IsStalledAfter(1));

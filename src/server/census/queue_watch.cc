@@ -9,7 +9,7 @@ namespace {
 
 /// This allows two retries at a data node's default retry-max-interval.
 constexpr std::chrono::seconds kOverdueAfter{20};
-/// After a success, a queue that holds points tries again within this time.
+/// After a success or a restart, a queue that holds points tries again within this time.
 constexpr std::chrono::seconds kNextAttemptWithin{15};
 /// With a data node's back-off, a queue that has failed this often is older than kOverdueAfter.
 constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
@@ -65,6 +65,11 @@ std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivit
       queue.pending_since = now - kOverdueAfter;
     }
     const bool is_holding = queue.Update(listed, now);
+    // The node may have delivered the queue just before its restart, and then never tries it again.
+    // A stalled queue needs more proof than that, because its first attempt may hang.
+    const bool is_untried = listed.succeeded + listed.failed == 0 &&
+                            now - activity->restarted_at.value_or(now) >= kNextAttemptWithin;
+    if (is_untried && !is_holding && !queue.is_stalled) queue.pending_since.reset();
     if (!queue.pending_since) continue;
     activity->pending.insert(key);
     if (target->state == DataNodeState::kDown) continue;
