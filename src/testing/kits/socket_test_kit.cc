@@ -32,6 +32,12 @@ bool PollFor(int fd, short events, Instant deadline) {
   }
 }
 
+/// Names and authorities are other tests' concern.
+const tls::ClientContext& TlsContext() {
+  static const auto context = tls::ClientContext::Load({true, ""}).value();
+  return *context;
+}
+
 }  // namespace
 
 bool Eventually(const std::function<bool()>& holds) {
@@ -55,6 +61,9 @@ bool TestsSpeakTls() {
 
 RawConnection::RawConnection(std::uint16_t port, int receive_buffer, bool with_tls)
     : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  // The first call parses the system's authorities, which takes a second under TSan. After
+  // connect(), that time would count against the server's handshake timeout.
+  if (with_tls) TlsContext();
   if (receive_buffer > 0) {
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVBUF, &receive_buffer, sizeof receive_buffer);
   }
@@ -68,10 +77,8 @@ RawConnection::RawConnection(std::uint16_t port, int receive_buffer, bool with_t
 }
 
 void RawConnection::ShakeHands() {
-  // Names and authorities are other tests' concern.
-  static const auto context = tls::ClientContext::Load({true, ""}).value();
   ::fcntl(fd_.get(), F_SETFL, O_NONBLOCK);
-  tls_ = context->Connect(fd_.get(), "127.0.0.1");
+  tls_ = TlsContext().Connect(fd_.get(), "127.0.0.1");
   const Instant deadline = Now() + kTestTimeout;
   for (;;) {
     const tls::Session::Step step = tls_->Handshake();
