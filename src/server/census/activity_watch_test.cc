@@ -243,6 +243,22 @@ TEST_F(ActivityWatchTest, AQueueThatWasDeliveredJustBeforeARestartStopsPending) 
   EXPECT_TRUE(After(1).pending.empty());
 }
 
+TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {
+  queue() = {.failed = 1, .bytes_written = 100};
+  After(1);
+  target().state = DataNodeState::kDown;
+  Restart();
+  queue() = {.disk_bytes = 116};
+  EXPECT_EQ(After(5).pending.size(), 1U);
+  target().state = DataNodeState::kUp;
+  target().is_hung = true;
+  EXPECT_EQ(After(5).pending.size(), 1U);
+  target().is_hung = false;
+  target().returned_at = now_;
+  EXPECT_EQ(After(1).pending.size(), 1U) << "the target has only just returned";
+  EXPECT_TRUE(After(1).pending.empty());
+}
+
 TEST_F(ActivityWatchTest, AQueueThatHasDroppedWritesIsDrainedWhenItsFileIsRead) {
   queue() = {.failed = 9, .dropped = 5, .bytes_written = 700, .disk_bytes = 224};
   EXPECT_TRUE(IsStalledAfter(1));

@@ -16,6 +16,16 @@ constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
 /// The size of the length before each write in a queue's file, and also of the file's footer.
 constexpr std::uint64_t kFrameBytes = 8;
 
+/// Whether a restarted sender has not tried the queue, although the target would have responded.
+/// The counters show no attempt that still hangs on a frozen target.
+bool HasSkippedFirstAttempt(const NodeActivity& sender, const datanode::Deliveries& queue,
+                            const DataNodeReport& target) {
+  if (!sender.restarted_at || queue.succeeded + queue.failed > 0) return false;
+  if (target.state == DataNodeState::kDown || target.is_hung) return false;
+  const Instant since = std::max(*sender.restarted_at, target.returned_at.value_or(Instant::min()));
+  return sender.asked_at - since >= kNextAttemptWithin;
+}
+
 }  // namespace
 
 bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) {
@@ -67,9 +77,9 @@ std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivit
     const bool is_holding = queue.Update(listed, now);
     // The node may have delivered the queue just before its restart, and then never tries it again.
     // A stalled queue needs more proof than that, because its first attempt may hang.
-    const bool is_untried = listed.succeeded + listed.failed == 0 &&
-                            now - activity->restarted_at.value_or(now) >= kNextAttemptWithin;
-    if (is_untried && !is_holding && !queue.is_stalled) queue.pending_since.reset();
+    if (!is_holding && !queue.is_stalled && HasSkippedFirstAttempt(*activity, listed, *target)) {
+      queue.pending_since.reset();
+    }
     if (!queue.pending_since) continue;
     activity->pending.insert(key);
     if (target->state == DataNodeState::kDown) continue;
