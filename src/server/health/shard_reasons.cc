@@ -115,11 +115,19 @@ std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::J
   return nodes;
 }
 
-/// The nodes whose old disks hold stray copies. `heal` cannot refill those copies.
+/// The nodes whose old disks hold stray copies of under-replicated shards. `heal` cannot refill
+/// those copies.
 std::vector<std::string> NodesWithOldStrays(const CensusReport& report) {
+  std::set<ShardId> lacking;
+  for (const ShardFault& fault : report.shards->faults) {
+    if (fault.standing.health == ShardHealth::kUnderReplicated) lacking.insert(fault.shard);
+  }
+  const auto is_in_the_way = [&](const UnownedCopy& copy) {
+    return copy.is_stray() && lacking.contains(copy.shard);
+  };
   std::vector<std::string> nodes;
   for (const DataNodeReport& node : report.nodes) {
-    if (IsOnOldDisk(report, node) && std::ranges::any_of(node.unowned, &UnownedCopy::is_stray)) {
+    if (IsOnOldDisk(report, node) && std::ranges::any_of(node.unowned, is_in_the_way)) {
       nodes.push_back(node.node.tcp_address);
     }
   }
@@ -141,12 +149,15 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
     }
     reason->text += OtherDisksText(nodes);
     reason->advice = "refill those nodes from the other owners; an old disk is never merged";
-  } else if (const std::vector<std::string> old = NodesWithOldStrays(report); !old.empty()) {
-    reason->advice = "first delete or merge the stray copies on the old disk of " +
-                     AbridgeList(old, kDownNodesNamed) + "; then restore the replicas";
-    reason->commands.front() = "influxd-ctl strays";
-  } else if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
-    reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
+  } else {
+    if (const std::vector<std::string> old = NodesWithOldStrays(report); !old.empty()) {
+      reason->advice = "first delete or merge the stray copies on the old disk of " +
+                       AbridgeList(old, kDownNodesNamed) + "; then restore the replicas";
+      reason->commands.front() = "influxd-ctl strays";
+    }
+    if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
+      reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
+    }
   }
 }
 
