@@ -27,7 +27,7 @@ inline std::string BusyReason(const Layout& layout, const Shard& shard) {
            layout.nodes[shard.job_waits_for].address +
            "; start that node, or remove it with `remove-data -force`";
   }
-  return "job " + id + " is working on it; wait for it; see `jobs show " + id + "`";
+  return "job " + id + " is working on it; wait until `jobs show " + id + "` reports its end";
 }
 
 /// The rules that the plans share, each applied to one shard.
