@@ -72,15 +72,15 @@ std::string DebugVarsOf(DataNode& node) {
   for (const auto& [key, lines] : node.writer().queues()) {
     const std::string target = std::to_string(key.node.value());
     const std::string shard = std::to_string(key.shard.value());
-    const auto [succeeded, failed] = node.writer().DeliveriesOf(key);
-    std::size_t bytes = 0;
-    for (const std::string& line : lines) bytes += line.size();
+    const ShardWriter::Deliveries deliveries = node.writer().DeliveriesOf(key);
     body += StatisticLine("hh_processor", std::string(target).append("/").append(shard),
                           {{"node", target}, {"shardID", shard}},
                           {{"writeShardReqPoints", lines.size()},
-                           {"writeNodeReq", succeeded},
-                           {"writeNodeReqFail", failed},
-                           {"queueBytes", bytes}});
+                           {"writeNodeReq", deliveries.succeeded},
+                           {"writeNodeReqFail", deliveries.failed},
+                           {"bytesWritten", deliveries.bytes_written},
+                           {"bytesRead", deliveries.bytes_read},
+                           {"queueBytes", QueuedBytes(lines)}});
   }
   return body + ShardStatisticLines(node.store()) + "\n}\n";
 }

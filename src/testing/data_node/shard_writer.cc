@@ -106,6 +106,7 @@ void ShardWriter::Send(const HandoffKey& key, const std::vector<std::string>& li
 
 Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string>& lines) {
   std::ranges::copy(lines, std::back_inserter(queues_[key]));
+  deliveries_[key].bytes_written += QueuedBytes(lines);
   return disk_.AppendHandoff(key, lines);
 }
 
@@ -126,20 +127,30 @@ void ShardWriter::Retry() {
     if (!retrying_.insert(queue.first).second) continue;
     Send(queue.first, queue.second, [this, queue](const Status& sent) {
       retrying_.erase(queue.first);
-      auto& [succeeded, failed] = deliveries_[queue.first];
-      ++(NeedsHandoff(sent) ? failed : succeeded);
-      if (!NeedsHandoff(sent)) Dequeue(queue.first, queue.second);
+      Deliveries& deliveries = deliveries_[queue.first];
+      ++(NeedsHandoff(sent) ? deliveries.failed : deliveries.succeeded);
+      if (NeedsHandoff(sent)) return;
+      deliveries.bytes_read += QueuedBytes(queue.second);
+      Dequeue(queue.first, queue.second);
     });
   }
 }
 
 Status ShardWriter::Purge(NodeId node) {
   const auto is_for_node = [node](const auto& queue) { return queue.first.node == node; };
+  std::erase_if(deliveries_, is_for_node);
   return std::erase_if(queues_, is_for_node) == 0 ? Status() : disk_.SaveHandoff(queues_);
 }
 
 Status ShardWriter::PurgeAll() {
+  deliveries_.clear();
   return std::exchange(queues_, {}).empty() ? Status() : disk_.SaveHandoff(queues_);
+}
+
+std::uint64_t QueuedBytes(const std::vector<std::string>& lines) {
+  std::uint64_t bytes = 0;
+  for (const std::string& line : lines) bytes += line.size();
+  return bytes;
 }
 
 }  // namespace almanac::testing

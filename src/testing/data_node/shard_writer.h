@@ -29,6 +29,13 @@ enum class Consistency : std::uint8_t { kAny, kOne, kQuorum, kAll };
 class ShardWriter {
  public:
   using Done = std::function<void(Status)>;
+  /// The counters of a queue. As in a real node, they begin at 0 with each start or purge.
+  struct Deliveries {
+    std::uint64_t succeeded = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t bytes_written = 0;
+    std::uint64_t bytes_read = 0;
+  };
 
   /// The arguments outlive the writer.
   ShardWriter(const DataNodeSettings& settings, const MetadataView& view, DataNodeDisk& disk,
@@ -41,9 +48,8 @@ class ShardWriter {
   void Write(const model::Shard& shard, const std::vector<Point>& points, Consistency consistency,
              Done done);
   [[nodiscard]] const HandoffQueues& queues() const { return queues_; }
-  /// A queue's attempts: (succeeded, failed).
-  [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> DeliveriesOf(const HandoffKey& key) const {
-    return deliveries_.contains(key) ? deliveries_.at(key) : std::pair(0UL, 0UL);
+  [[nodiscard]] Deliveries DeliveriesOf(const HandoffKey& key) const {
+    return deliveries_.contains(key) ? deliveries_.at(key) : Deliveries();
   }
   /// Deletes the points that are queued for one node.
   [[nodiscard]] Status Purge(NodeId node);
@@ -64,7 +70,10 @@ class ShardWriter {
   DataNodeEffects& effects_;
   HandoffQueues queues_;
   std::set<HandoffKey> retrying_;
-  std::map<HandoffKey, std::pair<std::uint64_t, std::uint64_t>> deliveries_;
+  std::map<HandoffKey, Deliveries> deliveries_;
 };
+
+/// The size of queued points, as the statistics report it.
+[[nodiscard]] std::uint64_t QueuedBytes(const std::vector<std::string>& lines);
 
 }  // namespace almanac::testing
