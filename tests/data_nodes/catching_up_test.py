@@ -22,13 +22,25 @@ class CatchingUp(VolumeCase):
         nodes[0].write(DATABASE, lines([0]), consistency="all")
         self.cluster.let_the_leader_see()
         written = 1
-        for stopped, running in (nodes, reversed(nodes)):
-            stopped.stop()
-            running.write(DATABASE, lines(range(written, written + 800)))
-            written += 800
-            stopped.start()
-            self.wait_readiness(stopped, "catching-up", seconds=10)
-            found = status(self.cluster)
+
+        def status_before_the_handoff(stopped, running):
+            """Tries again if the sender's timer fires before the status is read, and so delivers the points."""
+            nonlocal written
+            for _ in range(5):
+                stopped.stop()
+                running.write(DATABASE, lines(range(written, written + 800)))
+                written += 800
+                stopped.start()
+                pc.wait_for("the leader sees the return", lambda: self.readiness(stopped.tcp) == "catching-up"
+                            or len(numbers_on(stopped)) == written, 10, 0.1)
+                found = status(self.cluster)
+                if len(numbers_on(stopped)) < written:
+                    return found
+            self.fail("the handoff always arrived before the status was read")
+
+        # The second outage refills a queue that has delivered before. The third uses the other node's queue.
+        for stopped, running in (nodes, nodes, reversed(nodes)):
+            found = status_before_the_handoff(stopped, running)
             self.assertIn("data-node-catching-up", codes(found))
             self.assertEqual((found["survives"]["data_nodes"], found["shards"]["healthy"]), (0, 0))
             self.assertEqual(wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")["survives"],

@@ -62,7 +62,10 @@ class Mixed(VolumeCase):
         jobs = len(self.jobs())
         self.volumes[node].append(self.swap(node, volume_of(node)))
         if status(self.cluster)["verdict"] == "ok":
-            self.assertTrue(self.job(jobs + 1)["finished"], "the status was ok with another disk")
+            # The refill was quicker than the status. The node has its copy again before the job's last steps.
+            (task,) = self.job(jobs + 1)["tasks"]
+            self.assertNotIn(task["step"], ("queued", "clear", "copy"), "the status was ok with another disk")
+            self.assertEqual(numbers_on(node), sorted(self.kept))
         self.random.choice([lambda: None, self.restart_server, self.write])()
         self.wait_for_job(jobs + 1)
 
