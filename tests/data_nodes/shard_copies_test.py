@@ -46,6 +46,7 @@ class ShardCopies(unittest.TestCase):
         queue = (self.cluster.node_id(self.second), self.shard)
         with shard_load.Load([self.first], "db") as load:
             load.wait_for(20)
+            self.cluster.wait_complete(load)   # A write is acknowledged before the second owner has it.
             self.second.kill()
             self.second.wipe()
             load.wait_for(50)
