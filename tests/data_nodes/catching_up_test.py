@@ -38,7 +38,7 @@ class CatchingUp(VolumeCase):
                     return found
             self.fail("the handoff always arrived before the status was read")
 
-        # The second outage refills a queue that has delivered before. The third uses the other node's queue.
+        # The second outage adds points to a queue that has delivered before. The third uses the other node's queue.
         for stopped, running in (nodes, nodes, reversed(nodes)):
             found = status_before_the_handoff(stopped, running)
             self.assertIn("data-node-catching-up", codes(found))

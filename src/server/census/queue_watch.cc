@@ -17,7 +17,7 @@ constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
 constexpr std::uint64_t kFrameBytes = 8;
 
 /// Whether a restarted sender has not tried the queue, although the target would have responded.
-/// The counters show no attempt that still hangs on a frozen target.
+/// The counters include an attempt only once it has ended, and a frozen target delays that end.
 bool HasSkippedFirstAttempt(const NodeActivity& sender, const datanode::Deliveries& queue,
                             const DataNodeReport& target) {
   if (!sender.restarted_at || queue.succeeded + queue.failed > 0) return false;
