@@ -320,11 +320,16 @@ std::optional<GroupId> Member::group() const {
 }
 
 MemberAddress Member::LeaderAddress() const {
+  RaftId self;
   {
     const std::lock_guard lock(mutex_);
     if (claimed_) return MemberAddress{RaftId(), options_.http_address, options_.raft_address};
+    self = identity_.raft_id;
   }
-  return roster_.Leader();
+  MemberAddress recorded = roster_.Leader();
+  if (recorded.id == RaftId() || recorded.id != self) return recorded;
+  // A server that restarts at new addresses can lead before its record has them.
+  return MemberAddress{self, options_.http_address, options_.raft_address};
 }
 
 Member::Readability Member::readability() const {

@@ -137,7 +137,7 @@ class Member {
   /// The group that this node belongs to; nothing while unjoined.
   [[nodiscard]] std::optional<GroupId> group() const;
   /// The leader's addresses from the member records; empty if there is no leader, or it has no
-  /// record here yet. While a claim stands: this node's own.
+  /// record here yet. While this node leads, or a claim stands: this node's own.
   [[nodiscard]] MemberAddress LeaderAddress() const;
   [[nodiscard]] const GroupRoster& roster() const { return roster_; }
   /// Whether local reads may be answered: see contracts 34.

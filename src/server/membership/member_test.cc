@@ -245,6 +245,20 @@ TEST_F(SingleServerWithCompany, FoundsNothingOnceItWasRemoved) {
   Must(later.RegisterSingleServer(clock.Now() + std::chrono::seconds(1)));
 }
 
+// Otherwise it would redirect callers to its former address, and give that address to data nodes.
+TEST_F(MemberLife, ALeaderThatHasMovedNamesItsNewAddressesBeforeTheyAreRecorded) {
+  const RaftId self = member->identity().raft_id;
+  Must(actions->Execute(model::UpdateMember{self, "former:8091", "former:8089"}));
+  const MemberAddress leader = member->LeaderAddress();
+  EXPECT_EQ(leader.id, self);
+  EXPECT_EQ(leader.http, "n1:8091");
+  EXPECT_EQ(leader.raft, "n1:8089");
+
+  raft().SetSuccessor(RaftId(2));
+  raft().TransferLeadership(RaftId(2), [](const Status&) {});
+  EXPECT_EQ(member->LeaderAddress().http, "n2:8091");
+}
+
 TEST_F(MemberLife, APeerIsReachedWhereItSaysThatItIsUntilItsRecordMoves) {
   const auto address_of = [&](RaftId id) { return raft().told().back()[id]; };
   member->HearAddress({RaftId(2), "n2:8091", "moved:1"});
