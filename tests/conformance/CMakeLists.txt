@@ -41,7 +41,6 @@ add_test(NAME conformance_http
                  --cluster ${http_cases})
 set_tests_properties(conformance_sequences conformance_must_not_crash conformance_http PROPERTIES
                      LABELS conformance TIMEOUT 900)
-set_tests_properties(conformance_sequences PROPERTIES PROCESSORS 2)
 
 # The replayers must notice each of a list of wrong expectations.
 add_test(NAME conformance_replayers_can_fail
