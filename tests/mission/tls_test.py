@@ -107,6 +107,9 @@ def plain_exchange(address, data):
 class M25(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        # Every program would parse the authorities that the caller's environment names, and no test needs them.
+        for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
+            os.environ.pop(name, None)
         cls.root = tempfile.mkdtemp(prefix="almanac-tls-")
         cls.authority = Authority(cls.root, "ours")
         cls.foreign = Authority(cls.root, "foreign")
