@@ -20,7 +20,21 @@ endif()
 # keeps the simulator usable there.
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
 # Nobody replaces a function of ours at run time: without the last option, position-independent code can't inline them.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -fno-semantic-interposition")
+# The release build has no debug information, because its names spell out every command of the variant and take longer
+# to write than the code. Stack traces need only the symbols and the unwind tables, which stay.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-semantic-interposition")
+
+# These libraries mostly wait for the network, so the release build compiles them with -O1. Code that runs for each
+# command, each shard or each point does not belong here.
+set(ALMANAC_COLD_LIBRARIES admin ctl daemon fake_data_node http_identify influxd_meta offline server_announcements
+    server_api server_config server_failover server_health server_losses server_maintenance server_membership
+    server_metrics server_nodes server_orders server_shards server_upgrade server_verify test_cluster test_data_node
+    test_node_codec testing)
+
+# By default, g++ spends much of its time collecting garbage. This lets each compiler use 1 GB before it starts.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(--param=ggc-min-heapsize=1000000)
+endif()
 
 # The sanitizers' extra code makes g++ see paths that are not there; the plain builds keep this warning.
 if(ALMANAC_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -34,8 +48,8 @@ if(ALMANAC_SANITIZE STREQUAL "address")
   if(ALMANAC_LIBFUZZER)
     add_compile_options(-fsanitize=fuzzer-no-link)
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # With these sanitizers, g++ takes twice as long at -O1. It also spends much time collecting its garbage.
-    string(APPEND CMAKE_CXX_FLAGS_DEBUG " -Og --param=ggc-min-heapsize=1000000")
+    # With these sanitizers, g++ takes twice as long at -O1.
+    string(APPEND CMAKE_CXX_FLAGS_DEBUG " -Og")
   endif()
 elseif(ALMANAC_SANITIZE STREQUAL "thread")
   # g++ warns that it does not model atomic_thread_fence; nothing of ours uses a fence.
