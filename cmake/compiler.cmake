@@ -24,12 +24,11 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
 # to write than the code. Stack traces need only the symbols and the unwind tables, which stay.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-semantic-interposition")
 
-# These libraries mostly wait for the network, so the release build compiles them with -O1. Code that runs for each
-# command, each shard or each point does not belong here.
-set(ALMANAC_COLD_LIBRARIES admin ctl daemon fake_data_node http_identify influxd_meta offline server_announcements
-    server_api server_config server_failover server_health server_losses server_maintenance server_membership
-    server_metrics server_nodes server_orders server_shards server_upgrade server_verify test_cluster test_data_node
-    test_node_codec testing)
+# The release build compiles only these libraries with -O2, and the others with -O1. These do work for each byte, each
+# request or each shard. The client library and the programs' main files are not made by almanac_library(), and keep -O2.
+set(ALMANAC_HOT_LIBRARIES base consensus datanode http http_rope_gzip http_server raft raft_guard_switches raft_log
+    raft_node raft_snapshot raft_transport server_copies server_fitness server_planner server_watch sha256 sim sim_cluster
+    sim_guard_switches store tls tsm wire)
 
 # By default, g++ spends much of its time collecting garbage. This lets each compiler use 1 GB before it starts.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -68,9 +67,9 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(ALMANAC_CCACHE ccache)
 if(ALMANAC_CCACHE)
   # hash_dir off, and paths below the sources relative: build trees share what they compiled, those of another clone
-  # too. The sloppiness is what precompiled headers need.
+  # too. The sloppiness is what precompiled headers need. In the depend mode, a miss does not preprocess twice.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${ALMANAC_CCACHE})
+      CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${ALMANAC_CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The standard library's headers and GoogleTest's, parsed once a build instead of once a file: a third of the time
-# that a full build takes. Nothing of ours is in there, so no change of ours compiles everything again.
+# that a full build takes. The libraries above the model also get its largest headers, which each of their units reads anyway.
 #
 # The debug preset also compiles 8 files together (CMAKE_UNITY_BUILD), which saves another third but slows the build after a
 # change. The release and asan presets compile 32, because each unit instantiates and optimizes the same templates again. So the
@@ -20,7 +20,7 @@ set(ALMANAC_COMMON_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <con
     <thread> <unordered_map> <utility> <variant> <vector> <tl/expected.hpp>)
 
 # almanac_precompile(TARGET like): TARGET takes the headers from `like`, which must be compiled with the same options:
-# almanac_common_headers for libraries, almanac_test_headers or almanac_optimized_test_headers for tests.
+# almanac_common_headers or almanac_model_headers for libraries, almanac_test_headers or almanac_optimized_test_headers for tests.
 function(almanac_precompile target like)
   if(ALMANAC_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM ${like})
@@ -38,6 +38,11 @@ if(ALMANAC_PRECOMPILE)
   add_library(almanac_common_headers OBJECT ${CMAKE_BINARY_DIR}/nothing.cc)
   target_compile_options(almanac_common_headers PRIVATE ${ALMANAC_WARNINGS})
   target_precompile_headers(almanac_common_headers PRIVATE ${ALMANAC_COMMON_HEADERS})
+  add_library(almanac_model_headers OBJECT ${CMAKE_BINARY_DIR}/nothing.cc)
+  target_include_directories(almanac_model_headers PRIVATE ${CMAKE_SOURCE_DIR}/src)
+  target_compile_options(almanac_model_headers PRIVATE ${ALMANAC_WARNINGS})
+  target_precompile_headers(almanac_model_headers PRIVATE ${ALMANAC_COMMON_HEADERS} <model/cluster.h> <model/commands.h>
+                            <model/lookups.h> <model/shard_jobs.h>)
   if(ALMANAC_TESTS)
     foreach(headers almanac_test_headers almanac_optimized_test_headers)
       add_executable(${headers} ${CMAKE_BINARY_DIR}/nothing.cc)

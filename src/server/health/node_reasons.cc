@@ -202,9 +202,8 @@ std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure c
 }
 
 void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
-  const std::optional<WriteFault> found = node.activity ? node.activity->write_fault : std::nullopt;
-  if (!found) return;
-  const WriteFault& fault = *found;
+  if (!node.activity || !node.activity->write_fault) return;
+  const WriteFault& fault = *node.activity->write_fault;
   const bool is_another_at_fault =
       fault.cause >= WriteFailure::kTimeout &&
       std::ranges::any_of(census.nodes, [&](const DataNodeReport& other) {

@@ -181,8 +181,9 @@ Readiness ReturnWatch::ReadinessOf(std::string_view name) const {
     fitness.lacking = lacking[node.id];
     const DataNodeReport* report = census->Find(node.id);
     if (report == nullptr || report->node.tcp_address != node.tcp_address) continue;
-    const std::optional<WriteFault> fault =
-        report->activity ? report->activity->write_fault : std::nullopt;
+    const WriteFault* fault = report->activity && report->activity->write_fault
+                                  ? &*report->activity->write_fault
+                                  : nullptr;
     fitness.is_starting = env_.census.HasRestartedSince(*report);
     fitness.is_catching_up = IsHeldForCatchUp(*report, clock.Now());
     // kTimeout and the causes after it are failures to reach another owner, not faults of this
