@@ -90,15 +90,14 @@ def digest_of(path: str) -> str:
     return hashlib.sha256(code_of((ROOT / path).read_bytes())).hexdigest()
 
 
-def cache_file(path: str, flags: list[str], inputs: list[str], version: str) -> Path:
+def cache_file(path: str, flags: list[str], inputs: list[str], tool: str) -> Path:
     settings = [str(file) for folder in Path(path).parents if (ROOT / (file := folder / ".clang-tidy")).is_file()]
-    parts = [version, path, *(flag.replace(str(ROOT), "") for flag in flags),
+    parts = [tool, path, *(flag.replace(str(ROOT), "") for flag in flags),
              *(f"{file} {digest_of(file)}" for file in [relative(__file__), *settings, *inputs])]
     return CACHE / hashlib.sha256("\n".join(parts).encode()).hexdigest()
 
 
-def run_tidy(paths: list[str], flags: list[str]) -> subprocess.CompletedProcess[str]:
-    command = [TIDY, "--quiet", "--header-filter=.*", "--warnings-as-errors=-*"]
+def run_tidy(command: list[str], paths: list[str], flags: list[str]) -> subprocess.CompletedProcess[str]:
     if len(paths) == 1:
         return run_tool(*command, paths[0], "--", *flags)
     # With this name, the analyzer treats the included sources like the main file.
@@ -115,12 +114,12 @@ def needs_own_run(path: str) -> bool:
     return has_unused_alias or any((ROOT / folder / ".clang-tidy").is_file() for folder in Path(path).parents[:-1])
 
 
-def tidy(paths: list[str], flags: list[str], cached: Path | None, exempt: set[str]) -> list[str]:
+def tidy(command: list[str], paths: list[str], flags: list[str], cached: Path | None, exempt: set[str]) -> list[str]:
     """The cache holds the diagnostics of exempt headers too, so it does not depend on the list of exempt files."""
     if cached and cached.exists():
         output = cached.read_text("utf-8")
     else:
-        done = run_tidy(paths, flags)
+        done = run_tidy(command, paths, flags)
         output = done.stdout.replace(f"{ROOT}/", "")
         if done.returncode != 0:
             return [f"{output}{done.stderr}{' '.join(paths)}: clang-tidy failed with status {done.returncode}"]
@@ -150,13 +149,16 @@ def split_by_tests(group: list[str]) -> list[list[str]]:
     return parts
 
 
-def jobs(paths: list[str]) -> list[Job]:
+def jobs(paths: list[str], analyzes: bool = False) -> list[Job]:
     """One job per unit of sources, and one per header that none of these sources includes."""
     known, units = configured_sources()
     flags = {path: flags_for(path, known) for path in paths}
     inputs = scan_includes(flags)
     covered = {file for path in inputs if not path.endswith(HEADER_SUFFIXES) for file in inputs[path] if file != path}
-    version = output_of(TIDY, "--version").splitlines()[0]
+    command = [TIDY, "--quiet", "--header-filter=.*", "--warnings-as-errors=-*"]
+    if not analyzes:
+        command.append("--checks=-clang-analyzer-*")
+    tool = " ".join([output_of(TIDY, "--version").splitlines()[0], *command])
     exempt = exempt_files()
     groups: dict[str, list[str]] = {}
     for path in paths:
@@ -166,8 +168,8 @@ def jobs(paths: list[str]) -> list[Job]:
     def job(group: list[str]) -> Job:
         first, cached = group[0], None
         if all(path in inputs for path in group):
-            cached = cache_file(first, flags[first], sorted({file for path in group for file in inputs[path]}), version)
-        return functools.partial(tidy, group, flags[first], cached, exempt)
+            cached = cache_file(first, flags[first], sorted({file for path in group for file in inputs[path]}), tool)
+        return functools.partial(tidy, command, group, flags[first], cached, exempt)
 
-    parts = [part for group in groups.values() for part in split_by_tests(group)]
+    parts = [part for group in groups.values() for part in (split_by_tests(group) if analyzes else [group])]
     return [job(part) for part in sorted(parts, key=len, reverse=True)]

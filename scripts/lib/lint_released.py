@@ -4,8 +4,8 @@
 import lint_cpp
 from lint_files import ROOT, output_of, run_tool
 
-#: Its CI ran the linters on every file.
-LAST_RELEASE = "bfe9eca"
+#: Every file of it has passed the linters, with the analyzer.
+LAST_RELEASE = "dc631c1"
 
 
 def has_same_code(path: str) -> bool:

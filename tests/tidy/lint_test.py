@@ -92,15 +92,21 @@ class LintTest(unittest.TestCase):
                               ("namespace a {}\nnamespace b = a;\n", "misc-unused-alias-decls"),
                               ("#include <cstddef>\n#include <cstddef>\n", "readability-duplicate-include")]:
             self.write("src/bad.cc", text)
-            self.assertRegex(self.lint("src/user.cc", "src/bad.cc", status=1), rf"src/bad.cc:\d+.*{finding}")
+            self.assertRegex(self.lint("--analyzer", "src/user.cc", "src/bad.cc", status=1),
+                             rf"src/bad.cc:\d+.*{finding}")
+
+    def test_a_run_without_the_analyzer_does_not_vouch_for_one_with_it(self):
+        self.write("src/bad.cc", "int Read() {\n  int* none = nullptr;\n  return *none;\n}\n")
+        self.lint("src/bad.cc", status=0)
+        self.assertIn("core.NullDereference", self.lint("--analyzer", "src/bad.cc", status=1))
 
     def test_the_last_release_vouches_only_for_what_is_unchanged(self):
         def git(*words):
             return subprocess.check_output(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words],
                                            cwd=self.root, text=True).strip()
-        self.addCleanup(git, "tag", "-d", "bfe9eca")
+        self.addCleanup(git, "tag", "-d", "dc631c1")
         git("add", "-A")
-        git("tag", "bfe9eca", git("commit-tree", "-m", "release", git("write-tree")))
+        git("tag", "dc631c1", git("commit-tree", "-m", "release", git("write-tree")))
         exempt = [path for path in FAULTY if not path.startswith("src/")]
         self.lint(exempt=exempt, status=0)
         self.write("src/shared.h", FAULTY["src/shared.h"][0] + "\n")
