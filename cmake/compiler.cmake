@@ -67,9 +67,9 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(ALMANAC_CCACHE ccache)
 if(ALMANAC_CCACHE)
   # hash_dir off, and paths below the sources relative: build trees share what they compiled, those of another clone
-  # too. The sloppiness is what precompiled headers need. In the depend mode, a miss does not preprocess twice.
+  # too. The sloppiness is what precompiled headers need.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
-      CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${ALMANAC_CCACHE})
+      CCACHE_SLOPPINESS=pch_defines,time_macros ${ALMANAC_CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
 
