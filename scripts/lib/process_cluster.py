@@ -182,6 +182,10 @@ class Node:
     def state(self):
         return self.get_json("/debug/state")
 
+    def supported_level(self):
+        """The highest feature level that this server's program knows."""
+        return int(request(self.http, "GET", "/status", headers=self.headers)[1]["Almanac-Feature-Level"])
+
     def execute(self, command, timeout=10):
         """POST /execute -> (status, headers, body)."""
         headers = {"Content-Type": "application/octet-stream", **self.headers}

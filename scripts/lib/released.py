@@ -11,6 +11,8 @@ LEVEL_4 = "9e6d65a"
 LEVEL_5 = "b94cc4c"
 #: Version 0.3.0.
 LEVEL_6 = "bfe9eca"
+#: Version 0.4.0.
+LEVEL_7 = "dc631c1"
 
 
 def prefix(commit: str) -> Path:

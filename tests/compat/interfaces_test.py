@@ -81,5 +81,9 @@ class InterfacesOfLevel6Test(InterfacesTest):
     release = released.LEVEL_6
 
 
+class InterfacesOfLevel7Test(InterfacesTest):
+    release = released.LEVEL_7
+
+
 if __name__ == "__main__":
     harness.main()

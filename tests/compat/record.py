@@ -18,6 +18,7 @@ from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, 
                         program, released, run, wait_ready, write_journal)
 import command_ids
 import offered
+import record_disks
 import record_jobs
 import record_notes
 import wire
@@ -173,6 +174,8 @@ def main():
             write_json(release, "responses.json", record_jobs.record(release, out))
         if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5):
             write_json(release, "notes.json", record_notes.record(out))
+        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6):
+            write_json(release, "disks.json", record_disks.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

@@ -35,6 +35,22 @@ class ServerCase(unittest.TestCase):
         backup, = self.unpack(name).glob("*.meta")
         run(program("influxd-meta"), "import", "-config", self.node.write_config(), "-file", backup)
 
+    def assert_contains(self, actual, expected, place):
+        """Today's responses may have further keys."""
+        if isinstance(expected, dict):
+            for key, value in expected.items():
+                self.assert_contains(actual.get(key), value, f"{place}.{key}")
+        elif isinstance(expected, list):
+            for number, pair in enumerate(zip(actual, expected, strict=True)):
+                self.assert_contains(*pair, f"{place}[{number}]")
+        else:
+            self.assertEqual(actual, expected, place)
+
+    def restart_at_the_supported_level(self):
+        pc.wait_for("the feature level rises",
+                    lambda: self.node.state()["feature_level"] == self.node.supported_level())
+        self.node.kill()
+
 
 class StoredFilesTest(ServerCase):
     @property
@@ -110,19 +126,12 @@ class StoredFilesOfLevel6Test(StoredFilesTest):
     release = released.LEVEL_6
 
 
-class JobsAndRolesTest(ServerCase):
-    release, level = released.LEVEL_4, 4
+class StoredFilesOfLevel7Test(StoredFilesTest):
+    release = released.LEVEL_7
 
-    def assert_contains(self, actual, expected, place):
-        """Today's responses may have further keys."""
-        if isinstance(expected, dict):
-            for key, value in expected.items():
-                self.assert_contains(actual.get(key), value, f"{place}.{key}")
-        elif isinstance(expected, list):
-            for number, pair in enumerate(zip(actual, expected, strict=True)):
-                self.assert_contains(*pair, f"{place}[{number}]")
-        else:
-            self.assertEqual(actual, expected, place)
+
+class JobsAndRolesTest(ServerCase):
+    release = released.LEVEL_4
 
     def assert_responses(self, *kinds):
         def are_as_recorded():
@@ -140,8 +149,7 @@ class JobsAndRolesTest(ServerCase):
     def test_snapshot_and_log(self):
         self.place("jobs")
         self.assert_responses("access", "labels", "history")
-        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > self.level)
-        self.node.kill()
+        self.restart_at_the_supported_level()
         self.assert_responses("access", "labels", "history")
 
     def test_backup(self):
@@ -152,11 +160,15 @@ class JobsAndRolesTest(ServerCase):
 class JobsAndRestoresTest(JobsAndRolesTest):
     """The history of this fixture includes open restores."""
 
-    release, level = released.LEVEL_5, 5
+    release = released.LEVEL_5
 
 
 class JobsAndRestoresOfLevel6Test(JobsAndRolesTest):
-    release, level = released.LEVEL_6, 6
+    release = released.LEVEL_6
+
+
+class JobsAndRestoresOfLevel7Test(JobsAndRolesTest):
+    release = released.LEVEL_7
 
 
 class ShardNotesTest(ServerCase):
@@ -190,9 +202,50 @@ class ShardNotesTest(ServerCase):
     def test_snapshot_and_log(self):
         self.place("notes")
         self.assert_notes_are_whole()
-        pc.wait_for("the feature level rises", lambda: self.node.state()["feature_level"] > 6)
-        self.node.kill()
+        self.restart_at_the_supported_level()
         self.assert_notes_are_whole()
+
+
+class ShardNotesOfLevel7Test(ShardNotesTest):
+    release = released.LEVEL_7
+
+
+class DisksAndPlacementTest(ServerCase):
+    """No data node runs, so the server knows these facts only from the release's files."""
+
+    release = released.LEVEL_7
+
+    def assert_placement_is_whole(self):
+        wait_ready(self.node.start())
+        self.assert_contains(self.node.get_json("/placement", timeout=30),
+                             recorded(self.release, "disks.json")["placement"], "/placement")
+
+    def assert_disks_are_whole(self):
+        expected = recorded(self.release, "disks.json")
+        self.assert_placement_is_whole()
+        self.assertEqual(harness.state_of(self.node)["Databases"], expected["databases"])
+        self.assert_contains(self.node.get_json(f"/events?limit={len(expected['events'])}")["events"],
+                             expected["events"], "/events")
+        reasons = self.node.get_json("/cluster-status?refresh=true", timeout=30)["reasons"]
+        lost, = (reason for reason in reasons if reason["code"] == "shards-lost")
+        self.assertIn(f"on a new or old disk: {expected['new-disk']}", lost["text"])
+        self.assertIn("influxd-ctl give-up-shards " + " ".join(map(str, expected["lost"])), lost["commands"])
+
+    def test_snapshot_and_log(self):
+        self.place("disks")
+        self.assert_disks_are_whole()
+        self.restart_at_the_supported_level()
+        self.assert_disks_are_whole()
+
+    def test_backup_of_the_metadata(self):
+        self.import_backup("disks_backup")
+        self.assert_placement_is_whole()
+
+    def test_backup_of_points(self):
+        directory = self.unpack("disks_points")
+        run(program("influxd-ctl"), "backup", "-verify", directory)
+        usage = run(program("influxd-ctl"), "usage", "-o", "json", "-db", "in_log", directory)
+        self.assertEqual([entry["name"] for entry in json.loads(usage)["measurements"]], ["m"])
 
 
 if __name__ == "__main__":

@@ -26,12 +26,13 @@ CLONE_NEWUTS, CLONE_NEWNET = 0x04000000, 0x40000000
 WAIT = "-y -wait 80s"
 READING_COMMANDS = ("status", "health", "show", "show -v", "show-shards", "show-shards -v", "show-shards -m", "raft",
                     "leases", "jobs", "jobs show {job}", "strays", "copy-shard-status", "events", "user list",
-                    "role list")
+                    "role list", "placement", "usage")
 READING_ROUTES = ("/data-nodes?refresh=true /shard-health?refresh=true /cluster-status?refresh=true /leases "
                   "/databases /shard-map?database=db&policy=rp /events /status /peers /show-cluster /debug/state "
                   "/shard-map/cell?database=db&policy=rp&first={first}&last={first}&node={owner} /show-shards "
                   "/show-shards?verbose=true /restores /jobs /jobs?id={job} /strays /copy-shard-status /live /ready "
-                  "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready").split()
+                  "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready "
+                  "/placement /usage").split()
 #: A BeginRestore of one empty database.
 BEGIN_RESTORE = wire.vi(1, 1070) + wire.ld(1170, wire.ld(1, b"source") + wire.ld(2, b"backup") + wire.vi(3, 1)
                                            + wire.vi(4, 1) + wire.ld(5, wire.ld(1, b"empty") + wire.ld(2, b"")))
@@ -190,6 +191,13 @@ class Survey:
                      "/move-shard?src={a}&dest={c}&shard=1&dry-run=true", "/entropy/compare?dry-run=true",
                      "/entropy/repair?shard=1&dry-run=true")
 
+    def placement_and_maintenance(self):
+        self.ctl("placement together -db db", "placement spread -db db", "placement spread -db missing",
+                 "maintenance start -dry-run {a}", "maintenance start -delay 0s {a}",
+                 "maintenance start -wait 0s {b}", "maintenance end -delay 0s {a}", "maintenance start -wait 0s {root}")
+        self.request("POST", "/placement?rule=spread&db=db", "/placement",
+                     "/maintenance?action=start&node={a}&dry-run=true", "/maintenance?action=start&node=1")
+
     def jobs(self):
         if self.can_run_jobs:
             self.ctl(f"move-shard {WAIT} {{a}} {{c}} 1", "copy-shard {a} {c} 2", "remove-shard {c} 2", "entropy show",
@@ -206,6 +214,8 @@ class Survey:
         self.ctl("backup {root}/all", "backup -verify {root}/all", "backup -keep 1 {root}/all",
                  "restore -list {root}/all", "restore -dry-run -db db -newdb copy {root}/all", "restore -y {root}/all",
                  "restore -y -db db -newdb copy {root}/all")
+        self.ctl("usage -db db {root}/all", "restore -merge -dry-run -db db {root}/all",
+                 "restore -merge -y -db db -newdb copy {root}/all")
         restore_kit.drop(self.cluster, "copy")
         restore_kit.kill_at(self.cluster, "plan", "after", "restore", "-y", "-db", "db", "-newdb", "open",
                             f"{self.cluster.root}/all")
@@ -311,9 +321,9 @@ def take(release, programs):
             part.bin_dir = programs
         cluster.nodes[0].settings = {"lease-duration": "1h"}
         survey = Survey(cluster, release)
-        for phase in (survey.setup, survey.access, survey.plans, survey.jobs, survey.backups, survey.strays,
-                      survey.lost_shard, survey.running_job, survey.node_down, survey.servers, survey.local_nodes,
-                      survey.no_server):
+        for phase in (survey.setup, survey.access, survey.plans, survey.placement_and_maintenance, survey.jobs,
+                      survey.backups, survey.strays, survey.lost_shard, survey.running_job, survey.node_down,
+                      survey.servers, survey.local_nodes, survey.no_server):
             survey.phase = phase.__name__
             phase()
         return survey

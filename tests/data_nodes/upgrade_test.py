@@ -78,7 +78,7 @@ class MovesOfLevel4(UpgradeCase):
                     self.assertFalse(self.job(job)["finished"])
                     self.assert_ends(job)
                     load.wait_for(200)
-                self.assertGreater(leader.state()["feature_level"], self.level)
+                self.assertEqual(leader.state()["feature_level"], leader.supported_level())
                 self.assert_all_points_moved(destination, load)
 
     def test_a_mixed_cluster_finishes_a_move(self):
@@ -118,6 +118,10 @@ class MovesOfLevel5(MovesOfLevel4):
 
 class MovesOfLevel6(MovesOfLevel4):
     release, level = released.LEVEL_6, 6
+
+
+class MovesOfLevel7(MovesOfLevel4):
+    release, level = released.LEVEL_7, 7
 
 
 class Refills(UpgradeCase):
