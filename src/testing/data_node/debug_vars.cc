@@ -78,6 +78,7 @@ std::string DebugVarsOf(DataNode& node) {
                           {{"writeShardReqPoints", lines.size()},
                            {"writeNodeReq", deliveries.succeeded},
                            {"writeNodeReqFail", deliveries.failed},
+                           {"writeDropped", deliveries.dropped},
                            {"bytesWritten", deliveries.bytes_written},
                            {"bytesRead", deliveries.bytes_read},
                            {"queueBytes", QueuedBytes(lines)}});

@@ -60,6 +60,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   if (!retry) return tl::unexpected(retry.error());
   node.handoff_interval = *retry;
   node.has_handoff = table["hinted-handoff"]["enabled"].value_or(true);
+  node.handoff_bytes_max = table["hinted-handoff"]["max-size"].value_or(node.handoff_bytes_max);
   node.guards_debug_vars = Flag(table, "http", "pprof-auth-enabled");
   node.requires_authentication = Flag(table, "http", "auth-enabled");
   return {};

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,6 +31,8 @@ struct DataNodeSettings {
   bool has_persistent_index = false;
   bool has_handoff = true;
   Duration handoff_interval = std::chrono::seconds(1);
+  /// A queue drops a write that would make it larger than this.
+  std::uint64_t handoff_bytes_max = std::uint64_t{10} << 30;
   /// With `requires_authentication`, /debug/vars needs an admin.
   bool guards_debug_vars = false;
   /// /write and /query need a user.

@@ -105,8 +105,14 @@ void ShardWriter::Send(const HandoffKey& key, const std::vector<std::string>& li
 }
 
 Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string>& lines) {
-  std::ranges::copy(lines, std::back_inserter(queues_[key]));
+  // As on a real node, the bytes of a dropped write count as written.
   deliveries_[key].bytes_written += QueuedBytes(lines);
+  std::vector<std::string>& queue = queues_[key];
+  if (QueuedBytes(queue) + QueuedBytes(lines) > settings_.handoff_bytes_max) {
+    ++deliveries_[key].dropped;
+    return Fail(ErrorCode::kUnavailable, "queue is full");
+  }
+  std::ranges::copy(lines, std::back_inserter(queue));
   return disk_.AppendHandoff(key, lines);
 }
 

@@ -33,6 +33,7 @@ class ShardWriter {
   struct Deliveries {
     std::uint64_t succeeded = 0;
     std::uint64_t failed = 0;
+    std::uint64_t dropped = 0;
     std::uint64_t bytes_written = 0;
     std::uint64_t bytes_read = 0;
   };
