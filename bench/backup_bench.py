@@ -24,6 +24,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import data_node  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import s3_server  # noqa: E402
 import shard_rpc  # noqa: E402
 
 HOUR = 3600 * 10**9
@@ -125,18 +126,35 @@ class Bench:
             goal = f"; goal {RATIO_GOAL}: {verdict(tool <= RATIO_GOAL * bare)}" if has_goal else ""
             print(f"  {action}: {tool:.2f} CPU s, bare {bare:.2f}, {tool / bare:.2f} times{goal}", flush=True)
 
-    def memory(self, megabytes: int) -> None:
+    def write_text(self, megabytes: int) -> None:
         self.begin("1d")
         for batch in range(megabytes // 2):
             texts = (base64.b64encode(os.urandom(1536)).decode() for _ in range(1024))
             self.node.write("db", [f'logs,host=h{batch} text="{text}" {START + n}' for n, text in enumerate(texts)],
                             timeout=120)
+
+    def memory(self, megabytes: int) -> None:
+        self.write_text(megabytes)
         print(f"large shard: {self.cold_shard()[1]:.0f} MB", flush=True)
         for words in (["backup"], ["backup", "-verify"], ["restore", "-y", "-db", "db", "-newdb", "copy"]):
             peak = self.tool(*words, self.directory)[2]
             print(f"  {' '.join(words[:2])}: {peak:.0f} MB; goal {MEMORY_GOAL_MB}: {verdict(peak < MEMORY_GOAL_MB)}",
                   flush=True)
         self.node.query("DROP DATABASE copy", timeout=600)
+
+    def bucket(self, program: str, megabytes: int) -> None:
+        self.write_text(megabytes)
+        print(f"bucket beside directory: {self.cold_shard()[1]:.0f} MB", flush=True)
+        places = self.directory, f"s3://{s3_server.BUCKET}/bench"
+        with s3_server.seaweedfs(program, os.path.join(self.cluster.root, "s3")) as (address, _):
+            os.environ.update(s3_server.variables(f"http://{address}"))
+            for name, flag in (("full backup", "-full"), ("unchanged", "-strategy=incremental"), ("verify", "-verify")):
+                runs = [[self.tool("backup", flag, place) for place in places] for _ in range(RUNS)]
+                local, remote = ([statistics.median(column) for column in zip(*rows, strict=True)]
+                                 for rows in zip(*runs, strict=True))
+                print(f"  {name}: bucket {remote[1]:.2f} s, {remote[0]:.2f} CPU s, {remote[2]:.0f} MB; "
+                      f"directory {local[1]:.2f} s, {local[0]:.2f} CPU s, {local[2]:.0f} MB; "
+                      f"{remote[1] / local[1]:.1f} times as long", flush=True)
 
     def many_shards(self, count: int) -> None:
         self.begin("1h")
@@ -155,11 +173,17 @@ def main() -> None:
     parser.add_argument("-values", type=int, default=20_000_000, help="in long series")
     parser.add_argument("-series", type=int, default=20_000, help="short series")
     parser.add_argument("-large-mb", type=int, default=2048, help="the shard for which memory is measured")
+    parser.add_argument("-bucket-mb", type=int, default=256, help="the shard that is also backed up to a bucket")
     parser.add_argument("-shards", type=int, default=5000, help="small shards")
     options = parser.parse_args()
     program = data_node.real_program()
     if program is None:
         sys.exit(f"{data_node.VARIABLE} is not set")
+    seaweedfs = s3_server.seaweedfs_program() if options.bucket_mb else None
+    if seaweedfs:
+        s3_server.leave_the_network()
+    elif options.bucket_mb:
+        print(f"bucket: skipped: {s3_server.MISSING}")
     # Tests limit a data node to one core.
     os.environ.setdefault("GOMAXPROCS", str(os.cpu_count()))
     with pc.Cluster(options.bin, size=1) as cluster:
@@ -173,6 +197,8 @@ def main() -> None:
                 bench.ratios("short series", options.series, 10, has_goal=False)
             if options.large_mb:
                 bench.memory(options.large_mb)
+            if seaweedfs:
+                bench.bucket(seaweedfs, options.bucket_mb)
             if options.shards:
                 bench.many_shards(options.shards)
         finally:

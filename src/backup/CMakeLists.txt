@@ -6,10 +6,11 @@ almanac_library(backup
           merge/merge_plan.cc merge/merge_reader.cc merge/merge_writer.cc merge/shard_values.cc
           restore/loader.cc restore/unrestored_items.cc restore/precedence.cc restore/prepared_shard.cc restore/present_owners.cc
           restore/restore_plan.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc
+          store/bucket_lock.cc store/bucket_store.cc store/directory_store.cc store/store.cc
           usage/breakdown.cc usage/distinct_counter.cc usage/usage_reader.cc
-  DEPS almanac_base almanac_datanode almanac_model almanac_sha256 almanac_tsm almanac_wire
+  DEPS almanac_base almanac_datanode almanac_model almanac_s3 almanac_sha256 almanac_tsm almanac_wire
   PRIVATE_DEPS Boost::json PkgConfig::deflate ZLIB::ZLIB)
 almanac_test(backup_test PROGRAM tool_tests
   SOURCES archive_test.cc manifest_test.cc plan_test.cc repository_test.cc restore/precedence_test.cc
-          restore/selection_test.cc merge/merge_test.cc usage/usage_test.cc
+          restore/selection_test.cc merge/merge_test.cc store/bucket_store_test.cc usage/usage_test.cc
   DEPS almanac_backup almanac_testing PkgConfig::deflate)

@@ -6,6 +6,7 @@
 // Layer: backup.
 #include "backup/archive.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -132,14 +133,18 @@ bool IsWholeGzip(std::string_view bytes) {
 
 /// Adds the archive's path to `error`. If the file's start shows that a copy has converted it, as a
 /// transfer in text mode does, the error says that instead of reporting damage.
-tl::unexpected<Error> ArchiveError(File& file, const std::string& path, Error error) {
-  std::string start(kMemberBytes, '\0');
-  start.resize(file.ReadAt(0, start).value_or(0));
+tl::unexpected<Error> ArchiveError(Store& store, const std::string& name, Error error) {
+  if (IsStoreFailure(error)) return tl::unexpected(std::move(error));
+  std::string start;
+  if (const auto file = store.Open(name)) {
+    start.resize(std::min<std::uint64_t>((*file)->size(), kMemberBytes));
+    if (!tsm::ReadExactly(**file, start)) start.clear();
+  }
   const std::string conversion = DescribeConversion(start);
   if (error.code == ErrorCode::kCorrupt && !conversion.empty() && !IsWholeGzip(start)) {
     error.message = conversion;
   }
-  return Annotate(error, path);
+  return Annotate(error, store.PathOf(name));
 }
 
 }  // namespace
@@ -157,55 +162,46 @@ Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry, const ShardFile
   return {};
 }
 
-Status ReadArchive(const std::string& directory, const ArchiveEntry& entry,
-                   const ShardFileOptions& options, const FileVisitor& visit,
-                   NewerArchives* newer) {
-  const std::string path = JoinPath(directory, entry.file_name);
-  const Result<std::unique_ptr<File>> file = OpenToRead(options.files, path);
+Status ReadArchive(Store& store, const ArchiveEntry& entry, const ShardFileOptions& options,
+                   const FileVisitor& visit, NewerArchives* newer) {
+  const Result<std::unique_ptr<StoreReader>> file = store.Open(entry.file_name);
   if (!file) return tl::unexpected(file.error());
-  tsm::FileSource gzip(**file);
   Status visited;
   const auto remember = [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
     visited = visit(name, size, content);
     return visited;
   };
-  Status read = ReadArchive(gzip, entry, options, remember, newer);
-  if (!read && visited) return ArchiveError(**file, path, read.error());
+  Status read = ReadArchive(**file, entry, options, remember, newer);
+  if (!read && visited) return ArchiveError(store, entry.file_name, read.error());
   return read;
 }
 
-Status ReadArchives(const std::string& directory, const ShardArchives& archives,
-                    const ShardFileOptions& options, const FileVisitor& visit,
-                    NewerArchives* seen) {
-  if (archives.size() == 1) return ReadArchive(directory, archives.front(), options, visit);
+Status ReadArchives(Store& store, const ShardArchives& archives, const ShardFileOptions& options,
+                    const FileVisitor& visit, NewerArchives* seen) {
+  if (archives.size() == 1) return ReadArchive(store, archives.front(), options, visit);
   for (const ArchiveEntry& entry : archives) {
-    if (Status read = ReadArchive(directory, entry, options, visit, seen); !read) return read;
+    if (Status read = ReadArchive(store, entry, options, visit, seen); !read) return read;
   }
   const std::optional<tsm::FileName> missing = seen->FindMissing();
   if (!missing) return {};
   return Fail(ErrorCode::kCorrupt,
               "no archive of shard " + std::to_string(archives.front().shard.value()) + " in " +
-                  directory + " has " + tsm::FormatFileName(*missing) +
+                  store.location() + " has " + tsm::FormatFileName(*missing) +
                   ", although one has its tombstone; a backup is missing or its -since was too "
                   "late, so add a backup with an earlier -since");
 }
 
-Status CheckArchiveChecksum(FileSystem& files, const std::string& directory,
-                            const ArchiveEntry& entry) {
-  const std::string path = JoinPath(directory, entry.file_name);
-  const Result<std::unique_ptr<File>> file = OpenToRead(files, path);
+Status CheckArchiveChecksum(Store& store, const ArchiveEntry& entry) {
+  const Result<std::unique_ptr<StoreReader>> file = store.Open(entry.file_name);
   if (!file) return tl::unexpected(file.error());
   Sha256 hash;
-  tsm::FileSource source(**file);
-  const Status read = (*file)->Size().and_then([&](std::uint64_t size) {
-    return tsm::Copy(source, size, [&](std::string_view bytes) {
-      hash.Add(bytes);
-      return Status();
-    });
+  const Status read = tsm::Copy(**file, (*file)->size(), [&](std::string_view bytes) {
+    hash.Add(bytes);
+    return Status();
   });
-  if (!read) return Annotate(read.error(), path);
+  if (!read) return ArchiveError(store, entry.file_name, read.error());
   if (hash.Finish() == entry.sha256) return {};
-  return ArchiveError(**file, path,
+  return ArchiveError(store, entry.file_name,
                       {ErrorCode::kCorrupt, "the archive's SHA-256 differs from the manifest's"});
 }
 

@@ -13,8 +13,8 @@
 
 #include "backup/manifest.h"
 #include "backup/shard_files.h"
+#include "backup/store/store.h"
 #include "base/error.h"
-#include "base/os/file_system.h"
 #include "base/sha256.h"
 
 namespace almanac::backup {
@@ -22,7 +22,7 @@ namespace almanac::backup {
 /// Visits the TSM files of an archive as ReadShardFiles does. The SHA-256 and gzip's checksum are
 /// known only at the end, so use nothing that was visited until this has succeeded. Errors name
 /// the archive, except those of `visit`.
-[[nodiscard]] Status ReadArchive(const std::string& directory, const ArchiveEntry& entry,
+[[nodiscard]] Status ReadArchive(Store& store, const ArchiveEntry& entry,
                                  const ShardFileOptions& options, const FileVisitor& visit,
                                  NewerArchives* newer = nullptr);
 /// The same for the bytes of an archive. Errors do not name it.
@@ -32,12 +32,11 @@ namespace almanac::backup {
 /// Visits each TSM file of a shard's archives once, from the newest archive that has it, in no
 /// particular order. kCorrupt also if a tombstone's TSM file is in none of them, which means that a
 /// backup is missing. If there are several archives, it records them in `*seen`.
-[[nodiscard]] Status ReadArchives(const std::string& directory, const ShardArchives& archives,
+[[nodiscard]] Status ReadArchives(Store& store, const ShardArchives& archives,
                                   const ShardFileOptions& options, const FileVisitor& visit,
                                   NewerArchives* seen);
 /// Compares the archive with its SHA-256, without unpacking it.
-[[nodiscard]] Status CheckArchiveChecksum(FileSystem& files, const std::string& directory,
-                                          const ArchiveEntry& entry);
+[[nodiscard]] Status CheckArchiveChecksum(Store& store, const ArchiveEntry& entry);
 
 /// Compresses TSM files into a sink, in members of 1 MiB.
 class ArchiveWriter {

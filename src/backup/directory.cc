@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "base/os/checksum_file.h"
 #include "base/os/real_path.h"
 #include "base/sha256.h"
 #include "wire/portable_backup.h"
@@ -14,14 +15,9 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::size_t kStampLength = 16;
+/// In a bucket, each folder costs a request.
+constexpr std::size_t kFoldersSearchedMax = 100;
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-
-/// Returns `path`, or its target if it is a symbolic link.
-Result<std::string> TargetOf(FileSystem& files, const std::string& path) {
-  const Result<FileStatus> status = files.Stat(path);
-  if (!status || status->kind != FileKind::kLink) return path;
-  return FollowLink(path);
-}
 
 /// Removes a byte-order mark, and changes CRLF back to LF. Every portable `.meta` file begins with
 /// a line feed, the tag of its first field, so a leading CRLF shows that the file was converted.
@@ -35,13 +31,18 @@ void UndoTextConversion(std::string* bytes) {
   bytes->resize(kept);
 }
 
-Status CompleteShardNames(FileSystem& files, const std::string& directory, Manifest* manifest) {
+bool LooksLikeManifest(const StoredFile& file) {
+  return file.name.ends_with(kManifestEnding) && !file.name.starts_with('.') &&
+         file.kind != FileKind::kDirectory;
+}
+
+Status CompleteShardNames(Store& store, Manifest* manifest) {
   const auto is_unnamed = [](const ArchiveEntry& entry) {
     return entry.database.empty() || entry.policy.empty();
   };
   if (std::ranges::none_of(manifest->files, is_unnamed)) return {};
-  const std::string meta = JoinPath(directory, manifest->meta.file_name);
-  const auto saved = ReadMetaFile(files, directory, manifest->meta).and_then([&](auto&& bytes) {
+  const std::string meta = store.PathOf(manifest->meta.file_name);
+  const auto saved = ReadMetaFile(store, manifest->meta).and_then([&](auto&& bytes) {
     return wire::DecodePortableBackup(bytes, meta);
   });
   if (!saved) return tl::unexpected(saved.error());
@@ -68,38 +69,9 @@ std::optional<WallTime> TimeInFileName(std::string_view name) {
   return ParseGoTime(text).value_or(std::nullopt);
 }
 
-std::string PathThroughSymlink(FileSystem& files, const std::string& directory) {
-  const Result<FileStatus> status = files.Stat(directory);
-  return status && status->kind == FileKind::kLink ? directory + "/." : directory;
-}
-
-Result<std::unique_ptr<File>> OpenToRead(FileSystem& files, const std::string& path) {
-  return TargetOf(files, path).and_then([&](const std::string& target) {
-    return files.Open(target, OpenMode::kRead);
-  });
-}
-
-Status MakeDirectories(FileSystem& files, const std::string& directory) {
-  const std::size_t slash = directory.rfind('/', directory.find_last_not_of('/'));
-  const std::string parent =
-      slash == std::string::npos ? "." : directory.substr(0, std::max<std::size_t>(slash, 1));
-  Status made = files.MakeDirectory(directory);
-  if (!made && made.error().code == ErrorCode::kNotFound && parent.size() < directory.size()) {
-    made = MakeDirectories(files, parent).and_then([&] { return files.MakeDirectory(directory); });
-  }
-  // A failure is ignored, because the parent may be unreadable. The later sync of the directory
-  // itself must then be enough.
-  if (made) static_cast<void>(files.SyncDirectory(PathThroughSymlink(files, parent)));
-  return !made && made.error().code == ErrorCode::kExists ? Status() : made;
-}
-
-Result<std::vector<std::string>> ListManifests(FileSystem& files, const std::string& directory) {
-  const auto entries = files.List(PathThroughSymlink(files, directory));
-  if (!entries) return tl::unexpected(entries.error());
-  const auto has = [&](const std::string& name) {
-    return std::ranges::binary_search(*entries, name, {}, &DirectoryEntry::name);
-  };
-  const auto is_second_name = [&](const DirectoryEntry& entry) {
+std::vector<std::string> ManifestsAmong(const StoredFiles& files, const Store& store) {
+  const auto has = [&](const std::string& name) { return FindStoredFile(files, name) != nullptr; };
+  const auto is_second_name = [&](const StoredFile& entry) {
     if (TimeInFileName(entry.name)) {
       // A name such as "<time> (1).manifest" is left out if the original exists. It is also left
       // out if its .meta file is gone, because that backup has been pruned.
@@ -108,31 +80,26 @@ Result<std::vector<std::string>> ListManifests(FileSystem& files, const std::str
       return entry.name != original && (has(original) || !has(stamp + ".meta"));
     }
     if (entry.kind != FileKind::kLink) return false;
-    const Result<std::string> target = TargetOf(files, JoinPath(directory, entry.name));
+    const Result<std::string> target = FollowLink(store.PathOf(entry.name));
     if (!target) return true;
     const std::string name = target->substr(target->rfind('/') + 1);
     return name != entry.name && has(name);
   };
   std::vector<std::string> names;
-  for (const DirectoryEntry& entry : *entries) {
-    if (entry.name.ends_with(kManifestEnding) && !entry.name.starts_with('.') &&
-        entry.kind != FileKind::kDirectory && !is_second_name(entry)) {
-      names.push_back(entry.name);
-    }
+  for (const StoredFile& entry : files) {
+    if (LooksLikeManifest(entry) && !is_second_name(entry)) names.push_back(entry.name);
   }
   return names;
 }
 
-Error ExplainMissingManifests(FileSystem& files, const std::string& directory) {
+Error ExplainMissingManifests(const StoredFiles& files, Store& store) {
   const auto with = [&](const std::string& advice) {
-    return Error{ErrorCode::kNotFound, directory + " has no .manifest file" + advice};
+    return Error{ErrorCode::kNotFound, store.location() + " has no .manifest file" + advice};
   };
-  const auto entries =
-      files.List(PathThroughSymlink(files, directory)).value_or(std::vector<DirectoryEntry>());
   const auto has_ending = [&](std::string_view ending) {
-    return std::ranges::any_of(entries, [&](const auto& e) { return e.name.ends_with(ending); });
+    return std::ranges::any_of(files, [&](const auto& e) { return e.name.ends_with(ending); });
   };
-  if (std::ranges::find(entries, "meta.00", &DirectoryEntry::name) != entries.end()) {
+  if (FindStoredFile(files, "meta.00") != nullptr) {
     return with(
         ": it is a backup in InfluxDB's legacy format; make one with influxd backup -portable, if "
         "necessary from a single node into which you restore this one");
@@ -144,34 +111,32 @@ Error ExplainMissingManifests(FileSystem& files, const std::string& directory) {
     return with(
         ": it holds only metadata; give a .meta file to restore -meta-only-overwrite-force");
   }
-  for (const DirectoryEntry& entry : entries) {
-    if (entry.kind != FileKind::kDirectory) continue;
-    const auto inner = ListManifests(files, JoinPath(directory, entry.name));
-    if (inner && !inner->empty()) return with(", but " + JoinPath(directory, entry.name) + " has");
+  std::size_t folders = 0;
+  for (const StoredFile& entry : files) {
+    if (entry.kind != FileKind::kDirectory || ++folders > kFoldersSearchedMax) continue;
+    const Result<StoredFiles> inner = store.ListFolder(entry.name);
+    if (!inner && IsStoreFailure(inner.error())) break;
+    if (inner && std::ranges::any_of(*inner, LooksLikeManifest)) {
+      return with(", but " + store.PathOf(entry.name) + " has");
+    }
   }
   return with(", so it is not a backup of points in the portable format");
 }
 
-Result<Manifest> ReadManifest(FileSystem& files, const std::string& directory,
-                              const std::string& name) {
-  const std::string path = JoinPath(directory, name);
-  const Result<std::unique_ptr<File>> file = OpenToRead(files, path);
+Result<Manifest> ReadManifest(Store& store, const std::string& name) {
+  const std::string path = store.PathOf(name);
+  const Result<std::unique_ptr<StoreReader>> file = store.Open(name);
   if (!file) return tl::unexpected(file.error());
-  tsm::FileSource text(**file);
-  Result<Manifest> manifest =
-      (*file)->Size().and_then([&](std::uint64_t size) { return ParseManifest(text, size, name); });
-  const Status named = manifest ? CompleteShardNames(files, directory, &*manifest)
-                                : tl::unexpected(manifest.error());
+  Result<Manifest> manifest = ParseManifest(**file, (*file)->size(), name);
+  const Status named =
+      manifest ? CompleteShardNames(store, &*manifest) : tl::unexpected(manifest.error());
   if (!named) return Annotate(named.error(), path);
   return manifest;
 }
 
-Result<std::string> ReadMetaFile(FileSystem& files, const std::string& directory,
-                                 const MetaEntry& meta) {
-  const std::string path = JoinPath(directory, meta.file_name);
-  Result<std::string> bytes = TargetOf(files, path).and_then([&](const std::string& target) {
-    return ReadFile(files, target, kMetaFileBytesMax);
-  });
+Result<std::string> ReadMetaFile(Store& store, const MetaEntry& meta) {
+  const std::string path = store.PathOf(meta.file_name);
+  Result<std::string> bytes = store.Read(meta.file_name, kMetaFileBytesMax);
   if (!bytes) return bytes;
   const std::string conversion = DescribeConversion(*bytes);
   const bool is_converted = bytes->starts_with("\r\n") || bytes->starts_with(kByteOrderMark);
@@ -184,6 +149,13 @@ Result<std::string> ReadMetaFile(FileSystem& files, const std::string& directory
       ErrorCode::kCorrupt,
       path + ": " +
           (conversion.empty() ? "the file's SHA-256 differs from the manifest's" : conversion));
+}
+
+Status CheckStoredChecksum(Store& store, const std::string& name, std::string_view bytes) {
+  const std::string checksum = name + std::string(kChecksumEnding);
+  return store.Read(checksum, kChecksumFileBytesMax).and_then([&](const std::string& line) {
+    return CheckChecksumLine(line, store.PathOf(checksum), store.PathOf(name), bytes);
+  });
 }
 
 std::string DescribeConversion(std::string_view start) {

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The order of writes and deletions in a backup directory.
+// The order of writes and deletions in a store.
 //
 // Layer: backup.
 #include "backup/repository.h"
@@ -18,8 +18,6 @@
 namespace almanac::backup {
 namespace {
 
-constexpr std::string_view kLockName = "almanac.lock";
-constexpr std::string_view kJournalName = "almanac.journal";
 /// A pruned manifest keeps this name until its files are gone, so that a later prune can finish.
 constexpr std::string_view kPrunedEnding = ".manifest.pruned";
 constexpr std::int64_t kSecondNs = 1'000'000'000;
@@ -38,16 +36,15 @@ void AddNamesOf(const Manifest& manifest, std::set<std::string>* names) {
   for (const ArchiveEntry& entry : manifest.files) AddNamesOf(entry, names);
 }
 
-Result<Manifest> ReadOwnManifest(FileSystem& files, const std::string& directory,
-                                 const std::string& name) {
-  Result<Manifest> manifest = ReadManifest(files, directory, name);
+Result<Manifest> ReadOwnManifest(Store& store, const std::string& name) {
+  Result<Manifest> manifest = ReadManifest(store, name);
   if (!manifest || manifest->is_almanacs()) return manifest;
   return Fail(ErrorCode::kPrecondition,
-              JoinPath(directory, name) + " was written by another program; use another directory");
+              store.PathOf(name) + " was written by another program; use another directory");
 }
 
 /// An archive may be deleted only if the one that replaces it in `kept` is intact.
-Status CheckReplacements(FileSystem& files, const std::string& directory, const Manifest& kept,
+Status CheckReplacements(Store& store, const Manifest& kept,
                          const std::map<std::string, ShardId>& archives,
                          const std::set<std::string>& needed) {
   std::set<ShardId> replaced;
@@ -57,8 +54,9 @@ Status CheckReplacements(FileSystem& files, const std::string& directory, const 
   for (const ArchiveEntry& entry : kept.files) {
     if (!replaced.contains(entry.shard)) continue;
     for (const ArchiveEntry* part : PartsOf(entry)) {
-      const Status intact = CheckArchiveChecksum(files, directory, *part);
+      Status intact = CheckArchiveChecksum(store, *part);
       if (intact) continue;
+      if (IsStoreFailure(intact.error())) return intact;
       return Fail(intact.error().code,
                   intact.error().message + "; make a backup with -strategy full, then prune again");
     }
@@ -94,42 +92,45 @@ struct Retention {
 };
 
 /// A needed file may be a link to an unneeded one, as after a deduplication.
-void KeepLinkTargets(const std::string& directory, const std::vector<DirectoryEntry>& entries,
+void KeepLinkTargets(const Store& store, const StoredFiles& entries,
                      const std::set<std::string>& unneeded, std::set<std::string>* needed) {
   std::set<std::string> targets;
-  for (const DirectoryEntry& entry : entries) {
+  for (const StoredFile& entry : entries) {
     if (entry.kind != FileKind::kLink || !needed->contains(entry.name)) continue;
-    if (auto target = FollowLink(JoinPath(directory, entry.name))) targets.insert(*target);
+    if (auto target = FollowLink(store.PathOf(entry.name))) targets.insert(*target);
   }
   if (targets.empty()) return;
   for (const std::string& name : unneeded) {
-    if (targets.contains(FollowLink(JoinPath(directory, name)).value_or(""))) needed->insert(name);
+    if (targets.contains(FollowLink(store.PathOf(name)).value_or(""))) needed->insert(name);
   }
 }
 
 }  // namespace
 
-Result<std::string> FreeStamp(FileSystem& files, const std::string& directory, WallTime now) {
+Result<StoredFiles> ListIfExists(Store& store) {
+  Result<StoredFiles> files = store.List();
+  return !files && files.error().code == ErrorCode::kNotFound ? StoredFiles() : std::move(files);
+}
+
+Result<std::string> FreeStamp(const StoredFiles& files, const Store& store, WallTime now) {
   for (int i = 0; i < kStampAttemptsMax; ++i) {
     std::string stamp = FormatGoTimeAfter({now.unix_nanos / kSecondNs * kSecondNs}, i * kSecondNs);
     std::erase_if(stamp, [](char c) { return c == '-' || c == ':'; });
-    const Result<FileStatus> status = files.Stat(JoinPath(directory, stamp + ".meta"));
-    if (!status) return tl::unexpected(status.error());
-    if (status->kind == FileKind::kNone) return stamp;
+    if (FindStoredFile(files, stamp + ".meta") == nullptr) return stamp;
   }
-  return Fail(ErrorCode::kExists, directory + " has a backup for each second of the next hour");
+  return Fail(ErrorCode::kExists,
+              store.location() + " has a backup for each second of the next hour");
 }
 
-Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::string& directory,
+Result<std::optional<Manifest>> ReadPrevious(const StoredFiles& files, Store& store,
                                              std::uint64_t cluster_id, const Selection& selection) {
-  const Result<std::vector<std::string>> names = ListManifests(files, directory);
-  if (!names && names.error().code != ErrorCode::kNotFound) return tl::unexpected(names.error());
-  if (!names || names->empty()) return std::nullopt;
-  Result<Manifest> newest = ReadOwnManifest(files, directory, names->back());
+  const std::vector<std::string> names = ManifestsAmong(files, store);
+  if (names.empty()) return std::nullopt;
+  Result<Manifest> newest = ReadOwnManifest(store, names.back());
   if (!newest) return tl::unexpected(newest.error());
   const auto refuse = [&](const std::string& cause) {
     return Fail(ErrorCode::kPrecondition,
-                JoinPath(directory, names->back()) + " " + cause + "; use another directory");
+                store.PathOf(names.back()) + " " + cause + "; use another directory");
   };
   if (!TimeInFileName(newest->name))
     return refuse("was renamed, so new backups would sort before it");
@@ -141,58 +142,39 @@ Result<std::optional<Manifest>> ReadPrevious(FileSystem& files, const std::strin
   return std::move(*newest);
 }
 
-bool IsPresent(FileSystem& files, const std::string& directory, const ArchiveEntry& entry) {
+bool IsPresent(const StoredFiles& files, Store& store, const ArchiveEntry& entry) {
   return std::ranges::all_of(PartsOf(entry), [&](const ArchiveEntry* part) {
-    const auto file = OpenToRead(files, JoinPath(directory, part->file_name));
-    return file && (*file)->Size() == part->file_bytes;
+    const StoredFile* const listed = FindStoredFile(files, part->file_name);
+    if (listed == nullptr) return false;
+    if (listed->size) return listed->size == part->file_bytes;
+    const auto file = store.Open(part->file_name);
+    return file && (*file)->size() == part->file_bytes;
   });
 }
 
-Result<std::unique_ptr<Repository>> Repository::Lock(FileSystem& files,
-                                                     const std::string& directory) {
-  if (Status made = MakeDirectories(files, directory); !made) return tl::unexpected(made.error());
-  // If the directory was copied as symbolic links, the lock and the journal are still those of the
-  // original, and must not be used.
-  for (const std::string_view name : {kLockName, kJournalName}) {
-    const Result<FileStatus> status = files.Stat(JoinPath(directory, name));
-    if (!status || status->kind != FileKind::kLink) continue;
-    const Status removed = files.RemoveFile(JoinPath(directory, name));
-    if (!removed) return tl::unexpected(removed.error());
-  }
-  Result<std::unique_ptr<FileLock>> lock = files.Lock(JoinPath(directory, kLockName));
-  if (!lock && lock.error().code == ErrorCode::kUnavailable) {
-    return Annotate(lock.error(), "another backup uses the directory");
-  }
-  if (!lock) return tl::unexpected(lock.error());
-  return std::unique_ptr<Repository>(
-      new Repository(files, PathThroughSymlink(files, directory), std::move(*lock)));
+Result<std::unique_ptr<Repository>> Repository::Lock(std::shared_ptr<Store> store) {
+  if (Status locked = store->Lock(); !locked) return tl::unexpected(locked.error());
+  return std::unique_ptr<Repository>(new Repository(std::move(store)));
 }
 
-Status Repository::Remove(const std::string& name) {
-  Status removed = files_.RemoveFile(PathOf(name));
-  return !removed && removed.error().code == ErrorCode::kNotFound ? Status() : removed;
-}
-
-Status Repository::Sync() { return files_.SyncDirectory(directory_); }
-
-Status Repository::ReadJournal() {
-  const Result<std::string> text = ReadFile(files_, PathOf(kJournalName), 8 * kManifestBytesMax);
-  if (!text) return text.error().code == ErrorCode::kNotFound ? Status() : text.map([](auto&&) {});
+Result<std::string> Repository::ReadJournal() {
+  Result<std::string> text = store_->Read(std::string(kJournalName), 8 * kManifestBytesMax);
+  if (!text) return text.error().code == ErrorCode::kNotFound ? std::string() : text;
   records_.clear();
-  for (std::size_t begin = 0, end = 0; (end = text->find('\n', begin)) != text->npos;
-       begin = end + 1) {
+  std::size_t begin = 0;
+  for (std::size_t end = 0; (end = text->find('\n', begin)) != text->npos; begin = end + 1) {
     // A crash can tear any line. Its archive is then copied again.
     Result<Manifest> record = ParseManifest(text->substr(begin, end + 1 - begin), "");
     if (record && record->is_almanacs()) records_.push_back(std::move(*record));
-    journal_bytes_ = end + 1;
   }
-  return {};
+  text->resize(begin);
+  return text;
 }
 
 Status Repository::AppendToJournal(const Manifest& record) {
   const std::string line = EncodeManifest(record);
   const std::lock_guard lock(mutex_);
-  return journal_->WriteAt(std::exchange(journal_bytes_, journal_bytes_ + line.size()), line);
+  return journal_->Append(line);
 }
 
 Status Repository::SweepJournal(const std::set<std::string>& needed) {
@@ -202,9 +184,9 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
   for (const Manifest& record : records_) {
     runs[StampOf(record.meta.file_name)][record.meta.sha256] = record.meta;
   }
-  const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
+  const Result<StoredFiles> entries = store_->List();
   if (!entries) return tl::unexpected(entries.error());
-  for (const DirectoryEntry& entry : *entries) {
+  for (const StoredFile& entry : *entries) {
     const auto run = runs.find(StampOf(entry.name));
     if (run == runs.end() || needed.contains(entry.name)) continue;
     const bool is_archive =
@@ -213,41 +195,50 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
     // The checksum must match: if the run ended before it wrote its .meta file, a later backup with
     // -strategy only-meta may have used that name.
     const bool is_meta = std::ranges::any_of(run->second, [&](const auto& version) {
-      return entry.name == version.second.file_name &&
-             ReadMetaFile(files_, directory_, version.second);
+      return entry.name == version.second.file_name && ReadMetaFile(*store_, version.second);
     });
     const bool is_temporary = entry.name == TemporaryName(run->first + ".meta") ||
                               entry.name == TemporaryName(run->first + ".manifest");
     if (!is_archive && !is_meta && !is_temporary) continue;
-    if (Status removed = Remove(entry.name); !removed) return removed;
+    if (Status removed = store_->Remove(entry.name); !removed) return removed;
   }
   return {};
 }
 
 Status Repository::CloseJournal(const Manifest& newest) {
-  if (std::ranges::find(records_, newest.meta, &Manifest::meta) == records_.end()) return {};
+  const bool has_newest =
+      std::ranges::find(records_, newest.meta, &Manifest::meta) != records_.end();
+  // A copy of the files can have kept an outdated journal. Finished backups may need the archives
+  // of its runs, so it is deleted without a sweep.
+  const bool is_outdated =
+      !has_newest && !records_.empty() &&
+      StampOf(records_.front().meta.file_name) < StampOf(newest.meta.file_name);
+  if (!has_newest && !is_outdated) return {};
+  if (is_outdated) records_.clear();
   std::set<std::string> needed;
   AddNamesOf(newest, &needed);
   Status status = SweepJournal(needed)
-                      .and_then([this] { return Remove(std::string(kJournalName)); })
-                      .and_then([this] { return Sync(); });
+                      .and_then([this] { return store_->Remove(std::string(kJournalName)); })
+                      .and_then([this] { return store_->Sync(); });
   records_.clear();
-  journal_bytes_ = 0;
   return status;
 }
 
 Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
                          std::string_view meta_file, std::uint64_t metadata_bytes, WallTime now) {
-  const auto read = ReadPrevious(files_, directory_, cluster_id, selection);
+  const Result<StoredFiles> files = store_->List();
+  if (!files) return tl::unexpected(files.error());
+  const auto read = ReadPrevious(*files, *store_, cluster_id, selection);
   if (!read) return tl::unexpected(read.error());
   const Manifest newest = read->value_or(Manifest());
-  if (Status closed = ReadJournal().and_then([&] { return CloseJournal(newest); }); !closed) {
-    return closed;
-  }
+  Result<std::string> lines = ReadJournal();
+  if (!lines) return tl::unexpected(lines.error());
+  if (Status closed = CloseJournal(newest); !closed) return closed;
+  if (records_.empty()) lines->clear();
   std::set<std::string> needed;
   AddNamesOf(newest, &needed);
   for (const ArchiveEntry& entry : newest.files) {
-    if (IsPresent(files_, directory_, entry)) previous_[entry.shard] = entry;
+    if (IsPresent(*files, *store_, entry)) previous_[entry.shard] = entry;
   }
   // Names must keep their order when the clock steps back, and no two runs may share one.
   const auto follow = [&now](const std::string& name) {
@@ -259,21 +250,18 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
     if (record.files.empty()) follow(record.meta.file_name);
     if (record.cluster_id != cluster_id || record.selection != selection) continue;
     for (const ArchiveEntry& entry : record.files) {
-      if (IsPresent(files_, directory_, entry)) resumed_[entry.shard] = entry;
+      if (IsPresent(*files, *store_, entry)) resumed_[entry.shard] = entry;
     }
   }
   for (const auto& [shard, entry] : resumed_) AddNamesOf(entry, &needed);
   const Result<std::string> stamp =
-      SweepJournal(needed).and_then([&] { return FreeStamp(files_, directory_, now); });
+      SweepJournal(needed).and_then([&] { return FreeStamp(*files, *store_, now); });
   if (!stamp) return tl::unexpected(stamp.error());
   stamp_ = *stamp;
   head_.name = stamp_ + std::string(kManifestEnding);
   head_.cluster_id = cluster_id;
   head_.selection = selection;
-  auto journal = files_.Open(PathOf(kJournalName), OpenMode::kCreate);
-  if (!journal && journal.error().code == ErrorCode::kExists) {
-    journal = files_.Open(PathOf(kJournalName), OpenMode::kReadWrite);
-  }
+  auto journal = store_->OpenJournal(std::move(*lines));
   if (!journal) return tl::unexpected(journal.error());
   journal_ = std::move(*journal);
   return ReplaceMeta(meta_file, metadata_bytes);
@@ -283,14 +271,14 @@ Status Repository::ReplaceMeta(std::string_view meta_file, std::uint64_t metadat
   head_.meta = {stamp_ + ".meta", metadata_bytes, Sha256::Of(meta_file)};
   records_.push_back(head_);
   return AppendToJournal(head_).and_then([this] { return journal_->Sync(); }).and_then([&] {
-    return ReplaceFile(files_, directory_, head_.meta.file_name, meta_file);
+    return store_->Write(head_.meta.file_name, meta_file);
   });
 }
 
 Status Repository::WriteArchive(
     ArchiveEntry* entry,
     const std::function<Result<datanode::StreamConfirmation>(ShardWriter&)>& fill) {
-  ShardWriter writer(files_, directory_, stamp_,
+  ShardWriter writer(*store_, stamp_,
                      {entry->database, entry->policy, entry->shard, "", 0, entry->copied_at});
   const Result<datanode::StreamConfirmation> confirmation = fill(writer);
   if (!confirmation) return tl::unexpected(confirmation.error());
@@ -318,16 +306,15 @@ Status Repository::Commit(Manifest* manifest) {
         ErrorCode::kExhausted,
         "the manifest exceeds 128 MiB; back up each database to its own directory, with -db");
   }
-  return Sync()
-      .and_then([&] { return ReplaceFile(files_, directory_, manifest->name, text); })
-      .and_then([&] { return CloseJournal(*manifest); });
+  return store_->Sync().and_then([&] { return store_->Write(manifest->name, text); }).and_then([&] {
+    return CloseJournal(*manifest);
+  });
 }
 
 Result<Pruned> Repository::Prune(std::size_t count) {
-  const Result<std::vector<DirectoryEntry>> entries = files_.List(directory_);
+  const Result<StoredFiles> entries = store_->List();
   if (!entries) return tl::unexpected(entries.error());
-  const Result<std::vector<std::string>> names = ListManifests(files_, directory_);
-  if (!names) return tl::unexpected(names.error());
+  const std::vector<std::string> names = ManifestsAmong(*entries, *store_);
   Pruned pruned;
   std::set<std::string> needed;
   std::set<std::string> unneeded;
@@ -336,17 +323,17 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::map<std::string, ShardId> archives;  // Of the pruned backups.
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
     const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
-    if (!is_leftover && !std::ranges::binary_search(*names, entry->name)) continue;
-    const Result<Manifest> manifest = ReadOwnManifest(files_, directory_, entry->name);
+    if (!is_leftover && !std::ranges::binary_search(names, entry->name)) continue;
+    const Result<Manifest> manifest = ReadOwnManifest(*store_, entry->name);
     if (!manifest) return tl::unexpected(manifest.error());
     bool is_kept = false;
     if (is_leftover) {
       leftovers.push_back(entry->name);
     } else {
       if (StampOf(entry->name) != StampOf(manifest->meta.file_name)) {
-        return Fail(
-            ErrorCode::kPrecondition,
-            PathOf(entry->name) + " was renamed or copied, so its age is unknown; move it away");
+        return Fail(ErrorCode::kPrecondition,
+                    store_->PathOf(entry->name) +
+                        " was renamed or copied, so its age is unknown; move it away");
       }
       is_kept = retention.Keeps(*manifest);
       if (!is_kept) pruned.manifests.push_back(entry->name);
@@ -357,16 +344,14 @@ Result<Pruned> Repository::Prune(std::size_t count) {
     }
     AddNamesOf(*manifest, is_kept ? &needed : &unneeded);
   }
-  KeepLinkTargets(directory_, *entries, unneeded, &needed);
-  const auto read = [this](const std::string& name) {
-    return ReadManifest(files_, directory_, name);
-  };
+  KeepLinkTargets(*store_, *entries, unneeded, &needed);
+  const auto read = [this](const std::string& name) { return ReadManifest(*store_, name); };
   const std::string& newest = retention.newest;
-  Status status = ReadJournal();
+  Status status = ReadJournal().map([](auto&&) {});
   if (status && !archives.empty()) {
     status = read(retention.complete.empty() ? newest : retention.complete)
                  .and_then([&](const Manifest& kept) {
-                   return CheckReplacements(files_, directory_, kept, archives, needed);
+                   return CheckReplacements(*store_, kept, archives, needed);
                  });
   }
   if (status && !newest.empty() && !records_.empty()) {
@@ -374,17 +359,17 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   }
   for (const std::string& name : pruned.manifests) {
     leftovers.push_back(name + ".pruned");
-    if (status) status = files_.Rename(PathOf(name), PathOf(leftovers.back()));
+    if (status) status = store_->Rename(name, leftovers.back());
   }
-  if (status) status = Sync();
+  if (status) status = store_->Sync();
   for (const std::string& name : unneeded) {
     if (!status || needed.contains(name)) continue;
-    status = Remove(name);
+    status = store_->Remove(name);
     ++pruned.files;
   }
-  if (status) status = Sync();
+  if (status) status = store_->Sync();
   for (const std::string& name : leftovers) {
-    if (status) status = Remove(name);
+    if (status) status = store_->Remove(name);
   }
   return status.map([&] { return pruned; });
 }

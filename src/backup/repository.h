@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A backup directory that one run has locked and changes: its journal, commits and pruning.
+// A store that one run has locked and changes: its journal, commits and pruning.
 //
 // Layer: backup. A finished file never changes, and a backup exists once its manifest does. The
 // journal lists the archives of runs that have not got that far, so that the next run reuses them.
@@ -22,27 +22,30 @@
 
 #include "backup/manifest.h"
 #include "backup/shard_writer.h"
+#include "backup/store/store.h"
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/os/file_system.h"
 #include "datanode/witness.h"
 
 namespace almanac::backup {
 
-/// The first time from `now` on that names no `.meta` file in `directory`: "20261224T081400Z".
-[[nodiscard]] Result<std::string> FreeStamp(FileSystem& files, const std::string& directory,
+/// Lists the store. A location that does not exist yet has no files.
+[[nodiscard]] Result<StoredFiles> ListIfExists(Store& store);
+
+// In the next three functions, `files` is the listing of `store`.
+
+/// The first time from `now` on that names no `.meta` file: "20261224T081400Z".
+[[nodiscard]] Result<std::string> FreeStamp(const StoredFiles& files, const Store& store,
                                             WallTime now);
 
-/// The newest backup in `directory`, if any. kPrecondition unless it is Almanac's, of that cluster
-/// and of that selection.
-[[nodiscard]] Result<std::optional<Manifest>> ReadPrevious(FileSystem& files,
-                                                           const std::string& directory,
+/// The newest backup, if any. kPrecondition unless it is Almanac's, of that cluster and of that
+/// selection.
+[[nodiscard]] Result<std::optional<Manifest>> ReadPrevious(const StoredFiles& files, Store& store,
                                                            std::uint64_t cluster_id,
                                                            const Selection& selection);
 
 /// Whether the archive, and any that it has set aside, exist and have their recorded sizes.
-[[nodiscard]] bool IsPresent(FileSystem& files, const std::string& directory,
-                             const ArchiveEntry& entry);
+[[nodiscard]] bool IsPresent(const StoredFiles& files, Store& store, const ArchiveEntry& entry);
 
 struct Pruned {
   std::vector<std::string> manifests;
@@ -52,11 +55,12 @@ struct Pruned {
 /// WriteArchive is thread-safe; the other calls are thread-compatible.
 class Repository {
  public:
-  /// Creates the directory and its parents if necessary. kUnavailable if another run holds it.
-  [[nodiscard]] static Result<std::unique_ptr<Repository>> Lock(FileSystem& files,
-                                                                const std::string& directory);
+  /// Creates the location if necessary. kUnavailable if another run holds it.
+  [[nodiscard]] static Result<std::unique_ptr<Repository>> Lock(std::shared_ptr<Store> store);
 
-  /// Starts a backup: checks the directory as ReadPrevious does, cleans up after interrupted runs,
+  [[nodiscard]] Store& store() const { return *store_; }
+
+  /// Starts a backup: checks the store as ReadPrevious does, cleans up after interrupted runs,
   /// and writes the `.meta` file, which wraps `metadata_bytes` of metadata.
   [[nodiscard]] Status Begin(std::uint64_t cluster_id, const Selection& selection,
                              std::string_view meta_file, std::uint64_t metadata_bytes,
@@ -82,24 +86,18 @@ class Repository {
   [[nodiscard]] Result<Pruned> Prune(std::size_t count);
 
  private:
-  Repository(FileSystem& files, std::string directory, std::unique_ptr<FileLock> lock)
-      : files_(files), directory_(std::move(directory)), lock_(std::move(lock)) {}
+  explicit Repository(std::shared_ptr<Store> store) : store_(std::move(store)) {}
 
-  [[nodiscard]] std::string PathOf(std::string_view name) const {
-    return JoinPath(directory_, name);
-  }
-  [[nodiscard]] Status ReadJournal();
+  /// Reads `records_`, and returns the journal's whole lines.
+  [[nodiscard]] Result<std::string> ReadJournal();
   [[nodiscard]] Status AppendToJournal(const Manifest& record);
   /// Deletes the files of the journal's runs, except `needed`.
   [[nodiscard]] Status SweepJournal(const std::set<std::string>& needed);
   /// If `newest` was written by a run in the journal, deletes the journal and its unneeded files.
+  /// If it was written by a later run, deletes only the journal.
   [[nodiscard]] Status CloseJournal(const Manifest& newest);
-  [[nodiscard]] Status Remove(const std::string& name);
-  [[nodiscard]] Status Sync();
 
-  FileSystem& files_;
-  const std::string directory_;
-  const std::unique_ptr<FileLock> lock_;
+  const std::shared_ptr<Store> store_;
   Manifest head_;  ///< This run's manifest, without files.
   std::string stamp_;
   std::map<ShardId, ArchiveEntry> previous_;
@@ -107,8 +105,7 @@ class Repository {
   /// Each line of the journal is a manifest with one archive, or with none at the start of a run.
   std::vector<Manifest> records_;
   std::mutex mutex_;
-  std::unique_ptr<File> journal_;    ///< Guarded by mutex_.
-  std::uint64_t journal_bytes_ = 0;  ///< Guarded by mutex_.
+  std::unique_ptr<JournalWriter> journal_;  ///< Guarded by mutex_.
 };
 
 }  // namespace almanac::backup

@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 
 #include "backup/directory.h"
+#include "backup/store/directory_store.h"
 #include "backup/verify.h"
 #include "testing/faulty_file_system.h"
 #include "testing/kits/backup_test_kit.h"
@@ -31,8 +32,10 @@ struct BackupDirectory {
     std::size_t keep = 0;
   };
 
+  std::shared_ptr<Store> Open() { return OpenDirectory(files, "/b"); }
+
   Status Run(const Step& step) {
-    const auto repository = Repository::Lock(files, "/b");
+    const auto repository = Repository::Lock(Open());
     if (!repository) return tl::unexpected(repository.error());
     Status status = (*repository)->Begin(7, {}, "metadata", 8, WallTime{60'000'000'000});
     Manifest manifest;
@@ -79,8 +82,7 @@ struct BackupDirectory {
 
   std::vector<std::string> Faults() {
     std::vector<std::string> faults;
-    const auto backups =
-        VerifyDirectory("/b", {files, "/b"}, [](auto, auto&&) { return Status(); });
+    const auto backups = VerifyStore(*Open(), {files, "/b"}, [](auto, auto&&) { return Status(); });
     for (const VerifiedBackup& backup : backups.value()) {
       faults.insert(faults.end(), backup.faults.begin(), backup.faults.end());
     }
@@ -98,6 +100,18 @@ TEST(Repository, AnInterruptedRunIsResumedAndLeavesNothingBehind) {
   EXPECT_THAT(directory.Names(),
               ElementsAre("00Z.s1.tar.gz", "00Z.s2.tar.gz", "01Z.manifest", "01Z.meta"));
   EXPECT_THAT(directory.Faults(), ElementsAre());
+}
+
+TEST(Repository, AnOutdatedJournalInACopyCostsNoFinishedBackupItsFiles) {
+  BackupDirectory directory;
+  ASSERT_TRUE(directory.Run({.commits = false}));
+  const std::string journal = directory.Open()->Read("almanac.journal", 1 << 20).value();
+  ASSERT_TRUE(directory.Run({}));
+  ASSERT_TRUE(directory.Run({.changed = {1, 2}}));
+  directory.files.SetContents("/b/almanac.journal", journal);
+  ASSERT_TRUE(directory.Run({.changed = {1, 2}}));
+  EXPECT_THAT(directory.Faults(), ElementsAre());
+  EXPECT_THAT(directory.Names(), ::testing::Contains("03Z.s1.tar.gz"));
 }
 
 TEST(Repository, PruningKeepsSharedArchivesTheNewestWithoutDoubtsAndOtherFiles) {
@@ -140,7 +154,7 @@ TEST(Repository, ADamagedManifestStopsPruning) {
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(directory.Run({}));
   directory.files.FlipBit("/b/19700101T000100Z.manifest", 999);
   const std::vector<std::string> before = directory.Names();
-  EXPECT_THAT(Repository::Lock(directory.files, "/b").value()->Prune(1).error().message,
+  EXPECT_THAT(Repository::Lock(directory.Open()).value()->Prune(1).error().message,
               HasSubstr("19700101T000100Z.manifest"));
   EXPECT_EQ(directory.Names(), before);
 }
@@ -156,7 +170,7 @@ TEST(Repository, ACopiedManifestOrADamagedReplacementStopsPruning) {
       directory.files.FlipBit("/b/" + name, 400);
     }
     const std::vector<std::string> before = directory.Names();
-    const Result<Pruned> pruned = Repository::Lock(directory.files, "/b").value()->Prune(1);
+    const Result<Pruned> pruned = Repository::Lock(directory.Open()).value()->Prune(1);
     ASSERT_FALSE(pruned) << name;
     EXPECT_THAT(pruned.error().message, HasSubstr(name));
     EXPECT_EQ(directory.Names(), before);
@@ -166,7 +180,7 @@ TEST(Repository, ACopiedManifestOrADamagedReplacementStopsPruning) {
 TEST(Repository, RefusesASecondRunAnotherClusterAndAnotherSelection) {
   BackupDirectory directory;
   ASSERT_TRUE(directory.Run({}));
-  const auto held = Repository::Lock(directory.files, "/b").value();
+  const auto held = Repository::Lock(directory.Open()).value();
   EXPECT_EQ(directory.Run({}).error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(held->Begin(8, {}, "", 0, {}).error().code, ErrorCode::kPrecondition);
   EXPECT_EQ(held->Begin(7, {"db", "", {}, {}}, "", 0, {}).error().code, ErrorCode::kPrecondition);
@@ -186,8 +200,9 @@ TEST(Repository, AFaultAtAnyStepLeavesEveryListedBackupWhole) {
       ASSERT_THAT(directory.Faults(), ElementsAre());
       ASSERT_TRUE(directory.Run({.keep = 1}));
       ASSERT_THAT(directory.Faults(), ElementsAre());
+      const std::shared_ptr<Store> store = directory.Open();
       const auto manifest =
-          ReadManifest(directory.files, "/b", ListManifests(directory.files, "/b")->at(0));
+          ReadManifest(*store, ManifestsAmong(store->List().value(), *store).at(0));
       ASSERT_THAT(directory.Names(), ::testing::SizeIs(4 + manifest->files.at(0).set_aside.size() +
                                                        manifest->files.at(1).set_aside.size()));
     }

@@ -46,7 +46,7 @@ class Transfers {
  public:
   explicit Transfers(const TransferEnvironment& environment);
 
-  /// Gives each shard a new archive, or a doubt. Fails only if the directory cannot be written.
+  /// Gives each shard a new archive, or a doubt. Fails only if the store cannot be written.
   [[nodiscard]] Status Run(const std::vector<ShardWork*>& shards);
   [[nodiscard]] std::uint64_t bytes_read() const { return progress_.bytes_read; }
 

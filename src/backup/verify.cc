@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Verification of a backup directory.
+// Verification of the backups in a store.
 //
 // Layer: backup.
 #include "backup/verify.h"
@@ -13,7 +13,6 @@
 #include "backup/archive.h"
 #include "backup/directory.h"
 #include "base/os/checksum_file.h"
-#include "base/os/named_file.h"
 
 namespace almanac::backup {
 namespace {
@@ -23,9 +22,8 @@ constexpr std::size_t kFaultsNamedMax = 1000;
 /// The result for each archive that was checked, keyed by its name, SHA-256 and shard.
 using ArchiveVerdicts = std::map<std::string, Status>;
 
-Status VerifyArchives(const std::string& directory, const ShardFileOptions& options,
-                      const Manifest& manifest, ArchiveVerdicts* verdicts,
-                      std::vector<std::string>* faults) {
+Status VerifyArchives(Store& store, const ShardFileOptions& options, const Manifest& manifest,
+                      ArchiveVerdicts* verdicts, std::vector<std::string>* faults) {
   const auto ignore = [](const tsm::FileName&, std::uint64_t, tsm::Source&) { return Status(); };
   std::uint64_t unnamed = 0;
   std::vector<const ArchiveEntry*> parts;
@@ -40,15 +38,16 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
     // Passing `none` allows a tombstone without its TSM file, as in InfluxDB's backups with -since.
     // Only Almanac's backups share archives, so only their results are cached.
     NewerArchives none;
-    Status status = known != verdicts->end()
-                        ? known->second
-                        : ReadArchive(directory, entry, options, ignore,
-                                      manifest.is_almanacs() ? nullptr : &none);
+    Status status =
+        known != verdicts->end()
+            ? known->second
+            : ReadArchive(store, entry, options, ignore, manifest.is_almanacs() ? nullptr : &none);
     if (manifest.is_almanacs() && (status || status.error().code != ErrorCode::kNotFound)) {
       verdicts->emplace(key, status);
     }
     if (status) continue;
-    if (status.error().code == ErrorCode::kExhausted) return status;
+    if (status.error().code == ErrorCode::kExhausted || IsStoreFailure(status.error()))
+      return status;
     if (faults->size() < kFaultsNamedMax) {
       faults->push_back(status.error().message);
     } else {
@@ -60,20 +59,19 @@ Status VerifyArchives(const std::string& directory, const ShardFileOptions& opti
   return {};
 }
 
-std::vector<VerifiedBackup> VerifyMetadataBackups(FileSystem& files, const std::string& directory,
-                                                  const std::vector<DirectoryEntry>& entries) {
+Result<std::vector<VerifiedBackup>> VerifyMetadataBackups(Store& store,
+                                                          const StoredFiles& entries) {
   std::vector<VerifiedBackup> backups;
-  for (const DirectoryEntry& entry : entries) {
+  for (const StoredFile& entry : entries) {
     if (!entry.name.ends_with(".meta") || entry.name.starts_with('.') ||
-        !std::ranges::binary_search(entries, entry.name + std::string(kChecksumEnding), {},
-                                    &DirectoryEntry::name)) {
+        FindStoredFile(entries, entry.name + std::string(kChecksumEnding)) == nullptr) {
       continue;
     }
-    const std::string path = JoinPath(directory, entry.name);
     const Status intact =
-        ReadNamedFile(files, path, kMetaFileBytesMax).and_then([&](const std::string& bytes) {
-          return CheckChecksumFile(files, path, bytes);
+        store.Read(entry.name, kMetaFileBytesMax).and_then([&](const std::string& bytes) {
+          return CheckStoredChecksum(store, entry.name, bytes);
         });
+    if (!intact && IsStoreFailure(intact.error())) return tl::unexpected(intact.error());
     backups.emplace_back().manifest = entry.name;
     if (!intact) backups.back().faults.push_back(intact.error().message);
   }
@@ -82,39 +80,38 @@ std::vector<VerifiedBackup> VerifyMetadataBackups(FileSystem& files, const std::
 
 }  // namespace
 
-Result<std::vector<VerifiedBackup>> VerifyDirectory(
-    const std::string& directory, ShardFileOptions options,
+Result<std::vector<VerifiedBackup>> VerifyStore(
+    Store& store, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta) {
   options.depth = tsm::CheckDepth::kValues;
-  const Result<std::vector<std::string>> names = ListManifests(options.files, directory);
-  if (!names) return tl::unexpected(names.error());
-  const auto entries = options.files.List(PathThroughSymlink(options.files, directory));
+  const Result<StoredFiles> entries = store.List();
   if (!entries) return tl::unexpected(entries.error());
-  std::vector<VerifiedBackup> backups = VerifyMetadataBackups(options.files, directory, *entries);
-  const auto is_archive = [](const DirectoryEntry& entry) {
-    return entry.name.ends_with(".tar.gz");
-  };
-  if (names->empty() && (backups.empty() || std::ranges::any_of(*entries, is_archive))) {
-    return tl::unexpected(ExplainMissingManifests(options.files, directory));
+  const std::vector<std::string> names = ManifestsAmong(*entries, store);
+  Result<std::vector<VerifiedBackup>> backups = VerifyMetadataBackups(store, *entries);
+  if (!backups) return backups;
+  const auto is_archive = [](const StoredFile& entry) { return entry.name.ends_with(".tar.gz"); };
+  if (names.empty() && (backups->empty() || std::ranges::any_of(*entries, is_archive))) {
+    return tl::unexpected(ExplainMissingManifests(*entries, store));
   }
   ArchiveVerdicts verdicts;
-  for (const std::string& name : *names) {
-    VerifiedBackup& backup = backups.emplace_back();
+  for (const std::string& name : names) {
+    VerifiedBackup& backup = backups->emplace_back();
     backup.manifest = name;
-    const Result<Manifest> manifest = ReadManifest(options.files, directory, name);
+    const Result<Manifest> manifest = ReadManifest(store, name);
     if (!manifest && manifest.error().code == ErrorCode::kInvalid) {
       return tl::unexpected(manifest.error());
     }
     const Status meta = manifest.and_then([&](const Manifest& read) {
-      return ReadMetaFile(options.files, directory, read.meta).and_then([&](const auto& bytes) {
-        return check_meta(bytes, JoinPath(directory, read.meta.file_name));
+      return ReadMetaFile(store, read.meta).and_then([&](const auto& bytes) {
+        return check_meta(bytes, store.PathOf(read.meta.file_name));
       });
     });
+    if (!meta && IsStoreFailure(meta.error())) return tl::unexpected(meta.error());
     if (!meta) backup.faults.push_back(meta.error().message);
     if (!manifest) continue;
     backup.shards = manifest->files.size();
     backup.doubts = manifest->doubts.size();
-    const Status checked = VerifyArchives(directory, options, *manifest, &verdicts, &backup.faults);
+    const Status checked = VerifyArchives(store, options, *manifest, &verdicts, &backup.faults);
     if (!checked) return tl::unexpected(checked.error());
   }
   return backups;

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks every backup in a directory, without a cluster.
+// Checks every backup in a store, without a cluster.
 //
 // Layer: backup.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "backup/shard_files.h"
+#include "backup/store/store.h"
 #include "base/error.h"
 
 namespace almanac::backup {
@@ -29,10 +30,10 @@ struct VerifiedBackup {
 /// Checks checksums and field types, and decodes every block. An archive that several backups share
 /// is read once. `check_meta` receives the bytes and the path of each manifest's `.meta` file. A
 /// metadata-only backup is included if it has a checksum file. Damage is reported in `faults`; the
-/// call fails only if it cannot check, for example if it finds no backup of a known format or has
-/// no room for temporary files.
-[[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyDirectory(
-    const std::string& directory, ShardFileOptions options,
+/// call fails only if it cannot check, for example if it finds no backup of a known format, has no
+/// room for temporary files, or cannot reach the store.
+[[nodiscard]] Result<std::vector<VerifiedBackup>> VerifyStore(
+    Store& store, ShardFileOptions options,
     const std::function<Status(std::string_view, const std::string&)>& check_meta);
 
 }  // namespace almanac::backup

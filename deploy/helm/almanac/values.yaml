@@ -69,6 +69,12 @@ backup:
   keep: 7
   storage: 50Gi
   storageClass: ""
+  # With a url, backups go to that bucket, and no claim is created.
+  s3:
+    # Such as s3://bucket/influxdb.
+    url: ""
+    # A Secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
+    secretName: ""
 
 # Both need the Prometheus Operator. Their labels must match the selectors of your Prometheus.
 serviceMonitor:

@@ -114,7 +114,7 @@ Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisit
     return selection_.measurement.empty() || measurement_ == selection_.measurement;
   };
   PreparedShard shard(options_);
-  return shard.Read(saved_.directory, archives, {}).and_then([&] {
+  return shard.Read(*saved_.store, archives, {}).and_then([&] {
     return ReadShardValues(shard, {wants_key, selection_.saved.times, visit});
   });
 }

@@ -10,6 +10,7 @@
 
 #include "backup/merge/merge_plan.h"
 #include "backup/merge/shard_values.h"
+#include "backup/store/directory_store.h"
 #include "base/check.h"
 #include "datanode/partial_write.h"
 #include "testing/faulty_file_system.h"
@@ -47,7 +48,7 @@ class MergeTest : public ::testing::Test {
  protected:
   MergeTest() {
     CHECK(files_.MakeDirectory("/d"));
-    saved_.directory = "/d";
+    saved_.store = OpenDirectory(files_, "/d");
     saved_.metadata.state = MergedState({MergedGroup(1, 0, 10), MergedGroup(2, 10, 20)});
   }
 

@@ -28,11 +28,10 @@ constexpr std::chrono::seconds kLoadHoldMargin{3};
 
 class ShardLoad {
  public:
-  ShardLoad(const datanode::Client& client, const std::string& directory,
-            const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
-            std::vector<SkippedCopy>* skipped)
+  ShardLoad(const datanode::Client& client, Store& store, const ShardFileOptions& options,
+            std::vector<ShardToLoad>& shards, std::vector<SkippedCopy>* skipped)
       : client_(client.With(stop_.get_token())),
-        directory_(directory),
+        store_(store),
         options_(options),
         shards_(shards),
         skipped_(skipped) {
@@ -90,7 +89,7 @@ class ShardLoad {
   Status Load(ShardToLoad& shard) {
     PreparedShard prepared(options_);
     if (!shard.is_skipped) {
-      Status read = prepared.Read(directory_, *shard.archives, stop_.get_token());
+      Status read = prepared.Read(store_, *shard.archives, stop_.get_token());
       shard.is_skipped = !read && IsArchiveFault(read.error()) && Skip(shard, "", read.error());
       if (!read && !shard.is_skipped) return read;
     }
@@ -196,7 +195,7 @@ class ShardLoad {
 
   std::stop_source stop_;
   const datanode::Client client_;
-  const std::string& directory_;
+  Store& store_;
   const ShardFileOptions& options_;
   std::vector<ShardToLoad>& shards_;
 
@@ -213,10 +212,10 @@ class ShardLoad {
 
 }  // namespace
 
-Status LoadShards(const datanode::Client& client, const std::string& directory,
-                  const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
-                  const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped) {
-  return ShardLoad(client, directory, options, shards, skipped).Run(supervise);
+Status LoadShards(const datanode::Client& client, Store& store, const ShardFileOptions& options,
+                  std::vector<ShardToLoad>& shards, const LoadSupervisor& supervise,
+                  std::vector<SkippedCopy>* skipped) {
+  return ShardLoad(client, store, options, shards, skipped).Run(supervise);
 }
 
 }  // namespace almanac::backup

@@ -16,6 +16,7 @@
 
 #include "backup/manifest.h"
 #include "backup/shard_files.h"
+#include "backup/store/store.h"
 #include "datanode/client.h"
 
 namespace almanac::backup {
@@ -55,7 +56,7 @@ using LoadSupervisor = std::function<Result<Deadline>(const LoadProgress&)>;
 /// for a damaged archive, and kPrecondition if a node refuses a copy. If `skipped` is not null, two
 /// failures are added to it and do not stop the load: an unusable archive, and a copy that a node
 /// has refused and removed.
-[[nodiscard]] Status LoadShards(const datanode::Client& client, const std::string& directory,
+[[nodiscard]] Status LoadShards(const datanode::Client& client, Store& store,
                                 const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
                                 const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped);
 

@@ -10,6 +10,7 @@
 
 #include "backup/archive.h"
 #include "backup/restore/prepared_shard.h"
+#include "backup/store/directory_store.h"
 #include "base/check.h"
 #include "testing/faulty_file_system.h"
 #include "tsm/file_writer.h"
@@ -73,7 +74,7 @@ ValuesByTime United(const std::vector<FilesOfArchive>& contents) {
   const ShardFileOptions options{files, "/d"};
   PreparedShard shard(options);
   ReceivedFiles node;
-  CHECK(shard.Read("/d", archives, {}) && shard.Send(node));
+  CHECK(shard.Read(*OpenDirectory(files, "/d"), archives, {}) && shard.Send(node));
   return node.Values();
 }
 

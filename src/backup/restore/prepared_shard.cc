@@ -9,7 +9,7 @@
 
 namespace almanac::backup {
 
-Status PreparedShard::Read(const std::string& directory, const ShardArchives& archives,
+Status PreparedShard::Read(Store& store, const ShardArchives& archives,
                            const std::stop_token& stop) {
   const auto append = [&](std::string_view bytes) -> Status {
     if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "the restore was stopped");
@@ -20,7 +20,7 @@ Status PreparedShard::Read(const std::string& directory, const ShardArchives& ar
     return tsm::Copy(content, size, append);
   };
   NewerArchives seen;
-  Status read = ReadArchives(directory, archives, options_, add, &seen);
+  Status read = ReadArchives(store, archives, options_, add, &seen);
   if (!read || archives.size() == 1) return read;
   std::ranges::sort(members_, {}, &SpooledMember::name);
   return RenameByPrecedence(bytes_, seen, &members_);

@@ -16,6 +16,7 @@
 #include "backup/manifest.h"
 #include "backup/restore/precedence.h"
 #include "backup/shard_files.h"
+#include "backup/store/store.h"
 #include "datanode/upload.h"
 
 namespace almanac::backup {
@@ -28,7 +29,7 @@ class PreparedShard {
 
   /// Reads and checks the archives; call it only once. Fails with kCorrupt if an archive is
   /// damaged, and with kClosed if `stop` is requested.
-  [[nodiscard]] Status Read(const std::string& directory, const ShardArchives& archives,
+  [[nodiscard]] Status Read(Store& store, const ShardArchives& archives,
                             const std::stop_token& stop);
 
   [[nodiscard]] bool empty() const { return members_.empty(); }

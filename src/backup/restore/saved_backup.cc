@@ -21,22 +21,21 @@ bool IsArchiveOfListedShard(const std::map<ShardId, SavedShard>& shards,
          found->second.policy->name == entry.policy;
 }
 
-Result<wire::PortableBackup> ReadSavedMetadata(FileSystem& files, const std::string& directory,
-                                               const MetaEntry& meta) {
-  return ReadMetaFile(files, directory, meta).and_then([&](const std::string& bytes) {
-    return wire::DecodePortableBackup(bytes, JoinPath(directory, meta.file_name));
+Result<wire::PortableBackup> ReadSavedMetadata(Store& store, const MetaEntry& meta) {
+  return ReadMetaFile(store, meta).and_then([&](const std::string& bytes) {
+    return wire::DecodePortableBackup(bytes, store.PathOf(meta.file_name));
   });
 }
 
 /// Warns of archives that belong to the manifest's backup but are not listed in it. InfluxDB's
 /// manifest has no checksum that would reveal an edit, but the files of one run share a name
 /// prefix.
-void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Manifest& manifest,
+void WarnOfUnlistedArchives(const StoredFiles& entries, const Manifest& manifest,
                             SavedBackup* saved) {
   const std::string& meta = manifest.meta.file_name;
   const std::string prefix = meta.substr(0, meta.rfind('.')) + ".s";
   std::set<std::string> unlisted;
-  for (const DirectoryEntry& entry : entries) {
+  for (const StoredFile& entry : entries) {
     if (entry.name.starts_with(prefix) && entry.name.ends_with(".tar.gz") &&
         entry.name.find_first_not_of("0123456789", prefix.size()) + 7 == entry.name.size()) {
       unlisted.insert(entry.name);
@@ -52,11 +51,11 @@ void WarnOfUnlistedArchives(const std::vector<DirectoryEntry>& entries, const Ma
 
 /// Warns of each `.meta` file that has no manifest. InfluxDB writes a backup's `.meta` file first
 /// and its manifest last, so an interrupted backup has only the former.
-void WarnOfRunsWithoutManifest(const std::vector<DirectoryEntry>& entries, SavedBackup* saved) {
-  for (const DirectoryEntry& entry : entries) {
+void WarnOfRunsWithoutManifest(const StoredFiles& entries, SavedBackup* saved) {
+  for (const StoredFile& entry : entries) {
     if (!entry.name.ends_with(".meta") || entry.name.starts_with('.')) continue;
     const std::string manifest = entry.name.substr(0, entry.name.rfind('.')) + ".manifest";
-    if (std::ranges::find(entries, manifest, &DirectoryEntry::name) != entries.end()) continue;
+    if (FindStoredFile(entries, manifest) != nullptr) continue;
     saved->warnings.push_back(manifest +
                               " is missing, so the archives of that backup are left out; " +
                               "points are missing unless the next backup's -since covers them");
@@ -86,20 +85,18 @@ void WarnOfSkippedShards(const std::vector<RunCoverage>& runs, SavedBackup* save
   }
 }
 
-Status CheckSameServer(FileSystem& files, const Manifest& earlier, const SavedBackup& saved) {
-  const Result<wire::PortableBackup> metadata =
-      ReadSavedMetadata(files, saved.directory, earlier.meta);
+Status CheckSameServer(const Manifest& earlier, const SavedBackup& saved) {
+  const Result<wire::PortableBackup> metadata = ReadSavedMetadata(*saved.store, earlier.meta);
   if (!metadata) return tl::unexpected(metadata.error());
   if (metadata->state.cluster_id == saved.metadata.state.cluster_id) return {};
   return Fail(ErrorCode::kPrecondition,
-              JoinPath(saved.directory, earlier.name) + " and " + saved.manifest.name +
+              saved.store->PathOf(earlier.name) + " and " + saved.manifest.name +
                   " are backups of different servers; keep each server's in its own directory");
 }
 
-Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices,
-                          ArchiveChoice archive_choice, const std::map<ShardId, SavedShard>& shards,
-                          SavedBackup* saved) {
-  const auto entries = files.List(PathThroughSymlink(files, choices.directory));
+Status AddEarlierArchives(const BackupChoices& choices, ArchiveChoice archive_choice,
+                          const std::map<ShardId, SavedShard>& shards, SavedBackup* saved) {
+  const auto entries = choices.store->List();
   if (!entries) return tl::unexpected(entries.error());
   WarnOfUnlistedArchives(*entries, saved->manifest, saved);
   const bool unites = archive_choice == ArchiveChoice::kUnited;
@@ -110,11 +107,11 @@ Status AddEarlierArchives(FileSystem& files, const BackupChoices& choices,
   }
   bool has_repeated_shard = false;
   for (const std::string& name : choices.manifests | std::views::reverse | std::views::drop(1)) {
-    const auto earlier = ReadManifest(files, choices.directory, name);
+    const auto earlier = ReadManifest(*choices.store, name);
     if (!earlier) return tl::unexpected(earlier.error());
     if (earlier->is_almanacs()) continue;
     if (unites && !earlier->files.empty()) {
-      if (Status same = CheckSameServer(files, *earlier, *saved); !same) return same;
+      if (Status same = CheckSameServer(*earlier, *saved); !same) return same;
     }
     WarnOfUnlistedArchives(*entries, *earlier, saved);
     for (const ArchiveEntry& entry : earlier->files) {
@@ -149,8 +146,8 @@ Status AddListedArchives(const std::map<ShardId, SavedShard>& shards, SavedBacku
     } else if (entry.shard > saved->metadata.state.max_shard_id) {
       too_new.push_back(entry.shard);
     } else {
-      return Fail(ErrorCode::kCorrupt, JoinPath(saved->directory, saved->manifest.name) +
-                                           " lists " + entry.file_name + " as a shard that " +
+      return Fail(ErrorCode::kCorrupt, saved->store->PathOf(saved->manifest.name) + " lists " +
+                                           entry.file_name + " as a shard that " +
                                            saved->manifest.meta.file_name + " does not have");
     }
   }
@@ -162,57 +159,48 @@ Status AddListedArchives(const std::map<ShardId, SavedShard>& shards, SavedBacku
 
 }  // namespace
 
-Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path) {
-  BackupChoices choices{path, {}};
-  std::string chosen;
-  if (path.ends_with(kManifestEnding)) {
-    const std::size_t slash = path.rfind('/');
-    choices.directory = slash == std::string::npos ? "." : path.substr(0, std::max(slash, 1UL));
-    chosen = path.substr(slash + 1);
-  }
-  auto names = ListManifests(files, choices.directory);
-  if (!names) return tl::unexpected(names.error());
+Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store, const std::string& chosen) {
+  const Result<StoredFiles> files = store->List();
+  if (!files) return tl::unexpected(files.error());
+  std::vector<std::string> names = ManifestsAmong(*files, *store);
   // A manifest whose name has no time, such as a renamed copy, is sorted first so that it is not
   // mistaken for the newest.
-  std::ranges::stable_partition(*names,
+  std::ranges::stable_partition(names,
                                 [](const std::string& name) { return !TimeInFileName(name); });
-  if (const auto found = std::ranges::find(*names, chosen); found != names->end()) {
-    names->erase(found + 1, names->end());
+  if (const auto found = std::ranges::find(names, chosen); found != names.end()) {
+    names.erase(found + 1, names.end());
   } else if (!chosen.empty()) {
-    const Result<FileStatus> status = files.Stat(path);
-    if (status && status->kind == FileKind::kNone) {
-      return Fail(ErrorCode::kNotFound, path + " does not exist");
+    if (FindStoredFile(*files, chosen) == nullptr) {
+      return Fail(ErrorCode::kNotFound, store->PathOf(chosen) + " does not exist");
     }
-    // ListManifests() left out the named file as a link or a copy. It replaces its original, and
+    // ManifestsAmong() left out the named file as a link or a copy. It replaces its original, and
     // the later backups are left out.
-    const Result<Manifest> manifest = ReadManifest(files, choices.directory, chosen);
+    const Result<Manifest> manifest = ReadManifest(*store, chosen);
     if (!manifest) return tl::unexpected(manifest.error());
     const std::optional<WallTime> time = TimeInFileName(manifest->meta.file_name);
-    std::erase_if(*names, [&](const std::string& name) { return TimeInFileName(name) >= time; });
-    names->push_back(chosen);
+    std::erase_if(names, [&](const std::string& name) { return TimeInFileName(name) >= time; });
+    names.push_back(chosen);
   }
-  if (names->empty()) return tl::unexpected(ExplainMissingManifests(files, path));
-  choices.manifests = std::move(*names);
-  return choices;
+  if (names.empty()) return tl::unexpected(ExplainMissingManifests(*files, *store));
+  return BackupChoices{store, std::move(names)};
 }
 
-Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
-                                    ArchiveChoice archive_choice) {
-  const std::string& directory = choices.directory;
-  auto manifest = ReadManifest(files, directory, choices.manifests.back());
+Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices, ArchiveChoice archive_choice) {
+  Store& store = *choices.store;
+  auto manifest = ReadManifest(store, choices.manifests.back());
   if (!manifest) return tl::unexpected(manifest.error());
   if (manifest->is_almanacs() && archive_choice == ArchiveChoice::kUnited) {
     return Fail(ErrorCode::kPrecondition, "-unite is only for backups of InfluxDB, and " +
-                                              JoinPath(directory, manifest->name) +
+                                              store.PathOf(manifest->name) +
                                               " is Almanac's, which is whole by itself");
   }
-  auto metadata = ReadSavedMetadata(files, directory, manifest->meta);
+  auto metadata = ReadSavedMetadata(store, manifest->meta);
   if (!metadata) return tl::unexpected(metadata.error());
-  SavedBackup saved{directory, std::move(*manifest), std::move(*metadata), {}, {}};
+  SavedBackup saved{choices.store, std::move(*manifest), std::move(*metadata), {}, {}};
   const std::map<ShardId, SavedShard> shards = SavedShardsOf(saved.metadata.state);
   Status added = AddListedArchives(shards, &saved);
   if (added && !saved.manifest.is_almanacs()) {
-    added = AddEarlierArchives(files, choices, archive_choice, shards, &saved);
+    added = AddEarlierArchives(choices, archive_choice, shards, &saved);
   }
   if (!added) return tl::unexpected(added.error());
   return saved;
@@ -256,15 +244,14 @@ Status SelectShard(ShardId shard, SavedBackup* saved, RestoreOptions* options) {
   return {};
 }
 
-Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
-                          ShardFileOptions options) {
+Status CheckSavedArchives(Store& store, const ShardArchives& archives, ShardFileOptions options) {
   const ArchiveEntry& newest = archives.front();
   if (newest.proof == Proof::kNone || newest.proof == Proof::kStream) {
-    return CheckArchiveChecksum(options.files, directory, newest);
+    return CheckArchiveChecksum(store, newest);
   }
   if (newest.sha256.empty()) options.depth = tsm::CheckDepth::kValues;
   NewerArchives seen;
-  return ReadArchives(directory, archives, options, [](auto&&...) { return Status(); }, &seen);
+  return ReadArchives(store, archives, options, [](auto&&...) { return Status(); }, &seen);
 }
 
 }  // namespace almanac::backup

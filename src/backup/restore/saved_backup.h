@@ -8,18 +8,20 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "backup/manifest.h"
 #include "backup/restore/selection.h"
 #include "backup/shard_files.h"
+#include "backup/store/store.h"
 #include "wire/portable_backup.h"
 
 namespace almanac::backup {
 
 struct SavedBackup {
-  std::string directory;
+  std::shared_ptr<Store> store;
   Manifest manifest;
   wire::PortableBackup metadata;
   /// The archives by shard id in the backup, only for shards that the backup's metadata lists.
@@ -28,13 +30,14 @@ struct SavedBackup {
   ShardId only_shard{};  ///< Set by SelectShard().
 };
 
-/// The manifests that a path selects, oldest first. A directory selects all of its manifests, and a
-/// manifest selects itself and the older ones.
+/// The manifests that a restore may read, oldest first.
 struct BackupChoices {
-  std::string directory;
+  std::shared_ptr<Store> store;
   std::vector<std::string> manifests;  ///< Not empty.
 };
-[[nodiscard]] Result<BackupChoices> FindBackups(FileSystem& files, const std::string& path);
+/// Selects the manifest `chosen` and the older ones, or all manifests if `chosen` is empty.
+[[nodiscard]] Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store,
+                                                const std::string& chosen);
 
 /// Which archives are restored if several of InfluxDB's backups hold the same shard: only the
 /// newest, or all of them combined (-unite).
@@ -43,7 +46,7 @@ enum class ArchiveChoice : std::uint8_t { kNewest, kUnited };
 /// Reads the last manifest of `choices`. A manifest that InfluxDB wrote lists only the shards of
 /// one run, so the earlier manifests supply the other shards, as in `influxd restore`. kUnited is
 /// refused for Almanac's backups, and for backups that come from different servers.
-[[nodiscard]] Result<SavedBackup> ReadSavedBackup(FileSystem& files, const BackupChoices& choices,
+[[nodiscard]] Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices,
                                                   ArchiveChoice archive_choice);
 
 /// If a field has several types in a shard, a backup sets the values of each extra type aside in a
@@ -57,7 +60,7 @@ enum class ArchiveChoice : std::uint8_t { kNewest, kUnited };
 
 /// Checks the archives against their SHA-256, or decodes every block if they have no checksum. It
 /// also checks that no field has two types, unless the backup has already checked that.
-[[nodiscard]] Status CheckSavedArchives(const std::string& directory, const ShardArchives& archives,
+[[nodiscard]] Status CheckSavedArchives(Store& store, const ShardArchives& archives,
                                         ShardFileOptions options);
 
 }  // namespace almanac::backup

@@ -111,12 +111,12 @@ Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& 
       });
 }
 
-Status UsageReader::ReadSaved(const std::string& directory, const ShardArchives& archives) {
+Status UsageReader::ReadSaved(Store& store, const ShardArchives& archives) {
   const auto add = [this](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
     return AddFile(name, size, content, {});
   };
   NewerArchives seen;
-  return ReadArchives(directory, archives, options_, add, &seen);
+  return ReadArchives(store, archives, options_, add, &seen);
 }
 
 Status UsageReader::AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,

@@ -15,8 +15,10 @@
 #include "backup/manifest.h"
 #include "backup/plan.h"
 #include "backup/spooled_file.h"
+#include "backup/store/store.h"
 #include "backup/usage/breakdown.h"
 #include "datanode/witness.h"
+#include "tsm/tombstones.h"
 
 namespace almanac::backup {
 
@@ -48,7 +50,7 @@ class UsageReader {
   /// After an error, the breakdown may have a part of the shard.
   [[nodiscard]] Status ReadCopy(const datanode::Client& client, datanode::Witness& witness,
                                 const ChosenCopy& copy);
-  [[nodiscard]] Status ReadSaved(const std::string& directory, const ShardArchives& archives);
+  [[nodiscard]] Status ReadSaved(Store& store, const ShardArchives& archives);
 
  private:
   [[nodiscard]] Status AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,

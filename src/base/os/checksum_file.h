@@ -7,6 +7,7 @@
 // Layer: base.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -16,10 +17,16 @@
 namespace almanac {
 
 inline constexpr std::string_view kChecksumEnding = ".sha256";
+/// This is enough for one line with the longest possible path, even in UTF-16.
+inline constexpr std::uint64_t kChecksumFileBytesMax = 16 << 10;
 
-/// Durably writes the checksum of `bytes`, which are the content of directory/name.
-[[nodiscard]] Status WriteChecksumFile(FileSystem& files, const std::string& directory,
-                                       const std::string& name, std::string_view bytes);
+/// Returns the content of the checksum file for `bytes`, which are the content of the file `name`.
+[[nodiscard]] std::string ChecksumLine(const std::string& name, std::string_view bytes);
+
+/// Fails with kCorrupt unless `line`, read from `checksum_path`, has the checksum of `bytes`, read
+/// from `path`.
+[[nodiscard]] Status CheckChecksumLine(std::string_view line, const std::string& checksum_path,
+                                       const std::string& path, std::string_view bytes);
 
 /// Checks `bytes` against the checksum file of `path`, or else that of the file to which `path`
 /// links. Fails with kCorrupt if they differ, and succeeds if there is no checksum file.

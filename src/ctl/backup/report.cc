@@ -15,6 +15,7 @@
 #include "base/go/go_duration.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/location.h"
 #include "ctl/output/table.h"
 #include "wire/portable_backup.h"
 
@@ -143,21 +144,19 @@ CommandResult PruneAndReport(Invocation& invocation, backup::Repository& reposit
   return {};
 }
 
-CommandResult VerifyAndReport(Invocation& invocation, const std::string& directory) {
+CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
   const Environment& environment = invocation.environment();
   // The backup's own directory may be read-only.
-  std::string scratch = environment.Variable("TMPDIR").value_or("");
-  if (scratch.empty()) scratch = "/var/tmp";
   const auto backups =
-      backup::VerifyDirectory(directory, {*environment.files, scratch},
-                              [](std::string_view bytes, const std::string& path) {
-                                const auto decoded = wire::DecodePortableBackup(bytes, path);
-                                // The metadata of an empty cluster is whole, although it cannot be
-                                // restored.
-                                if (decoded || decoded.error().code == ErrorCode::kPrecondition)
-                                  return Status();
-                                return Status(tl::unexpected(decoded.error()));
-                              });
+      backup::VerifyStore(store, {*environment.files, ScratchDirectory(environment)},
+                          [](std::string_view bytes, const std::string& path) {
+                            const auto decoded = wire::DecodePortableBackup(bytes, path);
+                            // The metadata of an empty cluster is whole, although it cannot be
+                            // restored.
+                            if (decoded || decoded.error().code == ErrorCode::kPrecondition)
+                              return Status();
+                            return Status(tl::unexpected(decoded.error()));
+                          });
   if (!backups) return OperationError(backups.error().message);
   std::string list;
   std::vector<std::string> first_faults;

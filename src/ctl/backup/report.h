@@ -34,6 +34,6 @@ void ReportEstimate(Invocation& invocation, const BackupSummary& summary);
 /// Adds its fields to `*answer`, and makes that the answer of -o json.
 [[nodiscard]] CommandResult PruneAndReport(Invocation& invocation, backup::Repository& repository,
                                            std::size_t keep, JsonObject* answer);
-[[nodiscard]] CommandResult VerifyAndReport(Invocation& invocation, const std::string& directory);
+[[nodiscard]] CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store);
 
 }  // namespace almanac::ctl

@@ -19,6 +19,7 @@
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/comparison.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
@@ -192,9 +193,12 @@ class PointBackup {
       if (shard.need != backup::Need::kNothing) changed.push_back(&shard);
     }
     ProgressReport progress(invocation_, {.uses_stderr = true});
+    const std::string scratch = repository.store().is_local()
+                                    ? repository.store().location()
+                                    : ScratchDirectory(invocation_.environment());
     backup::Transfers transfers({nodes_,
                                  repository,
-                                 {*invocation_.environment().files, options_.directory,
+                                 {*invocation_.environment().files, scratch,
                                   tsm::CheckDepth::kChecksums, options_.selection.times},
                                  stop_,
                                  throttle_,
@@ -274,14 +278,16 @@ tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
 tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
                                                          const CommandFlags& flags,
                                                          const BackupOptions& options,
-                                                         const CurrentMetadata& metadata) {
-  FileSystem& files = *invocation.environment().files;
+                                                         const CurrentMetadata& metadata,
+                                                         backup::Store& store) {
+  const Result<backup::StoredFiles> files = backup::ListIfExists(store);
+  if (!files) return BackupError(files.error());
   const auto previous =
-      backup::ReadPrevious(files, options.directory, metadata.state.cluster_id, options.selection);
+      backup::ReadPrevious(*files, store, metadata.state.cluster_id, options.selection);
   if (!previous) return BackupError(previous.error());
   std::map<ShardId, backup::ArchiveEntry> archives;
   for (const backup::ArchiveEntry& entry : previous->value_or(backup::Manifest()).files) {
-    if (backup::IsPresent(files, options.directory, entry)) archives[entry.shard] = entry;
+    if (backup::IsPresent(*files, store, entry)) archives[entry.shard] = entry;
   }
   auto access = OpenStatisticsAccess(invocation, flags);
   if (!access) return BackupError(access.error());

@@ -38,6 +38,6 @@ struct BackupSummary {
 /// or an earlier release wrote its archive.
 [[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
-    const CurrentMetadata& metadata);
+    const CurrentMetadata& metadata, backup::Store& store);
 
 }  // namespace almanac::ctl

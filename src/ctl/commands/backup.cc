@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl backup: chooses the action, and reports its result. src/backup/ does the work.
 // BackupFlags, texts and file names follow InfluxDB Enterprise; the reference has no backup.
+#include <memory>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "base/os/checksum_file.h"
 #include "base/text/lists.h"
 #include "base/text/shell_word.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
@@ -24,29 +26,29 @@
 namespace almanac::ctl {
 namespace {
 
-CommandResult SaveOnlyMeta(Invocation& invocation, const std::string& directory) {
+CommandResult SaveOnlyMeta(Invocation& invocation, backup::Store& store) {
   const Environment& environment = invocation.environment();
-  FileSystem& files = *environment.files;
   const Instant began = environment.clock.Now();
   const auto fetched = FetchMetadata(invocation);
   if (!fetched) return tl::unexpected(fetched.error());
   const std::string bytes = std::to_string(fetched->bytes.size());
   invocation.out() << "Backing up meta data... Done. " << bytes << " bytes transferred\n";
-  const Status made = backup::MakeDirectories(files, directory);
-  if (!made) return OperationError(made.error().message);
-  const auto stamp = backup::FreeStamp(files, directory, environment.clock.WallNow());
+  const auto stamp = store.Prepare()
+                         .and_then([&] { return backup::ListIfExists(store); })
+                         .and_then([&](const backup::StoredFiles& files) {
+                           return backup::FreeStamp(files, store, environment.clock.WallNow());
+                         });
   if (!stamp) return OperationError(stamp.error().message);
   const std::string name = *stamp + ".meta";
-  const std::string target = backup::PathThroughSymlink(files, directory);
-  const Status saved = ReplaceFile(files, target, name, fetched->bytes).and_then([&] {
-    return WriteChecksumFile(files, target, name, fetched->bytes);
+  const Status saved = store.Write(name, fetched->bytes).and_then([&] {
+    return store.Write(name + std::string(kChecksumEnding), ChecksumLine(name, fetched->bytes));
   });
   if (!saved) return OperationError(saved.error().message);
-  invocation.out() << "Backed up to " << directory << " in "
+  invocation.out() << "Backed up to " << store.location() << " in "
                    << FormatGoDuration(environment.clock.Now() - began) << ", transferred " << bytes
                    << " bytes\n";
   invocation.SetAnswer(JsonObject()
-                           .Text("path", JoinPath(directory, name))
+                           .Text("path", store.PathOf(name))
                            .Number("bytes", fetched->bytes.size())
                            .Number("index", fetched->state.index.value())
                            .ToString());
@@ -72,12 +74,11 @@ tl::expected<NodeId, CommandError> FindPreferredNode(const std::string& address,
 /// Scripts for InfluxDB Enterprise save one shard after another into one directory. Here a restore
 /// reads one manifest, so it would find only the last of those shards.
 CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandFlags& flags,
-                                    const BackupOptions& options) {
+                                    const BackupOptions& options, backup::Store& store) {
   if (options.selection.shard == ShardId()) return {};
-  FileSystem& files = *invocation.environment().files;
-  const auto names = backup::ListManifests(files, options.directory);
-  if (!names || names->empty()) return {};
-  const auto newest = backup::ReadManifest(files, options.directory, names->back());
+  const auto names = backup::ManifestsAmong(store.List().value_or(backup::StoredFiles()), store);
+  if (names.empty()) return {};
+  const auto newest = backup::ReadManifest(store, names.back());
   if (!newest || !newest->is_almanacs() || newest->selection == options.selection) return {};
   std::string words = "backup";
   for (const auto& [flag, value] : {std::pair("db", flags.database),
@@ -95,17 +96,18 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
   if (options.is_full) words += " -full";
   if (flags.estimate) words += " -estimate";
   if (flags.data_tls) words += " -data-tls";
-  const std::string own = JoinPath(options.directory, "shard-" + flags.backup_shard);
+  const std::string own = store.PathOf("shard-" + flags.backup_shard);
   const std::string held = backup::Describe(newest->selection);
   return tl::unexpected(CommandError{
       false,
-      JoinPath(options.directory, newest->name) + " is a backup of " +
-          (held.empty() ? "all databases" : held) + ", and a directory holds only one selection",
+      store.PathOf(newest->name) + " is a backup of " + (held.empty() ? "all databases" : held) +
+          ", and a directory holds only one selection",
       "one run without -shard saves all shards; to save this one by itself, run: " +
           invocation.RunHere(words + " " + ShellWord(own))});
 }
 
-CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, BackupOptions options) {
+CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, BackupOptions options,
+                         const std::shared_ptr<backup::Store>& store) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   auto metadata = FetchMetadataForPointsBackup(invocation, options.selection);
@@ -117,13 +119,19 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, Back
   const auto preferred = FindPreferredNode(flags.backup_from, metadata->state.data_nodes->nodes);
   if (!preferred) return tl::unexpected(preferred.error());
   options.preferred_node = *preferred;
-  if (CommandResult fits = CheckDirectoryOfShard(invocation, flags, options); !fits) return fits;
+  if (CommandResult fits = CheckDirectoryOfShard(invocation, flags, options, *store); !fits)
+    return fits;
   if (options.action == BackupAction::kEstimate) {
-    return EstimateBackup(invocation, flags, options, *metadata)
+    return EstimateBackup(invocation, flags, options, *metadata, *store)
         .map([&](const BackupSummary& summary) { ReportEstimate(invocation, summary); });
   }
-  const auto repository = backup::Repository::Lock(*environment.files, options.directory);
+  const auto repository = backup::Repository::Lock(store);
   if (!repository) return OperationError(repository.error().message);
+  if (!store->is_local()) {
+    // The lock of a bucket may have been awaited, and shards may have been created meanwhile.
+    metadata = FetchMetadataForPointsBackup(invocation, options.selection);
+    if (!metadata) return tl::unexpected(metadata.error());
+  }
   const auto summary = BackUpPoints(invocation, flags, options, &*metadata, **repository);
   if (!summary) return tl::unexpected(summary.error());
   JsonObject answer =
@@ -135,12 +143,11 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, Back
   return VerdictOf(summary->manifest);
 }
 
-CommandResult OnlyPrune(Invocation& invocation, const BackupOptions& options) {
-  FileSystem& files = *invocation.environment().files;
+CommandResult OnlyPrune(Invocation& invocation, const BackupOptions& options,
+                        const std::shared_ptr<backup::Store>& store) {
   // Locking would create a mistyped directory.
-  const auto repository = backup::ListManifests(files, options.directory).and_then([&](auto&&) {
-    return backup::Repository::Lock(files, options.directory);
-  });
+  const auto repository =
+      store->List().and_then([&](auto&&) { return backup::Repository::Lock(store); });
   if (!repository) return OperationError(repository.error().message);
   JsonObject answer;
   return PruneAndReport(invocation, **repository, options.keep, &answer);
@@ -148,18 +155,20 @@ CommandResult OnlyPrune(Invocation& invocation, const BackupOptions& options) {
 
 CommandResult RunBackupAction(Invocation& invocation, const CommandFlags& flags,
                               const BackupOptions& options) {
+  const auto store = OpenLocation(invocation, options.directory);
+  if (!store) return tl::unexpected(store.error());
   switch (options.action) {
     case BackupAction::kOnlyMeta:
-      return SaveOnlyMeta(invocation, options.directory);
+      return SaveOnlyMeta(invocation, **store);
     case BackupAction::kVerify:
-      return VerifyAndReport(invocation, options.directory);
+      return VerifyAndReport(invocation, **store);
     case BackupAction::kOnlyPrune:
-      return OnlyPrune(invocation, options);
+      return OnlyPrune(invocation, options, *store);
     case BackupAction::kBackUp:
     case BackupAction::kEstimate:
       break;
   }
-  return SavePoints(invocation, flags, options);
+  return SavePoints(invocation, flags, options, *store);
 }
 
 CommandResult Backup(Invocation& invocation, const CommandFlags& flags,
@@ -178,7 +187,7 @@ bool ReadsOnlyTheDirectory(const CommandFlags& flags) { return flags.verify || f
 
 Command BackupCommand() {
   return {.name = "backup",
-          .arguments = "<directory>",
+          .arguments = "<directory>|s3://<bucket>/<prefix>",
           .summary = "save the metadata and the points; exit 3 if a shard may lack points",
           .flags = BackupFlags(),
           .run = Backup,

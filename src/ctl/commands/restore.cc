@@ -15,9 +15,8 @@
 #include "backup/restore/restore_plan.h"
 #include "base/check.h"
 #include "base/os/await.h"
-#include "base/os/checksum_file.h"
-#include "base/os/named_file.h"
 #include "client/cache/snapshot_answer.h"
+#include "ctl/backup/location.h"
 #include "ctl/commands.h"
 #include "ctl/connection/current_metadata.h"
 #include "ctl/output/table.h"
@@ -346,16 +345,9 @@ CommandResult RestoreMetadata(Invocation& invocation, const CommandFlags& flags,
   if (auto taken = TakeArguments(arguments, {"the backup file is required"}); !taken) return taken;
   if (auto checked = CheckMetadataRestoreFlags(flags); !checked) return checked;
   CHECK(invocation.environment().files != nullptr);
-  const std::string& path = arguments[0];
-  const auto bytes =
-      ReadNamedFile(*invocation.environment().files, path, client::kSnapshotBytesMax);
-  if (!bytes) {
-    return NotRestored(bytes.error().message, "name a .meta file that influxd-ctl backup wrote");
-  }
-  auto backup = wire::DecodeBackup(*bytes, path);
-  if (!backup) return NotRestored(backup.error().message);
-  const Status intact = CheckChecksumFile(*invocation.environment().files, path, *bytes);
-  if (!intact) return NotRestored(intact.error().message);
+  auto backup = ReadMetadataBackup(invocation, arguments[0]);
+  if (!backup && backup.error().is_usage) return tl::unexpected(backup.error());
+  if (!backup) return NotRestored(backup.error().message, backup.error().next);
   return RestoreRun(invocation, flags, std::move(*backup)).Run();
 }
 

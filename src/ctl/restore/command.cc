@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
 #include "ctl/output/table.h"
@@ -92,8 +93,10 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
   std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
   std::string json;
   for (const std::string& name : choices.manifests) {
-    const auto manifest =
-        backup::ReadManifest(*invocation.environment().files, choices.directory, name);
+    const auto manifest = backup::ReadManifest(*choices.store, name);
+    if (!manifest && backup::IsStoreFailure(manifest.error())) {
+      return OperationError(manifest.error().message);
+    }
     if (!manifest) {
       invocation.Warn(manifest.error().message);
       continue;
@@ -130,7 +133,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
                   .ToString();
     }
   }
-  if (json.empty()) return OperationError(choices.directory + " has no readable manifest");
+  if (json.empty()) return OperationError(choices.store->location() + " has no readable manifest");
   PrintSpaceTable(table, invocation.out());
   invocation.SetAnswer("[" + json + "]");
   return {};
@@ -149,12 +152,11 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
         true, path + " is neither a backup directory nor a manifest",
         "to restore only the metadata of a .meta file, add -meta-only-overwrite-force"});
   }
-  const auto choices = backup::FindBackups(files, path);
-  if (!choices) return OperationError(choices.error().message);
+  const auto choices = FindBackupsAt(invocation, path);
+  if (!choices) return tl::unexpected(choices.error());
   if (flags.list) return ListSavedBackups(invocation, *choices);
   auto saved = backup::ReadSavedBackup(
-      files, *choices,
-      flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest);
+      *choices, flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
   const std::optional<tsm::ValueType> set_aside = backup::ParseTypeName(flags.set_aside);
   if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
@@ -219,7 +221,7 @@ CommandResult Restore(Invocation& invocation, const CommandFlags& flags,
 Command RestoreCommand() {
   return {
       .name = "restore",
-      .arguments = "<directory>|<manifest>",
+      .arguments = "<directory>|s3://<bucket>/<prefix>|<manifest>",
       .summary = "restore databases from a backup, or -merge its points into a live database",
       .flags = {{"db", "name", "only this database, and no users", &CommandFlags::database},
                 {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},

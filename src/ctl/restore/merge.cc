@@ -8,13 +8,13 @@
 #include "backup/merge/merge_writer.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/merge_client.h"
 #include "ctl/restore/merge_review.h"
-#include "ctl/restore/points_restore.h"
 #include "ctl/restore/review.h"
 
 namespace almanac::ctl {
@@ -85,7 +85,7 @@ class MergeRun {
               invocation_.RunHere("restore -db " + ShellWord(selection_.saved.database) +
                                   (is_renamed ? " -newdb " + ShellWord(selection_.database) : "") +
                                   (flags.data_tls ? " -data-tls " : " ") +
-                                  ShellWord(JoinPath(saved_.directory, saved_.manifest.name)))});
+                                  ShellWord(saved_.store->PathOf(saved_.manifest.name)))});
     }
     return CheckDataTls(invocation_, flags, planned_.data_nodes->nodes);
   }
@@ -292,8 +292,7 @@ std::string SuggestMerge(const Invocation& invocation, const CommandFlags& flags
   }
   if (flags.unite) words += " -unite";
   if (flags.data_tls) words += " -data-tls";
-  return invocation.RunHere(words + " " +
-                            ShellWord(JoinPath(saved.directory, saved.manifest.name)));
+  return invocation.RunHere(words + " " + ShellWord(saved.store->PathOf(saved.manifest.name)));
 }
 
 }  // namespace almanac::ctl

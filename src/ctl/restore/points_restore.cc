@@ -10,6 +10,7 @@
 #include "base/os/await.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/connection/current_metadata.h"
 #include "ctl/output/progress_report.h"
@@ -133,7 +134,7 @@ class PointsRestoreRun {
     backup::LoadProgress progress;
     for (const backup::ShardArchives* archives : review_.archives) {
       report.Show(ProgressOfLoad("Checked", progress, review_.archives.size()));
-      const Status checked = backup::CheckSavedArchives(saved_.directory, *archives, options_);
+      const Status checked = backup::CheckSavedArchives(*saved_.store, *archives, options_);
       progress = {progress.shards + 1, progress.bytes + backup::TarBytesOf(*archives)};
       if (checked) continue;
       const bool can_skip = backup::IsArchiveFault(checked.error());
@@ -286,7 +287,7 @@ class PointsRestoreRun {
     CommandResult held;
     ProgressReport report(invocation_, {});
     const Status loaded = backup::LoadShards(
-        client_, saved_.directory, options_, shards,
+        client_, *saved_.store, options_, shards,
         [&](const backup::LoadProgress& progress) -> Result<Deadline> {
           report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
           held = meta_.Renew();
@@ -439,11 +440,6 @@ class PointsRestoreRun {
 };
 
 }  // namespace
-
-std::string ScratchDirectory(const Environment& environment) {
-  const auto named = environment.Variable("TMPDIR");
-  return named && !named->empty() ? *named : "/var/tmp";
-}
 
 CommandResult RestoreSelected(Invocation& invocation, const CommandFlags& flags,
                               const datanode::Client& client, const backup::SavedBackup& saved,

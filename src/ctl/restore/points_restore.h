@@ -6,8 +6,6 @@
 // Layer: ctl.
 #pragma once
 
-#include <string>
-
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
 #include "ctl/command_line/command_flags.h"
@@ -15,9 +13,6 @@
 #include "datanode/client.h"
 
 namespace almanac::ctl {
-
-/// TMPDIR, or else /var/tmp: /tmp is often in memory, and a shard can be large.
-[[nodiscard]] std::string ScratchDirectory(const Environment& environment);
 
 /// Shows the plan, asks for confirmation, checks the archives, loads the shards, and adds the
 /// databases in one step.

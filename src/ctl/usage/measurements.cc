@@ -13,12 +13,12 @@
 #include "backup/nodes.h"
 #include "backup/usage/usage_reader.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
 #include "ctl/connection/current_metadata.h"
 #include "ctl/output/progress_report.h"
-#include "ctl/restore/points_restore.h"
 #include "ctl/usage/usage_text.h"
 #include "datanode/throttle.h"
 
@@ -173,7 +173,7 @@ CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
     if (archives == saved.archives.end()) continue;
     plan.steps.push_back({shard.path.id, backup::TarBytesOf(archives->second),
                           [&saved, archives](backup::UsageReader& reader) {
-                            return reader.ReadSaved(saved.directory, archives->second);
+                            return reader.ReadSaved(*saved.store, archives->second);
                           }});
   }
   return RunUsagePlan(invocation, flags, options, std::move(plan));

@@ -11,6 +11,7 @@
 
 #include <boost/json.hpp>
 
+#include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/connection/server_choice.h"
@@ -77,17 +78,12 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
   if (flags.force || flags.data_tls || !flags.data_user.empty()) {
     return UsageError("-flush, -data-tls and -data-user are for a cluster, not for a backup");
   }
-  FileSystem& files = *invocation.environment().files;
-  const auto saved =
-      backup::FindBackups(files, options.directory)
-          .and_then([&](const backup::BackupChoices& choices) {
-            return backup::ReadSavedBackup(files, choices, backup::ArchiveChoice::kNewest);
-          });
-  if (!saved) {
-    return tl::unexpected(
-        CommandError{false, saved.error().message,
-                     "give a backup's directory or manifest; to name a database, use -db"});
-  }
+  const std::string next = "give a backup's directory or manifest; to name a database, use -db";
+  auto choices = FindBackupsAt(invocation, options.directory);
+  if (!choices && choices.error().next.empty()) choices.error().next = next;
+  if (!choices) return tl::unexpected(choices.error());
+  const auto saved = backup::ReadSavedBackup(*choices, backup::ArchiveChoice::kNewest);
+  if (!saved) return tl::unexpected(CommandError{false, saved.error().message, next});
   invocation.out() << "Backup " << saved->manifest.name << "\n";
   if (const std::string limit = backup::Describe(saved->manifest.selection); !limit.empty()) {
     invocation.Warn("the backup holds only " + limit);
@@ -123,7 +119,7 @@ CommandResult RunUsage(Invocation& invocation, const CommandFlags& flags,
 Command UsageCommand() {
   return {
       .name = "usage",
-      .arguments = "[<backup directory>]",
+      .arguments = "[<backup directory>|s3://<bucket>/<prefix>]",
       .summary = "show what fills the disks: by database, or with -db by measurement",
       .flags = {{"db", "name", "read this database's shards, and list its measurements",
                  &CommandFlags::database},

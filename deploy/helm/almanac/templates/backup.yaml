@@ -1,6 +1,8 @@
 {{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- if .Values.backup.enabled }}
 {{- $labels := include "almanac.labels" (list . "backup") }}
+{{- $bucket := (.Values.backup.s3).url }}
+{{- if not $bucket }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -9,6 +11,7 @@ metadata:
   annotations: {helm.sh/resource-policy: keep}
 spec:
   {{- include "almanac.claim" .Values.backup | nindent 2 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: CronJob
@@ -34,6 +37,10 @@ spec:
             - name: backup
               {{- include "almanac.toolContainer" . | nindent 14 }}
                 - {name: TMPDIR, value: /backups}
+              {{- if $bucket }}
+              envFrom:
+                - secretRef: {name: {{ required "backup.s3.url needs backup.s3.secretName" .Values.backup.s3.secretName | quote }}}
+              {{- end }}
               command:
                 - /usr/bin/influxd-ctl
                 - backup
@@ -41,11 +48,15 @@ spec:
                 {{- if .Values.tls.secretName }}
                 - -data-tls
                 {{- end }}
-                - /backups/cluster
+                - {{ $bucket | default "/backups/cluster" | quote }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "almanac.tlsMount" . | nindent 16 }}
           volumes:
+            {{- if $bucket }}
+            - {name: backups, emptyDir: {}}
+            {{- else }}
             - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}
+            {{- end }}
             {{- include "almanac.tlsVolume" . | nindent 12 }}
 {{- end }}

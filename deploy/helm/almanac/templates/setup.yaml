@@ -67,14 +67,14 @@ spec:
           volumeMounts:
             - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
-            {{- if .Values.backup.enabled }}
+            {{- if and .Values.backup.enabled (not (.Values.backup.s3).url) }}
             # Most storage classes bind a claim at its first use, and `helm --wait` waits for that.
             - {name: backups, mountPath: /backups}
             {{- end }}
       volumes:
         - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
         {{- include "almanac.tlsVolume" . | nindent 8 }}
-        {{- if .Values.backup.enabled }}
+        {{- if and .Values.backup.enabled (not (.Values.backup.s3).url) }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}
         {{- end }}
 {{- end }}

@@ -1,0 +1,131 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A real S3 server (SeaweedFS) for tests and benchmarks, and a client that shares no code with the product."""
+import contextlib
+import hashlib
+import hmac
+import http.client
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import time
+import urllib.parse
+from collections.abc import Iterator, Mapping
+from xml.etree import ElementTree
+
+import process_cluster as pc
+
+BUCKET, REGION, KEY_ID, SECRET = "backups", "us-east-1", "almanac-test", "s3cr3t/of+the=store"
+MISSING = "needs SeaweedFS: install micromamba and run scripts/setup test-all, or put weed on PATH"
+Response = tuple[int, dict[str, str], bytes]
+
+
+def leave_the_network() -> None:
+    """Restarts this program in a network namespace that has only loopback, so that no request can reach Amazon."""
+    marker = "ALMANAC_WITHOUT_NETWORK"
+    if os.environ.get(marker) != str(os.getpid()):
+        os.environ[marker] = str(os.getpid())
+        as_root = [] if os.geteuid() == 0 else ["-r"]
+        os.execvp("unshare", ["unshare", "-n", *as_root, sys.executable, "-B", *sys.argv])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    for name in [name for name in os.environ if name.startswith("AWS_")]:
+        del os.environ[name]
+
+
+def variables(endpoint: str) -> dict[str, str]:
+    return {"AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET,
+            "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull}
+
+
+def authorization(method: str, path: str, query: Mapping[str, str], headers: Mapping[str, str]) -> str:
+    """Signature Version 4. The headers' names are in lower case."""
+    stamp, names = headers["x-amz-date"], ";".join(sorted(headers))
+    scope = f"{stamp[:8]}/{REGION}/s3/aws4_request"
+    canonical = "\n".join([method, urllib.parse.quote(path), encode_query(query),
+                           *(f"{name}:{headers[name]}" for name in sorted(headers)), "", names,
+                           headers["x-amz-content-sha256"]])
+    text, key = f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}", b"AWS4"
+    key += SECRET.encode()
+    for part in (*scope.split("/"), text):
+        key = hmac.digest(key, part.encode(), "sha256")
+    return f"AWS4-HMAC-SHA256 Credential={KEY_ID}/{scope}, SignedHeaders={names}, Signature={key.hex()}"
+
+
+def encode_query(query: Mapping[str, str]) -> str:
+    return urllib.parse.urlencode(sorted(query.items()), quote_via=urllib.parse.quote)
+
+
+def exchange(address: str, method: str, target: str, headers: Mapping[str, str], body: bytes) -> Response:
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=120)) as connection:
+        connection.request(method, target, body, headers)
+        response = connection.getresponse()
+        return response.status, dict(response.headers), response.read()
+
+
+class Client:
+    def __init__(self, address: str) -> None:
+        self.address = address
+
+    def call(self, method: str, key: str = "", query: Mapping[str, str] | None = None, body: bytes = b"") -> bytes:
+        path, query = f"/{BUCKET}/{key}".removesuffix("" if key else "/"), query or {}
+        headers = {"host": self.address, "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()),
+                   "x-amz-content-sha256": hashlib.sha256(body).hexdigest()}
+        headers["authorization"] = authorization(method, path, query, headers)
+        target = f"{urllib.parse.quote(path)}?{encode_query(query)}"
+        status, _, reply = exchange(self.address, method, target, headers, body)
+        if status >= 300:
+            raise pc.ClusterError(f"{method} {target}: {status} {reply[:300]!r}")
+        return reply
+
+    def names(self, prefix: str) -> list[str]:
+        """The rest of each key that begins with `prefix`/."""
+        names, query = [], {"list-type": "2", "prefix": f"{prefix}/"}
+        while True:
+            page = ElementTree.fromstring(self.call("GET", query=query))
+            names += [str(key.text)[len(prefix) + 1:] for key in page.iterfind("{*}Contents/{*}Key")]
+            if page.findtext("{*}IsTruncated") != "true":
+                return sorted(names)
+            query["continuation-token"] = page.findtext("{*}NextContinuationToken", "")
+
+    def uploads(self, prefix: str) -> list[str]:
+        page = ElementTree.fromstring(self.call("GET", query={"uploads": "", "prefix": f"{prefix}/"}))
+        return [str(key.text) for key in page.iterfind("{*}Upload/{*}Key")]
+
+
+def seaweedfs_program() -> str | None:
+    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    return shutil.which("weed", path=f"{cache}/almanac-seaweedfs/bin:{os.environ['PATH']}")
+
+
+@contextlib.contextmanager
+def seaweedfs(program: str, directory: str) -> Iterator[tuple[str, str]]:
+    """Yields the addresses for HTTP and HTTPS of a server that has BUCKET. Its certificate is `directory`/s3.crt.
+
+    Call leave_the_network() first, because the server uses fixed ports.
+    """
+    root, plain, secure = pathlib.Path(directory), f"{pc.LOOPBACK}:8333", "localhost:8334"
+    (root / "volumes").mkdir(parents=True)
+    (root / "s3.json").write_text(json.dumps({"identities": [
+        {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin"]}]}))
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "1", "-subj", "/CN=localhost",
+                    "-addext", "subjectAltName=DNS:localhost", "-keyout", "s3.key", "-out", "s3.crt"],
+                   cwd=root, check=True, capture_output=True)
+    command = [program, "server", f"-ip={pc.LOOPBACK}", "-dir=volumes", "-master.telemetry=false", "-volume.max=100",
+               "-master.volumeSizeLimitMB=1024", "-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json",
+               "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", "-s3.port.https=8334", "-s3.cert.file=s3.crt",
+               "-s3.key.file=s3.key"]
+    with (root / "log").open("wb") as log, subprocess.Popen(command, cwd=root, stdout=log, stderr=log) as server:
+        try:
+            def accepts(key: str) -> bool:
+                with contextlib.suppress(OSError, pc.ClusterError):
+                    Client(plain).call("PUT", key, body=os.urandom(4096) if key else b"")
+                    return True
+                return False
+            pc.wait_for("SeaweedFS creates the bucket", lambda: accepts(""), 120, 0.3)
+            pc.wait_for("SeaweedFS stores an object", lambda: accepts("ready"), 120, 0.3)
+            yield plain, secure
+        finally:
+            server.kill()

@@ -1,0 +1,303 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "s3/client.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/go/go_time.h"
+#include "base/numbers.h"
+#include "base/os/waiting.h"
+#include "s3/xml.h"
+
+namespace almanac::s3 {
+namespace {
+
+/// An attempt gets this time, plus what its bytes take at the slowest rate.
+constexpr std::chrono::seconds kAttemptTime{30};
+constexpr std::size_t kBytesPerSecondMin = 64 << 10;
+/// A server may copy every part before it responds to the completion of an upload.
+constexpr std::chrono::minutes kCompletionTime{15};
+constexpr std::chrono::milliseconds kFirstPause{250};
+constexpr std::chrono::seconds kPauseMax{20};
+/// An endpoint that has never responded is probably wrong, so it gets fewer attempts.
+constexpr std::uint64_t kFirstContactAttempts = 3;
+/// A page of a listing has up to 1,000 keys of up to 1 KiB, which escaping can make larger.
+constexpr std::size_t kXmlBytesMax = 8 << 20;
+/// This ends a listing that a faulty server never finishes.
+constexpr std::size_t kPagesMax = 10'000;
+constexpr std::size_t kMessageBytesMax = 300;
+
+constexpr std::array kTransientStatuses{408, 429, 500, 502, 503, 504};
+constexpr std::array<std::string_view, 7> kTransientCodes{
+    "BadDigest", "IncompleteBody",           "InternalError", "OperationAborted", "RequestTimeout",
+    "SlowDown",  "XAmzContentSHA256Mismatch"};
+
+/// Parses "bytes 0-9/443". Returns the object's size if the range has that start and length.
+std::optional<std::uint64_t> SizeInContentRange(std::string_view header, std::uint64_t offset,
+                                                std::uint64_t length) {
+  const std::string start =
+      "bytes " + std::to_string(offset) + "-" + std::to_string(offset + length - 1) + "/";
+  if (length == 0 || !header.starts_with(start)) return std::nullopt;
+  const std::optional<std::uint64_t> size = ParseUnsigned(header.substr(start.size()));
+  return size >= offset + length ? size : std::nullopt;
+}
+
+}  // namespace
+
+struct Client::Call {
+  std::string action;  ///< For errors, as in "cannot read".
+  std::string object;  ///< The key or prefix that errors name.
+  Request request;
+  Body body = nullptr;
+  std::string_view root = {};       ///< If set, a success must contain this whole element.
+  std::string_view tolerated = {};  ///< An error code that the caller handles.
+  std::size_t download_bytes = 0;
+  Duration time = kAttemptTime;
+};
+
+struct Client::Reply {
+  http::ClientResponse response;
+  std::string code;  ///< The code in an error's body, such as "NoSuchKey".
+};
+
+Client::Client(const Clock& clock, Random& random, std::unique_ptr<http::Sender> sender,
+               Settings settings)
+    : clock_(clock), random_(random), sender_(std::move(sender)), settings_(std::move(settings)) {}
+
+std::string Client::UrlOf(std::string_view key) const {
+  return "s3://" + settings_.bucket + "/" + std::string(key);
+}
+
+tl::unexpected<Error> Client::Failure(const Call& call, const std::string& cause) const {
+  return Fail(ErrorCode::kUnavailable,
+              "cannot " + call.action + " " + UrlOf(call.object) + ": " + cause);
+}
+
+// Only the code and the message are quoted, because the other elements can repeat the request's
+// headers.
+std::string Client::DescribeRefusal(const Reply& reply) const {
+  const http::ClientResponse& response = reply.response;
+  std::string text = reply.code;
+  if (const std::string message = XmlText(response.body, "Message"); !message.empty()) {
+    text += ": " + message.substr(0, message.find_last_not_of('.') + 1);
+  }
+  const std::string region(response.headers.Get("x-amz-bucket-region").value_or(""));
+  if (!region.empty() && region != settings_.region) text += "; set AWS_REGION to " + region;
+  const Credentials& credentials = settings_.credentials;
+  for (const std::string& secret : {credentials.session_token, credentials.secret}) {
+    if (!secret.empty() && text.find(secret) != text.npos) text = "(the text quotes a credential)";
+  }
+  return settings_.host + " responded with " + std::to_string(response.status) + " " +
+         (text.empty() ? http::StatusText(response.status) : text.substr(0, kMessageBytesMax));
+}
+
+Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options) {
+  Duration pause = kFirstPause;
+  for (std::uint64_t attempt = 1;; ++attempt) {
+    Result<std::string> body = call.body ? call.body() : std::string();
+    if (!body) return tl::unexpected(body.error());
+    const std::size_t bytes = body->size() + call.download_bytes;
+    http::ClientRequest request = Sign(settings_, call.request, std::move(*body), clock_.WallNow());
+    if (const Status permitted = options.permit ? options.permit() : Status(); !permitted) {
+      return tl::unexpected(permitted.error());
+    }
+    request.deadline = clock_.Now() + call.time + std::chrono::seconds(bytes / kBytesPerSecondMin);
+    request.max_response_bytes = std::max(call.download_bytes, kXmlBytesMax);
+    Result<http::ClientResponse> response = http::Fetch(*sender_, std::move(request));
+
+    std::string cause;
+    bool is_transient = true;
+    if (!response) {
+      const ErrorCode code = response.error().code;
+      is_transient = code != ErrorCode::kInvalid && code != ErrorCode::kExhausted;
+      cause = response.error().message;
+    } else {
+      has_responded_ = true;
+      Reply reply{std::move(*response), ""};
+      const int status = reply.response.status;
+      const bool is_ok = status >= 200 && status < 300;
+      // The completion of an upload can fail after the server has sent the status 200.
+      if (is_ok && (call.root.empty() || !XmlElements(reply.response.body, call.root).empty())) {
+        return reply;
+      }
+      reply.code = XmlText(reply.response.body, "Code");
+      if (!reply.code.empty() && reply.code == call.tolerated) return reply;
+      if (status == 416 && call.download_bytes > 0) return reply;
+      is_transient = is_ok || std::ranges::count(kTransientStatuses, status) > 0 ||
+                     std::ranges::count(kTransientCodes, reply.code) > 0;
+      cause = is_ok && reply.code.empty()
+                  ? "the response of " + settings_.host + " is incomplete, or is not that of S3"
+                  : DescribeRefusal(reply);
+    }
+    const std::uint64_t attempts =
+        has_responded_ ? settings_.attempts : std::min(settings_.attempts, kFirstContactAttempts);
+    if (!is_transient || !options.retries || attempt >= attempts) {
+      if (attempt > 1) cause += " (" + std::to_string(attempt) + " attempts)";
+      if (!has_responded_) cause += "; check AWS_ENDPOINT_URL and, for TLS, AWS_CA_BUNDLE";
+      return Failure(call, cause);
+    }
+    const auto jitter = random_.Below(static_cast<std::uint64_t>(pause.count() / 2));
+    SleepFor(clock_, pause - Duration(jitter));
+    pause = std::min<Duration>(2 * pause, kPauseMax);
+  }
+}
+
+Result<Listing> Client::List(const std::string& prefix, const CallOptions& options) {
+  Call call{.action = "list",
+            .object = prefix,
+            .request = {.query = {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}},
+            .root = "ListBucketResult"};
+  Listing listing;
+  std::set<std::string> tokens{""};
+  while (tokens.size() <= kPagesMax) {
+    const Result<Reply> reply = Send(call, options);
+    if (!reply) return tl::unexpected(reply.error());
+    const std::string& xml = reply->response.body;
+    for (const std::string_view entry : XmlElements(xml, "Contents")) {
+      std::string key = XmlText(entry, "Key");
+      const std::optional<std::uint64_t> size = ParseUnsigned(XmlText(entry, "Size"));
+      const auto modified = ParseGoTime(XmlText(entry, "LastModified")).value_or(std::nullopt);
+      if (!size || !key.starts_with(prefix)) return Failure(call, "the listing is malformed");
+      if (key.find('/', prefix.size()) != key.npos) continue;
+      listing.objects.push_back({std::move(key), *size, modified.value_or(WallTime())});
+    }
+    for (const std::string_view entry : XmlElements(xml, "CommonPrefixes")) {
+      std::string folder = XmlText(entry, "Prefix");
+      if (folder.starts_with(prefix)) listing.folders.push_back(std::move(folder));
+    }
+    if (XmlText(xml, "IsTruncated") != "true") return listing;
+    const std::string token = XmlText(xml, "NextContinuationToken");
+    if (!tokens.insert(token).second) break;
+    call.request.query["continuation-token"] = token;
+  }
+  return Failure(call, "the server does not finish the listing");
+}
+
+Result<Range> Client::Get(const std::string& key, std::uint64_t offset, std::size_t size) {
+  const std::string range =
+      "bytes=" + std::to_string(offset) + "-" + std::to_string(offset + size - 1);
+  const Call call{.action = "read",
+                  .object = key,
+                  .request = {.key = key, .headers = {{"range", range}}},
+                  .tolerated = "NoSuchKey",
+                  .download_bytes = size};
+  Result<Reply> reply = Send(call, {});
+  if (!reply) return tl::unexpected(reply.error());
+  if (reply->code == call.tolerated)
+    return Fail(ErrorCode::kNotFound, UrlOf(key) + " does not exist");
+  http::ClientResponse& response = reply->response;
+  // An empty object has no first byte.
+  if (response.status == 416 && offset == 0) return Range();
+  // Some servers send a range with the status 200, so only the header identifies one.
+  std::optional<std::uint64_t> object_size;
+  if (const auto header = response.headers.Get("Content-Range")) {
+    object_size = SizeInContentRange(*header, offset, response.body.size());
+  } else if (offset == 0 && response.status == 200) {
+    object_size = response.body.size();
+  }
+  if (!object_size) return Failure(call, "the server did not send the requested range");
+  return Range{std::move(response.body), *object_size,
+               std::string(response.headers.Get("ETag").value_or(""))};
+}
+
+Status Client::Put(const std::string& key, const Body& body, const CallOptions& options) {
+  return Send({"write", key, {"PUT", key}, body}, options).map([](auto&&) {});
+}
+
+Status Client::Delete(const std::string& key, const CallOptions& options) {
+  const Call call{
+      .action = "delete", .object = key, .request = {"DELETE", key}, .tolerated = "NoSuchKey"};
+  return Send(call, options).map([](auto&&) {});
+}
+
+Result<Upload> Client::BeginUpload(const std::string& key) {
+  const Call call{.action = "write",
+                  .object = key,
+                  .request = {"POST", key, {{"uploads", ""}}},
+                  .root = "UploadId"};
+  return Send(call, {}).map(
+      [&key](const Reply& reply) { return Upload{key, XmlText(reply.response.body, "UploadId")}; });
+}
+
+Result<std::string> Client::PutPart(const Upload& upload, std::size_t number, const Body& body,
+                                    const CallOptions& options) {
+  const Call call{
+      "write",
+      upload.key,
+      {"PUT", upload.key, {{"partNumber", std::to_string(number)}, {"uploadId", upload.id}}},
+      body};
+  const Result<Reply> reply = Send(call, options);
+  if (!reply) return tl::unexpected(reply.error());
+  const std::optional<std::string_view> etag = reply->response.headers.Get("ETag");
+  if (!etag) return Failure(call, "the response to a part has no ETag");
+  return std::string(*etag);
+}
+
+Status Client::CompleteUpload(const Upload& upload, const std::vector<std::string>& etags,
+                              std::uint64_t size, const CallOptions& options) {
+  std::string xml = R"(<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)";
+  for (std::size_t i = 0; i < etags.size(); ++i) {
+    xml += "<Part><PartNumber>" + std::to_string(i + 1) + "</PartNumber><ETag>" +
+           XmlEscape(etags[i]) + "</ETag></Part>";
+  }
+  xml += "</CompleteMultipartUpload>";
+  const Call call{.action = "write",
+                  .object = upload.key,
+                  .request = {"POST",
+                              upload.key,
+                              {{"uploadId", upload.id}},
+                              {{"content-type", "application/xml"}}},
+                  .body = [&xml] { return xml; },
+                  .root = "CompleteMultipartUploadResult",
+                  .tolerated = "NoSuchUpload",
+                  .time = kCompletionTime};
+  // NoSuchUpload can mean that an attempt without a response has succeeded. The object's size
+  // decides that, and also reveals a server that has dropped a part.
+  const Result<Reply> reply = Send(call, options);
+  if (!reply) return tl::unexpected(reply.error());
+  const Result<Range> stored = Get(upload.key, 0, 1);
+  if (!stored && stored.error().code != ErrorCode::kNotFound) return tl::unexpected(stored.error());
+  if (stored && stored->object_size == size) return {};
+  return Failure(call, "the server has lost the upload, or a part of it");
+}
+
+Status Client::AbortUpload(const Upload& upload, const CallOptions& options) {
+  const Call call{.action = "abort the upload of",
+                  .object = upload.key,
+                  .request = {"DELETE", upload.key, {{"uploadId", upload.id}}},
+                  .tolerated = "NoSuchUpload"};
+  return Send(call, options).map([](auto&&) {});
+}
+
+Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
+  Call call{.action = "list the unfinished uploads in",
+            .object = prefix,
+            .request = {.query = {{"prefix", prefix}, {"uploads", ""}}},
+            .root = "ListMultipartUploadsResult"};
+  std::vector<Upload> uploads;
+  std::set<std::pair<std::string, std::string>> markers{{"", ""}};
+  while (markers.size() <= kPagesMax) {
+    const Result<Reply> reply = Send(call, {});
+    if (!reply) return tl::unexpected(reply.error());
+    const std::string& xml = reply->response.body;
+    for (const std::string_view entry : XmlElements(xml, "Upload")) {
+      Upload upload{XmlText(entry, "Key"), XmlText(entry, "UploadId")};
+      // Without an id, the request that aborts the upload could delete the object.
+      if (upload.key.starts_with(prefix) && !upload.id.empty())
+        uploads.push_back(std::move(upload));
+    }
+    if (XmlText(xml, "IsTruncated") != "true") return uploads;
+    const auto [marker, is_new] =
+        markers.emplace(XmlText(xml, "NextKeyMarker"), XmlText(xml, "NextUploadIdMarker"));
+    if (!is_new) break;
+    call.request.query["key-marker"] = marker->first;
+    call.request.query["upload-id-marker"] = marker->second;
+  }
+  return Failure(call, "the server does not finish the listing");
+}
+
+}  // namespace almanac::s3

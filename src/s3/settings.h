@@ -1,0 +1,48 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads an s3:// URL, and the keys, region and endpoint from the variables and files that Amazon's
+// tools use. It never contacts an instance's metadata service or any other host.
+//
+// Layer: s3. No error quotes a credential, or a URL that could contain one.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "base/os/file_system.h"
+#include "http/client/environment.h"
+
+namespace almanac::s3 {
+
+struct Location {
+  std::string bucket;
+  std::string prefix;  ///< Empty, or ends with a slash.
+};
+/// Parses what follows "s3://". The prefix is taken literally, without %-escapes.
+[[nodiscard]] Result<Location> ParseLocation(std::string_view text);
+
+struct Credentials {
+  std::string key_id;
+  std::string secret;
+  std::string session_token;  ///< Only for temporary credentials.
+};
+
+/// Describes how to reach one bucket.
+struct Settings {
+  Credentials credentials;
+  std::string region;
+  std::string bucket;
+  bool uses_tls = true;
+  std::string host;     ///< As in the Host header: with the port, unless that is the default.
+  std::string path;     ///< The bucket's path, without a final slash; empty if `host` names it.
+  std::string ca_file;  ///< Authorities to trust besides the system's.
+  std::uint64_t attempts = 10;  ///< For each request. Ten take about a minute.
+};
+[[nodiscard]] Result<Settings> ReadSettings(const std::string& bucket,
+                                            const http::VariableReader& variable,
+                                            FileSystem& files);
+
+}  // namespace almanac::s3
