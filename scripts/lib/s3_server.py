@@ -117,15 +117,21 @@ def seaweedfs(program: str, directory: str) -> Iterator[tuple[str, str]]:
                "-master.volumeSizeLimitMB=1024", "-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json",
                "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", "-s3.port.https=8334", "-s3.cert.file=s3.crt",
                "-s3.key.file=s3.key"]
+
+    def is_ready() -> bool:
+        if server.poll() is not None:
+            raise pc.ClusterError(f"SeaweedFS has ended: {(root / 'log').read_text()[-2000:]}")
+        with contextlib.suppress(pc.ClusterError):  # An earlier attempt may have created the bucket.
+            Client(plain).call("PUT")
+        try:
+            Client(plain).call("PUT", "ready", body=os.urandom(4096))
+        except pc.ClusterError as error:
+            raise ValueError(f"{error}; {(root / 'log').read_text()[-2000:]}") from error
+        return True
+
     with (root / "log").open("wb") as log, subprocess.Popen(command, cwd=root, stdout=log, stderr=log) as server:
         try:
-            def accepts(key: str) -> bool:
-                with contextlib.suppress(OSError, pc.ClusterError):
-                    Client(plain).call("PUT", key, body=os.urandom(4096) if key else b"")
-                    return True
-                return False
-            pc.wait_for("SeaweedFS creates the bucket", lambda: accepts(""), 120, 0.3)
-            pc.wait_for("SeaweedFS stores an object", lambda: accepts("ready"), 120, 0.3)
+            pc.wait_for("SeaweedFS stores an object", is_ready, 120, 0.3)
             yield plain, secure
         finally:
             server.kill()

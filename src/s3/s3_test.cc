@@ -43,7 +43,7 @@ TEST_F(S3Settings, TheSignatureIsThatOfAmazonsExample) {
   const http::ClientRequest request =
       Sign(settings, {.key = "test.txt", .headers = {{"range", "bytes=0-9"}}}, "",
            {1'369'353'600'500'000'000});
-  EXPECT_THAT(std::string(request.headers.Get("Authorization").value()),
+  EXPECT_THAT(std::string(request.headers.Get("Authorization").value_or("")),
               EndsWith("=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"));
 }
 

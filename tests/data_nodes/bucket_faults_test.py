@@ -152,6 +152,24 @@ class RealServer(bucket_test.Commands):
         self.assertIn("Copied 1 of 2", self.tool("backup", url(self.prefix)))
         self.assert_tidy(self.prefix, 1)
 
+    def test_a_store_that_stalls_for_longer_than_the_lock_lasts_costs_no_write_and_no_backup(self):
+        node, stalls = self.one_node(), []
+        for number in range(2):
+            write_noise(node, 12, START + 1000 * number)
+            node.flush_shard(*self.cluster.shards("db"))
+        values = owned_values(self.cluster, "db")
+
+        def stall(request, send):
+            # The node's stream waits meanwhile, because the second file exceeds the sockets' buffers.
+            while request.query.get("partNumber") == "1" and len(stalls) < 14:
+                stalls.append(time.sleep(5))
+                node.write("db", f"m v=1 {START + len(stalls)}", timeout=20)
+            return send(request)
+        self.tool("backup", url(self.prefix), fault=stall)
+        self.assertEqual(node.count("db", "m"), 14)
+        self.assertTrue(values.items() <= self.saved_values(self.prefix).items())
+        self.assert_tidy(self.prefix, 1)
+
     def test_a_backup_leaves_the_files_and_uploads_of_others_alone(self):
         self.one_node().write("db", metrics())
         others = [f"{self.prefix}/{name}" for name in ("inner/20200101T000000Z.s1.tar.gz", "video")]
