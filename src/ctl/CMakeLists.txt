@@ -10,9 +10,10 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc connection/current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
+          restore/cluster_restore.cc restore/older_backups.cc
           restore/homes.cc restore/merge.cc restore/merge_client.cc restore/merge_review.cc
           restore/abandon.cc restore/unrestored_text.cc restore/review.cc restore/skipped_copies.cc
-          command_line/help.cc status/advice.cc status/workload.cc
+          command_line/help.cc command_line/times.cc status/advice.cc status/workload.cc
           commands/access.cc command_line/new_password.cc output/access_tables.cc
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc
           jobs/shard_change.cc output/live_line.cc output/progress_report.cc status/command.cc status/screen.cc
@@ -26,4 +27,5 @@ almanac_test(ctl_test PROGRAM tool_tests
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           connection/shard_reader_test.cc output/progress_report_test.cc status/command_test.cc
           jobs/job_commands_test.cc commands/maintenance_test.cc command_line/mistakes_test.cc tls_advice_test.cc
+          command_line/times_test.cc
   DEPS almanac_kit_sockets almanac_kit_certificates almanac_ctl almanac_http_server almanac_testing Boost::json OpenSSL::Crypto)

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <string_view>
@@ -15,17 +16,20 @@
 #include <vector>
 
 #include "base/go/go_flags.h"
+#include "ctl/command_line/times.h"
 
 namespace almanac::ctl {
 
-/// Where the value of a flag is stored.
-using FlagAddress = std::variant<bool*, std::string*, Duration*>;
+/// Where the value of a flag is stored. A list gets the value of each occurrence.
+using FlagAddress = std::variant<bool*, std::string*, Duration*, std::vector<std::string>*>;
 
 /// One flag of `Values`, a struct of plain values that hold the defaults.
 template <typename Values>
 struct FlagSpec {
   std::string_view name;
-  std::string_view value;  ///< What it takes, as the help shows it; empty for a switch.
+  /// What it takes, as the help shows it; empty for a switch. A command receives a "time" in
+  /// RFC 3339, however it was typed.
+  std::string_view value;
   std::string_view help;
   /// A field of `Values`, or a function that finds the value elsewhere (see
   /// ctl/command_line/own_flags.h).
@@ -58,8 +62,18 @@ template <typename Values>
       parser.Bool(name, *boolean);
     } else if (const auto* text = std::get_if<std::string*>(&address)) {
       parser.String(name, *text);
+    } else if (const auto* list = std::get_if<std::vector<std::string>*>(&address)) {
+      parser.Value(name, [target = *list](std::string_view value) {
+        target->emplace_back(value);
+        return Status();
+      });
     } else {
-      parser.DurationValue(name, std::get<Duration*>(address));
+      parser.Value(name, [target = std::get<Duration*>(address)](std::string_view value) -> Status {
+        const std::optional<Duration> duration = ParseFlagDuration(value);
+        if (!duration) return Fail(ErrorCode::kInvalid, "parse error");
+        *target = *duration;
+        return {};
+      });
     }
   }
   return parser;

@@ -44,6 +44,9 @@ struct GlobalFlags {
   std::string secret;
   std::string password_file;
   std::string secret_file;
+  /// Used only if the command's own -data-user and -data-pwd-file are not given.
+  std::string data_user;
+  std::string data_password_file;
   std::string admin;   ///< The admin service to ask; empty: the meta server of `bind`.
   Duration timeout{};  ///< Zero: each request's own patience.
   std::string config;  ///< Accepted and unused, as in the original.

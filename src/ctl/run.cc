@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/go/go_time.h"
 #include "base/os/named_file.h"
 #include "base/text/nearest_word.h"
 #include "base/text/shell_word.h"
@@ -188,7 +189,10 @@ CommandResult CheckFilters(const Command& command, CommandFlags* flags,
   for (const FlagSpec<CommandFlags>& flag : command.flags) {
     const FlagAddress address = flag.AddressIn(flags);
     const auto* text = std::get_if<std::string*>(&address);
-    if (text == nullptr || flag.name == "o" || !(*text)->empty()) continue;
+    const auto* list = std::get_if<std::vector<std::string>*>(&address);
+    const bool is_empty = (text != nullptr && (*text)->empty()) ||
+                          (list != nullptr && std::ranges::any_of(**list, &std::string::empty));
+    if (!is_empty || flag.name == "o") continue;
     if (std::ranges::find(named, flag.name) == named.end()) continue;
     return NewError(CommandError{true, "-" + std::string(flag.name) + " must not be empty",
                                  "give it a value, or leave it out"});
@@ -206,6 +210,30 @@ void WarnOfRepeatedFilters(const Command& command, CommandFlags* flags,
     invocation.Warn("-" + std::string(flag.name) +
                     " is repeated, and only its last value counts; run one command for each value");
   }
+}
+
+/// Rewrites the values of the time flags in RFC 3339, and prints them if one was typed otherwise.
+CommandResult ResolveTimeFlags(const Command& command, CommandFlags* flags,
+                               Invocation& invocation) {
+  const WallTime now = invocation.environment().clock.WallNow();
+  std::string window;
+  bool is_rewritten = false;
+  for (const FlagSpec<CommandFlags>& flag : command.flags) {
+    const FlagAddress address = flag.AddressIn(flags);
+    if (flag.value != "time" || !std::holds_alternative<std::string*>(address)) continue;
+    std::string& text = *std::get<std::string*>(address);
+    if (text.empty()) continue;
+    const std::string name = "-" + std::string(flag.name);
+    const std::optional<WallTime> time = ParseFlagTime(text, now);
+    if (!time) {
+      return NewError({true, "invalid " + name + ": " + text, std::string(kTimeSpellings)});
+    }
+    is_rewritten = is_rewritten || !ParseGoTime(text);
+    text = FormatGoTime(*time);
+    window += " " + name + " " + text;
+  }
+  if (is_rewritten) invocation.out() << "Window:" << window << "\n";
+  return {};
 }
 
 /// Runs one command; the exit status is 2 for usage, but 1 where that is recorded.
@@ -236,6 +264,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
                    CommandLine(command, rest));
   WarnOfRepeatedFilters(command, &flags, named, invocation);
   CommandResult result = CheckFilters(command, &flags, named);
+  if (result) result = ResolveTimeFlags(command, &flags, invocation);
   if (result) result = RunChecked(command, flags, arguments, invocation);
   if (!result && result.error().is_usage && is_new) result.error().is_recorded = false;
   if (!result && result.error().is_usage && result.error().next.empty()) {

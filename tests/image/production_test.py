@@ -53,12 +53,38 @@ def boot(stack, names):
     return hosts
 
 
-def supply_downloads(admin):
+def supply_telegraf(admin):
     telegraf = os.environ.get("ALMANAC_TELEGRAF") or Path(__file__).with_name("telegraf_stand_in.sh")
     print(f"telegraf: {telegraf}", file=sys.stderr)
     shutil.copy(telegraf, admin.root / "usr/bin/telegraf")
-    admin.shell(f"{TELEGRAF_SETUP}\nmkdir /root/cluster; cp /packages/*.deb /root/cluster")
+    admin.shell(TELEGRAF_SETUP)
+
+
+def supply_downloads(admin):
+    supply_telegraf(admin)
+    admin.shell("mkdir /root/cluster; cp /packages/*.deb /root/cluster")
     shutil.copy(data_node.real_program().path, admin.root / "root/cluster/influxd")
+
+
+def follow(page, admin, hosts):
+    """Runs the steps of a manual page on `admin`, and returns the output of each block."""
+    blocks = shell_blocks.extract((shell_blocks.ROOT / "docs" / page).read_text(), "Steps")
+    with shell_blocks.shell({}) as shell:
+        try:
+            outputs = shell.run(blocks, timeout=600, prefix=admin.prefix())
+        except AssertionError:
+            for host in hosts.values():
+                print(host.attempt("journalctl --unit 'influx*' --lines 15").stdout, file=sys.stderr)
+            raise
+    print(outputs[-1], file=sys.stderr)
+    return outputs
+
+
+def main():
+    if not data_node.real_program():
+        print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
+        sys.exit(77)
+    nspawn.main(SETUP)
 
 
 class Production(unittest.TestCase):
@@ -69,15 +95,7 @@ class Production(unittest.TestCase):
         cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), sorted({cls.ADMIN, *METAS, *DATAS, BALANCER}))
         cls.admin = cls.hosts[cls.ADMIN]
         supply_downloads(cls.admin)
-        blocks = shell_blocks.extract((shell_blocks.ROOT / "docs/production.md").read_text(), "Steps")
-        with shell_blocks.shell({}) as shell:
-            try:
-                cls.outputs = shell.run(blocks, timeout=600, prefix=cls.admin.prefix())
-            except AssertionError:
-                for host in cls.hosts.values():
-                    print(host.attempt("journalctl --unit 'influx*' --lines 15").stdout, file=sys.stderr)
-                raise
-        print(cls.outputs[-1], file=sys.stderr)
+        cls.outputs = follow("production.md", cls.admin, cls.hosts)
 
     def query(self, node, statement):
         response = self.admin.shell(f'{CURL} --fail --user "admin:$(cat admin.secret)" https://{node}:8086/query '
@@ -161,7 +179,4 @@ class WithoutAnAdminHost(Production):
 
 
 if __name__ == "__main__":
-    if not data_node.real_program():
-        print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
-        sys.exit(77)
-    nspawn.main(SETUP)
+    main()

@@ -18,11 +18,14 @@ const model::ShardGroup* FindGroupToWrite(const model::RetentionPolicy* policy,
 Status AddToMergePlan(MergeReader& reader, const MergeSource& source,
                       const model::RetentionPolicy* live_policy, MergePlan* plan) {
   const std::uint64_t seen_before = plan->values + plan->rejections.total();
+  ValueCounts& counts = plan->counts[source.shard];
+  const bool names_measurements = !reader.selection().measurements.empty();
   Status read = reader.Read(source, &plan->rejections, [&](const SelectedValues& selected) {
     const std::vector<std::int64_t>& times = selected.column.times;
     PolicyMerge& policy = plan->policies[source.policy];
     plan->values += times.size();
     policy.values += times.size();
+    counts[names_measurements ? selected.measurement : std::string()] += times.size();
     policy.times = {std::min(policy.times.first, times.front()),
                     std::max(policy.times.last, times.back())};
     const model::ShardGroup* previous = nullptr;

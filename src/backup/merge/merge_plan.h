@@ -25,8 +25,12 @@ struct PolicyMerge {
   tsm::TimeRange times{model::kMaxTime, model::kMinTime};  ///< The range of the values' times.
 };
 
+/// Numbers of values, by named measurement. If the selection names none, the only key is empty.
+using ValueCounts = std::map<std::string, std::uint64_t>;
+
 struct MergePlan {
-  std::vector<MergeSource> sources;  ///< The backup's shards that have selected values.
+  std::vector<MergeSource> sources;       ///< The backup's shards that have selected values.
+  std::map<ShardId, ValueCounts> counts;  ///< By shard of the backup.
   std::map<std::string, PolicyMerge> policies;
   std::set<ShardId> shards;                 ///< The live shards that receive values.
   std::set<ShardGroupId> truncated_groups;  ///< Live truncated groups that overlap the values.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "backup/merge/merge_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "backup/directory.h"
@@ -13,7 +14,7 @@
 namespace almanac::backup {
 namespace {
 
-/// Beyond this number, only measurements that resemble the selected one are remembered, and only
+/// Beyond this number, only measurements that resemble a selected one are remembered, and only
 /// up to twice as many.
 constexpr std::size_t kMeasurementsRememberedMax = 1000;
 constexpr std::size_t kRememberedNameBytesMax = 1024;
@@ -94,6 +95,12 @@ Status MergeReader::Read(const MergeSource& source, Rejections* rejections, cons
   });
 }
 
+std::set<std::string> MergeReader::UnmatchedMeasurements() const {
+  std::set<std::string> names = selection_.measurements;
+  for (const std::string& name : matched_) names.erase(name);
+  return names;
+}
+
 Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejections) {
   for (const ArchiveEntry& part : source.archives->front().set_aside) {
     Status counted = ReadColumns({part}, [&](std::string_view key, const tsm::Column& column) {
@@ -111,11 +118,15 @@ Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejecti
 Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit) {
   const auto wants_key = [this](std::string_view key) {
     NoteMeasurementOfKey(key);
-    return selection_.measurement.empty() || measurement_ == selection_.measurement;
+    return selection_.measurements.empty() || selection_.measurements.contains(measurement_);
+  };
+  const auto note_and_visit = [&](std::string_view key, tsm::Column& column) {
+    if (!selection_.measurements.empty()) matched_.insert(measurement_);
+    return visit(key, column);
   };
   PreparedShard shard(options_);
   return shard.Read(*saved_.store, archives, {}).and_then([&] {
-    return ReadShardValues(shard, {wants_key, selection_.saved.times, visit});
+    return ReadShardValues(shard, {wants_key, selection_.saved.times, note_and_visit});
   });
 }
 
@@ -127,8 +138,10 @@ void MergeReader::NoteMeasurementOfKey(std::string_view key) {
   if (measurement_.size() > kRememberedNameBytesMax || count == 2 * kMeasurementsRememberedMax) {
     return;
   }
-  if (count < kMeasurementsRememberedMax ||
-      !SuggestWord(selection_.measurement, {measurement_}).empty()) {
+  const auto is_near = [&](const std::string& wanted) {
+    return !SuggestWord(wanted, {measurement_}).empty();
+  };
+  if (count < kMeasurementsRememberedMax || std::ranges::any_of(selection_.measurements, is_near)) {
     measurements_.insert(measurement_);
   }
 }

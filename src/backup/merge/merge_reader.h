@@ -21,10 +21,10 @@
 namespace almanac::backup {
 
 struct MergeSelection {
-  Selection saved;          ///< What to read, by the names in the backup. It must name a database.
-  std::string measurement;  ///< Not escaped; empty for all.
-  std::string database;     ///< The live database that receives the values.
-  std::string policy;       ///< The live policy; empty if each policy keeps its name.
+  Selection saved;  ///< What to read, by the names in the backup. It must name a database.
+  std::set<std::string> measurements;  ///< Not escaped; empty for all.
+  std::string database;                ///< The live database that receives the values.
+  std::string policy;                  ///< The live policy; empty if each policy keeps its name.
 };
 
 /// A shard of the backup.
@@ -75,8 +75,11 @@ class MergeReader {
                             const Visitor& visit);
 
   /// Returns a bounded sample of the measurements read so far, for suggestions after a typing
-  /// error. The sample favors names that resemble the selected one.
+  /// error. The sample favors names that resemble a selected one.
   [[nodiscard]] const std::set<std::string>& measurements() const { return measurements_; }
+  /// The named measurements of which no selected value has been read, not even a rejected one.
+  [[nodiscard]] std::set<std::string> UnmatchedMeasurements() const;
+  [[nodiscard]] const MergeSelection& selection() const { return selection_; }
 
  private:
   /// Receives the selected values of a key. During the call, `measurement_` is the key's
@@ -93,6 +96,7 @@ class MergeReader {
   const model::PublicState& live_;
   const WallTime now_;
   std::set<std::string> measurements_;
+  std::set<std::string> matched_;
   std::string measurement_;
 };
 

@@ -88,7 +88,7 @@ class MergeTest : public ::testing::Test {
   testing::FaultyFileSystem files_;
   ShardFileOptions options_{files_, "/d"};
   SavedBackup saved_;
-  MergeSelection selection_{{"db", "", ShardId(), {}}, "", "db", ""};
+  MergeSelection selection_{{"db", "", ShardId(), {}}, {}, "db", ""};
   model::PublicState live_ = MergedState({});
   MergeReader reader_{saved_, selection_, options_, live_, WallTime{103}};
   Rejections rejections_;
@@ -114,10 +114,11 @@ TEST_F(MergeTest, AppliesTombstonesAndLetsTheNewerFileWin) {
         {"000000001-000000001.tsm", MergedFile({"a#!~#v", key, "a\\ bc#!~#v"}, 7)},
         {"000000002-000000001.tombstone", later_deleted.Encode()},
         {"000000002-000000001.tsm", MergedFile({key}, 8)}});
-  selection_.measurement = "a b";
+  selection_.measurements = {"a b", "none"};
   selection_.saved.times = {2, 4};
   EXPECT_THAT(Read(), ElementsAre("a b 3=7", "a b 4=8"));
   EXPECT_THAT(reader_.measurements(), ElementsAre("a", "a b", "a bc"));
+  EXPECT_THAT(reader_.UnmatchedMeasurements(), ElementsAre("none"));
 }
 
 TEST_F(MergeTest, YieldsTheValueThatCountsLastIfItCannotJoinAllFiles) {

@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/go/go_duration.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
 #include "datanode/fixed_texts.h"
@@ -32,6 +31,7 @@ class RestoreSelector {
     saved.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       if (!options_.policy.empty() && policy.name != options_.policy) return;
       database.policies.push_back(PolicyOf(policy));
+      if (options_.is_cluster) AddSubscriptions(saved.name, policy);
       has_points = has_points || !database.policies.back().groups.empty();
       WarnAbout(saved.name + "." + policy.name, policy, database.policies.back(), &warnings);
     });
@@ -68,9 +68,33 @@ class RestoreSelector {
     }
   }
 
+  /// Call it after the databases have been added.
+  void AddRules(const model::PlacementRules& saved) {
+    const auto add = [&](const std::string& database, model::PlacementRule rule) {
+      if (rule != model::PlacementRule::kUnset) selection_.rules.push_back({database, rule});
+    };
+    if (options_.is_cluster) {
+      add("", saved.fallback);
+      for (const model::DatabaseHomes& each : saved.databases) add(each.database, each.rule);
+      return;
+    }
+    for (const model::RestoredDatabase& database : selection_.databases) {
+      if (saved.IsTogether(options_.database.empty() ? database.name : options_.database)) {
+        add(database.name, model::PlacementRule::kTogether);
+      }
+    }
+  }
+
   [[nodiscard]] RestoreSelection Take() { return std::move(selection_); }
 
  private:
+  void AddSubscriptions(const std::string& database, const model::RetentionPolicy& policy) {
+    policy.subscriptions.ForEach([&](const model::Subscription& each) {
+      selection_.subscriptions.push_back(
+          {each.name, database, policy.name, each.mode, each.destinations});
+    });
+  }
+
   [[nodiscard]] model::RestoredPolicy PolicyOf(const model::RetentionPolicy& saved) const {
     model::RestoredPolicy policy{options_.new_policy.empty() ? saved.name : options_.new_policy,
                                  options_.duration ? options_.duration->count() : saved.duration,
@@ -103,8 +127,9 @@ class RestoreSelector {
                           FormatCount(static_cast<std::uint64_t>(expired), "expired shard group") +
                           " of " + name + "; to keep them, add -newduration INF");
     }
-    if (!saved.subscriptions.empty()) {
-      warnings->push_back("the subscriptions of " + name + " are not restored; create them again");
+    if (!saved.subscriptions.empty() && !options_.is_cluster) {
+      warnings->push_back("the subscriptions of " + name +
+                          " are restored only with -cluster; create them again");
     }
   }
 
@@ -116,27 +141,17 @@ class RestoreSelector {
 
 }  // namespace
 
-Result<Duration> ParseRetention(std::string_view text) {
-  constexpr std::uint64_t kDaysMax = 100'000;  // Fits into 64 bits of nanoseconds.
-  if (text == "INF" || text == "inf") return Duration::zero();
-  Result<Duration> duration = ParseGoDuration(text);
-  if (text.ends_with('d') || text.ends_with('w')) {
-    const std::uint64_t unit = text.ends_with('w') ? 7 : 1;
-    const auto count = ParseUnsigned(text.substr(0, text.size() - 1));
-    if (count && *count <= kDaysMax / unit) duration = std::chrono::days(*count * unit);
-  }
-  if (duration && (*duration == Duration::zero() || *duration >= std::chrono::hours(1))) {
-    return duration;
-  }
-  return Fail(ErrorCode::kInvalid, "-newduration must be INF, or at least 1h, as in 12h or 30d");
-}
-
 Result<RestoreSelection> SelectForRestore(const wire::Backup& backup,
                                           const BackupCoverage& coverage,
                                           const RestoreOptions& options, WallTime now) {
   RestoreSelector selector(coverage, options, now);
   backup.state.databases.ForEach([&](const model::Database& each) { selector.AddDatabase(each); });
   if (options.database.empty()) selector.AddUsers(backup);
+  for (const model::Command& extra : backup.extras) {
+    if (const auto* placement = std::get_if<model::RestorePlacement>(&extra)) {
+      selector.AddRules(placement->rules);
+    }
+  }
   RestoreSelection selection = selector.Take();
   selection.options = options;
   if (!selection.databases.empty() || !selection.finish.users.empty()) return selection;

@@ -11,12 +11,12 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "model/restore_commands.h"
+#include "model/commands.h"
+#include "model/homes.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::backup {
@@ -29,10 +29,9 @@ struct RestoreOptions {
   std::string new_policy{};
   std::optional<std::uint32_t> replicas{};
   std::optional<Duration> duration{};  ///< Zero is infinite.
+  bool is_cluster = false;             ///< For `restore -cluster`, which selects everything.
+  bool omits_subscriptions = false;
 };
-
-/// Reads the value of -newduration: INF, days or weeks such as "30d", or a Go duration.
-[[nodiscard]] Result<Duration> ParseRetention(std::string_view text);
 
 /// What the backup's points cover. Its metadata always describes the whole cluster.
 struct BackupCoverage {
@@ -46,10 +45,16 @@ struct RestoreSelection {
   std::vector<model::RestoredDatabase> databases;
   /// The users and roles; none unless every database is selected.
   model::FinishRestore finish;
+  /// Placement rules, under the new names and without homes; the cluster's has no name. With
+  /// `is_cluster`, all saved rules; otherwise `together` for each database that was kept together.
+  std::vector<model::SetPlacementRule> rules;
+  /// Only with `is_cluster`, and then also with `omits_subscriptions`, so that a plan can name
+  /// them.
+  std::vector<model::CreateSubscription> subscriptions;
   std::vector<std::string> warnings;
 };
 
-/// Leaves out `_internal`, subscriptions, and groups that are deleted or have no archive.
+/// Leaves out `_internal`, and groups that are deleted or have no archive.
 /// kNotFound if the backup lacks what `options` name.
 [[nodiscard]] Result<RestoreSelection> SelectForRestore(const wire::Backup& backup,
                                                         const BackupCoverage& coverage,

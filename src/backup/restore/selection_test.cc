@@ -68,14 +68,5 @@ TEST(RestoreSelection, WarnsAboutWhatANewNameOrDurationLoses) {
                                      ::testing::HasSubstr("continuous queries of db")));
 }
 
-TEST(RestoreSelection, ReadsDurationsOfPolicies) {
-  EXPECT_EQ(ParseRetention("INF").value(), Duration::zero());
-  EXPECT_EQ(ParseRetention("2w").value(), Duration(14 * kSavedDay));
-  EXPECT_EQ(ParseRetention("24h").value(), Duration(kSavedDay));
-  for (const char* text : {"", "d", "59m", "-2h", "99999999999w"}) {
-    EXPECT_FALSE(ParseRetention(text)) << text;
-  }
-}
-
 }  // namespace
 }  // namespace almanac::backup

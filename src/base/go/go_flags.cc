@@ -36,6 +36,11 @@ GoFlags& GoFlags::DurationValue(std::string name, Duration* target) {
   return *this;
 }
 
+GoFlags& GoFlags::Value(std::string name, std::function<Status(std::string_view)> set) {
+  flags_.push_back({std::move(name), false, std::move(set)});
+  return *this;
+}
+
 const GoFlags::Flag* GoFlags::Find(std::string_view name) const {
   for (const Flag& flag : flags_) {
     if (flag.name == name) return &flag;

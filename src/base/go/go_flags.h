@@ -25,6 +25,8 @@ class GoFlags {
   GoFlags& String(std::string name, std::string* target);
   GoFlags& Bool(std::string name, bool* target);
   GoFlags& DurationValue(std::string name, Duration* target);
+  /// Calls `set` with the value of each occurrence. Its error ends the parsing.
+  GoFlags& Value(std::string name, std::function<Status(std::string_view)> set);
 
   /// Parses `arguments` from `*at` on and leaves `*at` at the first one that is no flag ("--" is
   /// skipped).

@@ -31,10 +31,17 @@ class ClosingSender final : public http::Sender {
 
 Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation, const CommandFlags& flags) {
   const http::ByteStreamOptions stream = DataStreamOptions(invocation, flags);
-  datanode::HandoffAccess access{stream.use_tls, flags.data_user, ""};
-  if (!flags.data_password_file.empty()) {
-    const auto read =
-        credentials::ReadCredential(*invocation.environment().files, flags.data_password_file);
+  const GlobalFlags& settings = invocation.flags();
+  const bool is_given = !flags.data_user.empty();
+  const std::string& user = is_given ? flags.data_user : settings.data_user;
+  const std::string& file = is_given ? flags.data_password_file : settings.data_password_file;
+  if (user.empty() != file.empty()) {
+    return Fail(ErrorCode::kInvalid,
+                "set both data-user and data-pwd-file, or neither; `config` shows their sources");
+  }
+  datanode::HandoffAccess access{stream.use_tls, user, ""};
+  if (!file.empty()) {
+    const auto read = credentials::ReadCredential(*invocation.environment().files, file);
     if (!read) return Annotate(read.error(), "-data-pwd-file");
     access.password = read->value;
   }

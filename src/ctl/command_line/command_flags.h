@@ -62,7 +62,6 @@ struct CommandFlags {
   bool skip_errors = false;
   std::string set_aside;
   bool merge = false;
-  std::string measurement;
   std::string output = "text";
   Duration expires = std::chrono::minutes(1);
   Duration delay = std::chrono::minutes(1);

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Lets a command keep its flags in a struct of its own, instead of adding fields to CommandFlags.
-// The struct holds the defaults, as fields of type bool, std::string or Duration:
+// The struct holds the defaults, as fields of one of the types of FlagAddress:
 //
 //   struct SweepFlags {
 //     std::string database;

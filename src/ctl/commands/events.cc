@@ -51,10 +51,10 @@ TableRow EventRow(const boost::json::object& event) {
 /// Reads the history page by page. Ids are the same on all servers, so any member can continue.
 class EventReader {
  public:
-  EventReader(Invocation& invocation, const CommandFlags& flags)
+  EventReader(Invocation& invocation, const CommandFlags& flags, const std::string& since)
       : invocation_(invocation),
-        filter_("&since=" + http::Escape(flags.since) + "&database=" +
-                http::Escape(flags.database) + "&action=" + http::Escape(flags.action)),
+        filter_("&since=" + http::Escape(since) + "&database=" + http::Escape(flags.database) +
+                "&action=" + http::Escape(flags.action)),
         action_(flags.action),
         servers_(invocation.flags().bind) {}
 
@@ -165,22 +165,26 @@ class EventReader {
   std::size_t failures_ = 0;
 };
 
-bool IsSince(const std::string& text) {
-  const auto age = ParseGoDuration(text);
-  return text.empty() || (age && age->count() >= 0) || ParseGoTime(text).has_value();
+/// Spells -since as the server reads it. A duration stays one, so that the server's clock applies.
+std::optional<std::string> SinceParameter(const std::string& text, WallTime now) {
+  if (text.empty()) return text;
+  if (const auto age = ParseFlagDuration(text); age && *age >= Duration::zero()) {
+    return FormatGoDuration(*age);
+  }
+  const std::optional<WallTime> time = ParseFlagTime(text, now);
+  return time ? std::optional(FormatGoTime(*time)) : std::nullopt;
 }
 
 CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
-  if (!IsSince(flags.since)) {
-    return NewError(
-        UsageError("-since must be a duration such as 24h, or a time such as 2026-01-02T15:04:05Z")
-            .value());
-  }
   const Environment& environment = invocation.environment();
+  const auto since = SinceParameter(flags.since, environment.clock.WallNow());
+  if (!since) {
+    return NewError({true, "invalid -since: " + flags.since, std::string(kTimeSpellings)});
+  }
   if (flags.follow && environment.end_on_interrupt != nullptr) environment.end_on_interrupt();
-  EventReader reader(invocation, flags);
+  EventReader reader(invocation, flags, *since);
   if (auto printed = reader.PrintHistory(); !printed || !flags.follow) return printed;
   while (environment.out.good()) {
     if (auto followed = reader.Follow(); !followed) return followed;
@@ -194,7 +198,7 @@ Command EventsCommand() {
   return {.name = "events",
           .summary = "show who changed what, oldest first; -o json prints one line per event",
           .flags = {{"since", "duration|time",
-                     "only events of the last 24h, for example, or from an RFC 3339 time on",
+                     "only events from this time on, such as 2026-12-28, or 7d for a week ago",
                      &CommandFlags::since},
                     {"database", "name", "only events of this database", &CommandFlags::database},
                     {"action", "name",

@@ -2,13 +2,30 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/restore/abandon.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "backup/restore/target_nodes.h"
 #include "base/random.h"
 #include "ctl/backup/node_access.h"
+#include "ctl/restore/cluster_restore.h"
 
 namespace almanac::ctl {
+namespace {
+
+/// Ends the second restore of `restore -cluster`. Left alone, it would tell a later run that the
+/// first one has added its databases.
+CommandResult AbandonClusterRest(Invocation& invocation, const ShownRestore& first) {
+  RestoreClient meta(invocation, NewRestoreRunnerId());
+  const auto open = meta.List();
+  if (!open) return tl::unexpected(open.error());
+  const auto rest =
+      std::ranges::find(*open, SourceOfClusterRest(first.source), &ShownRestore::source);
+  if (rest == open->end()) return {};
+  return meta.Take(rest->id).and_then([&] { return meta.Abort({}); });
+}
+
+}  // namespace
 
 std::uint64_t NewRestoreRunnerId() { return SystemRandom().Next() | 1; }
 
@@ -30,6 +47,7 @@ CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& clie
     unreached.push_back(id);
     invocation.Warn("copies may remain on " + node.address + ": " + removed.error().message);
   }
+  if (CommandResult ended = AbandonClusterRest(invocation, *shown); !ended) return ended;
   return meta.Abort(std::move(unreached));
 }
 

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "backup/directory.h"
@@ -13,8 +14,11 @@
 #include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/options.h"
+#include "ctl/command_line/own_flags.h"
+#include "ctl/command_line/times.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/abandon.h"
+#include "ctl/restore/cluster_restore.h"
 #include "ctl/restore/merge.h"
 #include "ctl/restore/points_restore.h"
 #include "ctl/survey.h"
@@ -25,20 +29,43 @@ namespace {
 
 constexpr std::uint64_t kRestoredReplicasMax = 1000;
 
+struct RestoreFlags {
+  bool cluster = false;
+  bool no_subscriptions = false;
+  std::vector<std::string> measurements;
+};
+
 bool HasMergeFlags(const CommandFlags& flags) {
-  return !(flags.measurement + flags.backup_start + flags.backup_end + flags.backup_rate).empty();
+  return !OwnFlags<RestoreFlags>(flags).measurements.empty() ||
+         !(flags.backup_start + flags.backup_end + flags.backup_rate).empty();
+}
+
+bool ContradictsClusterRestore(const CommandFlags& flags) {
+  return flags.unite || flags.grants || flags.merge || HasMergeFlags(flags) ||
+         !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
+           flags.set_aside + flags.backup_shard)
+              .empty();
 }
 
 bool SelectsForRestore(const CommandFlags& flags) {
-  return flags.unite || flags.grants || flags.skip_errors || flags.merge || HasMergeFlags(flags) ||
-         !(flags.database + flags.shards_policy + flags.new_database + flags.new_policy +
-           flags.new_replicas + flags.new_duration + flags.set_aside + flags.backup_shard)
-              .empty();
+  const auto& own = OwnFlags<RestoreFlags>(flags);
+  return ContradictsClusterRestore(flags) || own.cluster || own.no_subscriptions ||
+         flags.skip_errors || !(flags.new_replicas + flags.new_duration).empty();
 }
 
 tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
   backup::RestoreOptions options{flags.database, flags.shards_policy, flags.new_database,
                                  flags.new_policy};
+  options.is_cluster = OwnFlags<RestoreFlags>(flags).cluster;
+  options.omits_subscriptions = OwnFlags<RestoreFlags>(flags).no_subscriptions;
+  if (options.is_cluster && (ContradictsClusterRestore(flags) || flags.list)) {
+    return UsageError(
+        "-cluster restores the whole backup; it takes only -no-subscriptions, -newrf, "
+        "-newduration, -skip-errors, -data-tls, -dry-run and -y");
+  }
+  if (options.omits_subscriptions && !options.is_cluster) {
+    return UsageError("-no-subscriptions needs -cluster");
+  }
   if (options.database.empty() && !(options.policy + options.new_database).empty()) {
     return UsageError("-rp and -newdb need -db");
   }
@@ -62,9 +89,10 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
     options.replicas = static_cast<std::uint32_t>(replicas);
   }
   if (!flags.new_duration.empty()) {
-    const Result<Duration> duration = backup::ParseRetention(flags.new_duration);
-    if (!duration) return UsageError(duration.error().message);
-    options.duration = *duration;
+    options.duration = ParseFlagRetention(flags.new_duration);
+    if (!options.duration) {
+      return UsageError("-newduration must be INF, or at least 1h, as in 12h or 30d");
+    }
   }
   return options;
 }
@@ -80,9 +108,10 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
   }
   const auto saved = ParsePointSelection(flags);
   if (!saved) return tl::unexpected(saved.error());
+  const std::vector<std::string>& names = OwnFlags<RestoreFlags>(flags).measurements;
   return ParseRateFlag(flags).map([&](std::uint64_t rate) {
     return MergeOptions{
-        {*saved, flags.measurement,
+        {*saved, std::set(names.begin(), names.end()),
          flags.new_database.empty() ? flags.database : flags.new_database, flags.new_policy},
         rate};
   });
@@ -143,7 +172,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
                           const datanode::Client& client, const std::string& path) {
   auto options = RestoreOptionsOf(flags);
   if (!options) return tl::unexpected(options.error());
-  const auto merge = MergeOptionsOf(flags);
+  auto merge = MergeOptionsOf(flags);
   if (!merge) return tl::unexpected(merge.error());
   FileSystem& files = *invocation.environment().files;
   const auto status = files.Stat(path);
@@ -155,9 +184,13 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   const auto choices = FindBackupsAt(invocation, path);
   if (!choices) return tl::unexpected(choices.error());
   if (flags.list) return ListSavedBackups(invocation, *choices);
-  auto saved = backup::ReadSavedBackup(
-      *choices, flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest);
+  const auto archive_choice =
+      flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest;
+  auto saved = backup::ReadSavedBackup(*choices, archive_choice);
   if (!saved) return OperationError(saved.error().message + "; nothing was restored");
+  if (options->is_cluster) {
+    if (CommandResult fits = CheckClusterRestore(invocation, *saved); !fits) return fits;
+  }
   const std::optional<tsm::ValueType> set_aside = backup::ParseTypeName(flags.set_aside);
   if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
       !found) {
@@ -178,8 +211,12 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
     return tl::unexpected(CommandError{false, selection.error().message,
                                        "restore -list shows the databases of each backup"});
   }
-  if (flags.merge) return MergeSelected(invocation, flags, client, *saved, *selection, *merge);
-  return RestoreSelected(invocation, flags, client, *saved, *selection);
+  if (!flags.merge) return RestoreSelected(invocation, flags, client, *saved, *selection);
+  if (!path.ends_with(backup::kManifestEnding) && !set_aside) {
+    merge->older = {*choices, archive_choice};
+    merge->older.choices.manifests.pop_back();
+  }
+  return MergeSelected(invocation, flags, client, *saved, *selection, *merge);
 }
 
 /// A server that cannot list the data nodes leaves the flags as they are; the restore reports why.
@@ -223,45 +260,48 @@ Command RestoreCommand() {
       .name = "restore",
       .arguments = "<directory>|s3://<bucket>/<prefix>|<manifest>",
       .summary = "restore databases from a backup, or -merge its points into a live database",
-      .flags = {{"db", "name", "only this database, and no users", &CommandFlags::database},
-                {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
-                {"shard", "id", "only the shard that has this id in the backup",
-                 &CommandFlags::backup_shard},
-                {"merge", "", "write the points into the existing -db; exit 3 if some are rejected",
-                 &CommandFlags::merge},
-                {"measurement", "name", "with -merge: only this measurement",
-                 &CommandFlags::measurement},
-                {"start", "time", "with -merge: only points from this RFC 3339 time on",
-                 &CommandFlags::backup_start},
-                {"end", "time", "with -merge: only points up to and including this time",
-                 &CommandFlags::backup_end},
-                {"rate", "bytes", "with -merge: write at most this much a second, such as 5MiB",
-                 &CommandFlags::backup_rate},
-                {"newdb", "name", "give -db this name", &CommandFlags::new_database},
-                {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
-                {"newrf", "number", "replication factor of the restored policies",
-                 &CommandFlags::new_replicas},
-                {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
-                 &CommandFlags::new_duration},
-                {"grants", "", "also give existing users and roles their rights on the databases",
-                 &CommandFlags::grants},
-                {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
-                 &CommandFlags::unite},
-                {"skip-errors", "",
-                 "leave out the shards that cannot be loaded, and then exit with 3",
-                 &CommandFlags::skip_errors},
-                {"set-aside", "type",
-                 "restore only the values of this type that the backup set aside",
-                 &CommandFlags::set_aside},
-                {"list", "", "list the backups in the directory", &CommandFlags::list},
-                {"abort", "id", "abandon an interrupted restore; takes no directory",
-                 &CommandFlags::abort_id},
-                DataTlsFlag(),
-                {"meta-only-overwrite-force", "",
-                 "replace all metadata with that of a .meta file, and restore no points",
-                 &CommandFlags::force},
-                {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
-                {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
+      .flags =
+          {{"cluster", "", "make an empty cluster into the saved one, with its rules and users",
+            OwnFlag<&RestoreFlags::cluster>},
+           {"no-subscriptions", "", "with -cluster: leave out the subscriptions, as for a drill",
+            OwnFlag<&RestoreFlags::no_subscriptions>},
+           {"db", "name", "only this database, and no users", &CommandFlags::database},
+           {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
+           {"shard", "id", "only the shard that has this id in the backup",
+            &CommandFlags::backup_shard},
+           {"merge", "", "write the points into the existing -db; exit 3 if some are rejected",
+            &CommandFlags::merge},
+           {"measurement", "name", "with -merge: only this measurement; may be repeated",
+            OwnFlag<&RestoreFlags::measurements>},
+           {"start", "time", "with -merge: only points from this time on, such as 2026-12-28 or 7d",
+            &CommandFlags::backup_start},
+           {"end", "time", "with -merge: only points up to and including this time",
+            &CommandFlags::backup_end},
+           {"rate", "bytes", "with -merge: write at most this much a second, such as 5MiB",
+            &CommandFlags::backup_rate},
+           {"newdb", "name", "give -db this name", &CommandFlags::new_database},
+           {"newrp", "name", "give -rp this name", &CommandFlags::new_policy},
+           {"newrf", "number", "replication factor of the restored policies",
+            &CommandFlags::new_replicas},
+           {"newduration", "duration", "duration of the restored policies, such as 30d or INF",
+            &CommandFlags::new_duration},
+           {"grants", "", "also give existing users and roles their rights on the databases",
+            &CommandFlags::grants},
+           {"unite", "", "for backups by InfluxDB: combine a full one with its -since backups",
+            &CommandFlags::unite},
+           {"skip-errors", "", "leave out the shards that cannot be loaded, and then exit with 3",
+            &CommandFlags::skip_errors},
+           {"set-aside", "type", "restore only the values of this type that the backup set aside",
+            &CommandFlags::set_aside},
+           {"list", "", "list the backups in the directory", &CommandFlags::list},
+           {"abort", "id", "abandon an interrupted restore; takes no directory",
+            &CommandFlags::abort_id},
+           DataTlsFlag(),
+           {"meta-only-overwrite-force", "",
+            "replace all metadata with that of a .meta file, and restore no points",
+            &CommandFlags::force},
+           {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
+           {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
       .run = Restore,
       .is_ours = true,
       .refuses_empty_values = true};

@@ -51,12 +51,12 @@ std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
 }
 
 /// The selected databases that are kept together and have points, the largest first.
-std::vector<SizedDatabase> SizeTogetherDatabases(const backup::SavedBackup& saved,
-                                                 const backup::RestoreSelection& selection,
-                                                 const model::PlacementRules& rules) {
+std::vector<SizedDatabase> SizeTogetherDatabases(
+    const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
+    const std::function<bool(const std::string&)>& is_together) {
   std::vector<SizedDatabase> sized;
   for (const model::RestoredDatabase& database : selection.databases) {
-    if (!rules.IsTogether(database.name)) continue;
+    if (!is_together(database.name)) continue;
     SizedDatabase next{database.name};
     const std::span one(&database, 1);
     model::ForEachRestoredShard(one, [&](auto&, auto& policy, const model::RestoredShard& shard) {
@@ -98,15 +98,69 @@ std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<Poss
   return homes;
 }
 
+/// Whether the rule `spread` would give some shards of a policy different owners.
+bool WouldSpreadingSplit(const model::RestoredDatabase& database, std::size_t nodes) {
+  return std::ranges::any_of(database.policies, [&](const model::RestoredPolicy& policy) {
+    return policy.replica_n < nodes;
+  });
+}
+
 }  // namespace
+
+model::PlacementRule RestoredHomes::PlannedRule(const model::PlacementRules& stored,
+                                                const std::string& database) const {
+  if (const auto change = changes_.find(database); change != changes_.end()) {
+    return change->second.wanted;
+  }
+  if (database.empty()) return stored.fallback;
+  const model::DatabaseHomes* own = stored.Find(database);
+  return own == nullptr ? model::PlacementRule::kUnset : own->rule;
+}
+
+CommandResult RestoredHomes::ChooseRules(const backup::RestoreSelection& selection,
+                                         const RestoreTarget& target, RestoreReview* review) {
+  constexpr auto kUnset = model::PlacementRule::kUnset;
+  if (selection.rules.empty()) return {};
+  const bool is_cluster = selection.options.is_cluster;
+  // A cluster below feature level 7 can store no rule.
+  CommandResult can_store = Post("", model::PlacementRule::kTogether, {}, /*is_dry_run=*/true);
+  if (!can_store && is_cluster) return can_store;
+  for (const model::SetPlacementRule& saved : selection.rules) {
+    const std::string& name = saved.database;
+    const model::PlacementRule earlier = PlannedRule(target.rules, name);
+    if (is_cluster || (can_store && earlier == kUnset && target.rules.fallback == kUnset)) {
+      changes_[name] = {earlier, saved.rule};
+      review->would.push_back((name.empty() ? "set the cluster's placement rule"
+                                            : "set the placement rule of database " + name) +
+                              " to " + std::string(model::Name(saved.rule)));
+      continue;
+    }
+    const auto database =
+        std::ranges::find(selection.databases, name, &model::RestoredDatabase::name);
+    if (target.rules.IsTogether(name) || !WouldSpreadingSplit(*database, target.nodes.size()))
+      continue;
+    review->warnings.push_back(
+        "the backup kept database " + name + " together, but " +
+        (can_store ? "this cluster has the rule spread for it"
+                   : "that rule cannot be stored (" + can_store.error().message + ")") +
+        ", so it is split, and some queries return nothing at random; to gather it afterwards, run "
+        "`placement together -db NAME`, then `rebalance`");
+  }
+  return {};
+}
 
 CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
                                     const backup::RestoreSelection& selection,
                                     const RestoreTarget& target, RestoreReview* review) {
   // If this run resumes an open restore, the owners of its shards have already been chosen.
   if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
+  if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
   const std::vector<SizedDatabase> databases =
-      SizeTogetherDatabases(saved, selection, target.rules);
+      SizeTogetherDatabases(saved, selection, [&](const std::string& name) {
+        const model::PlacementRule own = PlannedRule(target.rules, name);
+        return (own == model::PlacementRule::kUnset ? PlannedRule(target.rules, "") : own) ==
+               model::PlacementRule::kTogether;
+      });
   if (databases.empty()) return {};
   const JsonReply reply = JobClient(invocation_).Get("/placement");
   if (!reply) return tl::unexpected(reply.error());
@@ -115,10 +169,8 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
   const auto has_room = [&](const PossibleHome& node) { return node.free_bytes >= review->bytes; };
   if (std::ranges::all_of(nodes, has_room)) return {};
   for (const SizedDatabase& database : databases) {
-    const model::DatabaseHomes* stored = target.rules.Find(database.name);
-    choices_.push_back({database.name,
-                        stored == nullptr ? model::PlacementRule::kUnset : stored->rule,
-                        ReserveHomes(database, nodes)});
+    choices_.push_back(
+        {database.name, PlannedRule(target.rules, database.name), ReserveHomes(database, nodes)});
     if (!choices_.back().homes.empty()) continue;
     review->warnings.push_back(
         "too few data nodes have room for all of database " + database.name + " (" +
@@ -130,6 +182,10 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
 }
 
 CommandResult RestoredHomes::Store() {
+  for (const auto& [database, change] : changes_) {
+    if (change.wanted == change.earlier) continue;
+    if (CommandResult stored = Post(database, change.wanted, {}); !stored) return stored;
+  }
   for (const Choice& choice : choices_) {
     const auto rule =
         choice.homes.empty() ? model::PlacementRule::kSpread : model::PlacementRule::kTogether;
@@ -139,19 +195,27 @@ CommandResult RestoredHomes::Store() {
 }
 
 void RestoredHomes::Release(bool has_begun) {
+  std::map<std::string, model::PlacementRule> resets;
   for (const Choice& choice : choices_) {
-    if (has_begun && choice.homes.empty()) continue;
-    if (const CommandResult reset = Post(choice.database, choice.earlier, {}); !reset) {
-      return invocation_.Warn("database " + choice.database +
-                              " may keep a placement rule of its own: " + reset.error().message);
+    if (!has_begun || !choice.homes.empty()) resets[choice.database] = choice.earlier;
+  }
+  for (const auto& [database, change] : changes_) {
+    if (!has_begun && change.wanted != change.earlier) resets[database] = change.earlier;
+  }
+  for (const auto& [database, rule] : resets) {
+    if (const CommandResult reset = Post(database, rule, {}); !reset) {
+      return invocation_.Warn(
+          (database.empty() ? "the cluster" : "database " + database) +
+          " may keep a placement rule of this restore: " + reset.error().message);
     }
   }
 }
 
 CommandResult RestoredHomes::Post(const std::string& database, model::PlacementRule rule,
-                                  const std::vector<NodeId>& homes) {
-  FormFields form = {
-      {"db", database}, {"in-advance", "true"}, {"rule", std::string(model::Name(rule))}};
+                                  const std::vector<NodeId>& homes, bool is_dry_run) {
+  FormFields form = {{"in-advance", "true"}, {"rule", std::string(model::Name(rule))}};
+  if (!database.empty()) form.emplace_back("db", database);
+  if (is_dry_run) form.emplace_back("dry-run", "true");
   if (!homes.empty()) form.emplace_back("on", FormatList(homes, ","));
   const JsonReply reply = JobClient(invocation_).Post("/placement", std::move(form));
   if (!reply) return tl::unexpected(reply.error());

@@ -1,14 +1,15 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses data nodes with enough room for each restored database whose placement rule is
-// `together`. Those nodes are the database's homes. The meta servers do not know the size of a
-// backup, so before the restore begins the tool stores the homes, or the rule `spread` if the
-// database does not fit.
+// Stores the placement rules that a restore takes from its backup, and chooses data nodes with
+// enough room for each restored database whose rule is `together`. Those nodes are the database's
+// homes. The meta servers do not know the size of a backup, so before the restore begins the tool
+// stores the homes, or the rule `spread` if the database does not fit.
 //
 // Layer: ctl.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,16 +23,16 @@ class RestoredHomes {
  public:
   explicit RestoredHomes(Invocation& invocation) : invocation_(invocation) {}
 
-  /// Chooses the homes without storing them. Adds a warning to `review` for each database for which
-  /// too few nodes have room.
+  /// Chooses the rules and homes without storing them. Adds a warning to `review` for each database
+  /// that a stored rule splits, or for which too few nodes have room.
   [[nodiscard]] CommandResult Choose(const backup::SavedBackup& saved,
                                      const backup::RestoreSelection& selection,
                                      const RestoreTarget& target, RestoreReview* review);
   /// Stores the choices in the cluster. Call it before the restore begins.
   [[nodiscard]] CommandResult Store();
   /// Resets the databases to the rules that they had before Store(). If the restore has begun, they
-  /// keep their homes, and a database that did not fit stays spread. A failure only prints a
-  /// warning.
+  /// keep their homes and the backup's rules, and a database that did not fit stays spread. A
+  /// failure only prints a warning.
   void Release(bool has_begun);
 
  private:
@@ -41,10 +42,21 @@ class RestoredHomes {
     std::vector<NodeId> homes = {};  ///< Empty if too few nodes have room.
   };
 
+  struct RuleChange {
+    model::PlacementRule earlier = model::PlacementRule::kUnset;
+    model::PlacementRule wanted = model::PlacementRule::kUnset;
+  };
+
+  [[nodiscard]] CommandResult ChooseRules(const backup::RestoreSelection& selection,
+                                          const RestoreTarget& target, RestoreReview* review);
+  /// The database's own rule after the changes, or the cluster's for an empty name.
+  [[nodiscard]] model::PlacementRule PlannedRule(const model::PlacementRules& stored,
+                                                 const std::string& database) const;
   [[nodiscard]] CommandResult Post(const std::string& database, model::PlacementRule rule,
-                                   const std::vector<NodeId>& homes);
+                                   const std::vector<NodeId>& homes, bool is_dry_run = false);
 
   Invocation& invocation_;
+  std::map<std::string, RuleChange> changes_;  ///< By database; the cluster's has no name.
   std::vector<Choice> choices_;
 };
 

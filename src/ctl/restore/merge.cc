@@ -46,6 +46,7 @@ class MergeRun {
         client_(client),
         saved_(saved),
         selection_(options.selection),
+        older_(options.older),
         bytes_per_second_(options.bytes_per_second),
         file_options_{*invocation.environment().files, ScratchDirectory(invocation.environment())},
         meta_(invocation) {}
@@ -55,7 +56,9 @@ class MergeRun {
     const auto sources = backup::SelectMergeSources(saved_, selection_);
     WarnOfBackup(held, sources);
     backup::MergeReader reader(saved_, selection_, file_options_, planned_, clock_.WallNow());
-    if (CommandResult read = Plan(reader, sources); !read) return NothingMerged(read.error());
+    CommandResult planned = Plan(reader, sources);
+    if (planned) planned = CheckSelection(reader, sources);
+    if (!planned) return NothingMerged(planned.error());
     auto obstacles = FindObstacles();
     if (!obstacles) return NothingMerged(obstacles.error());
     if (!flags.dry_run && !obstacles->empty()) return NothingMerged(obstacles->front());
@@ -119,8 +122,16 @@ class MergeRun {
           &plan_);
       if (!added) return OperationError(added.error().message);
     }
-    if (!plan_.sources.empty()) return {};
-    return tl::unexpected(ExplainEmptySelection(selection_, reader.measurements()));
+    return {};
+  }
+
+  CommandResult CheckSelection(const backup::MergeReader& reader,
+                               const std::vector<backup::MergeSource>& sources) {
+    WarnOfFullerBackup(invocation_, older_, selection_, sources, plan_, planned_);
+    backup::MergeSelection unmatched = selection_;
+    unmatched.measurements = reader.UnmatchedMeasurements();
+    if (!plan_.sources.empty() && unmatched.measurements.empty()) return {};
+    return tl::unexpected(ExplainEmptySelection(unmatched, reader.measurements()));
   }
 
   tl::expected<std::vector<CommandError>, CommandError> FindObstacles() {
@@ -138,6 +149,8 @@ class MergeRun {
       invocation_.Warn(warning);
     }
     std::vector<std::string> would = DescribeMergePlan(selection_, plan_);
+    would.insert(would.begin(), "read backup " + saved_.manifest.name + " with " +
+                                    DescribeMergeSelection(selection_));
     const RejectionReport rejected = DescribeRejections(selection_.database, plan_.rejections);
     for (const std::string& text : rejected.phrases) would.push_back("leave out " + text);
     // The list must precede the prompt, which -o json writes to standard error.
@@ -165,6 +178,7 @@ class MergeRun {
         JsonObject()
             .Text("command", "restore")
             .Flag("dry_run", true)
+            .Text("backup", saved_.manifest.name)
             .Texts("would", would)
             .Texts("against", against)
             .Number("values", plan_.values)
@@ -261,6 +275,7 @@ class MergeRun {
   const datanode::Client& client_;
   const backup::SavedBackup& saved_;
   const backup::MergeSelection& selection_;
+  const OlderBackups& older_;
   const std::uint64_t bytes_per_second_;
   const backup::ShardFileOptions file_options_;
   MergeClient meta_;

@@ -13,6 +13,7 @@
 #include "backup/restore/selection.h"
 #include "ctl/command_line/command_flags.h"
 #include "ctl/errors.h"
+#include "ctl/restore/older_backups.h"
 #include "datanode/client.h"
 
 namespace almanac::ctl {
@@ -20,6 +21,7 @@ namespace almanac::ctl {
 struct MergeOptions {
   backup::MergeSelection selection;
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
+  OlderBackups older{};                ///< None if the user has named the backup.
 };
 
 /// Reads the selected archives, shows the plan, asks for confirmation, and writes the values. It

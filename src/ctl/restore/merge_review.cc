@@ -103,20 +103,22 @@ std::string DescribeMergeSelection(const backup::MergeSelection& selection) {
   backup::Selection quoted = selection.saved;
   quoted.database = ShellWord(quoted.database);
   if (!quoted.policy.empty()) quoted.policy = ShellWord(quoted.policy);
-  return backup::Describe(quoted) +
-         (selection.measurement.empty() ? "" : " -measurement " + ShellWord(selection.measurement));
+  std::string text = backup::Describe(quoted);
+  for (const std::string& name : selection.measurements) text += " -measurement " + ShellWord(name);
+  return text;
 }
 
 CommandError ExplainEmptySelection(const backup::MergeSelection& selection,
                                    const std::set<std::string>& measurements) {
   CommandError error{false, "the backup has no values for " + DescribeMergeSelection(selection),
                      "check -rp, -shard, -start and -end; restore -list shows the older backups"};
-  if (measurements.empty() || selection.measurement.empty()) return error;
-  if (measurements.contains(selection.measurement)) {
+  if (measurements.empty() || selection.measurements.empty()) return error;
+  const std::string& first = *selection.measurements.begin();
+  if (measurements.contains(first)) {
     error.next = "the measurement has values at other times; check -start and -end";
     return error;
   }
-  error.next = SuggestWord(selection.measurement, {measurements.begin(), measurements.end()});
+  error.next = SuggestWord(first, {measurements.begin(), measurements.end()});
   if (error.next.empty()) {
     error.next = "the selected shards have the " +
                  NameList("measurement", measurements, kMergeNamesShownMax);
@@ -127,12 +129,14 @@ CommandError ExplainEmptySelection(const backup::MergeSelection& selection,
 std::vector<std::string> DescribeMergePlan(const backup::MergeSelection& selection,
                                            const backup::MergePlan& plan) {
   std::vector<std::string> would;
+  std::vector<std::string> quoted;
+  quoted.reserve(selection.measurements.size());
+  for (const std::string& name : selection.measurements) quoted.push_back('"' + name + '"');
   for (const auto& [name, merged] : plan.policies) {
     const std::string policy = selection.database + "." + name;
     would.push_back("write " + FormatCount(merged.values, "value") + " of " +
-                    (selection.measurement.empty()
-                         ? "all measurements"
-                         : "measurement \"" + selection.measurement + "\"") +
+                    (quoted.empty() ? "all measurements"
+                                    : NameList("measurement", quoted, kMergeNamesShownMax)) +
                     " into " + policy + " (" + FormatGoTime(WallTime{merged.times.first}) + " to " +
                     FormatGoTime(WallTime{merged.times.last}) + ")");
     if (merged.values_without_group == 0) continue;

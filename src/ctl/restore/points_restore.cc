@@ -3,6 +3,7 @@
 #include "ctl/restore/points_restore.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/abandon.h"
+#include "ctl/restore/cluster_restore.h"
 #include "ctl/restore/homes.h"
 #include "ctl/restore/merge.h"
 #include "ctl/restore/restore_client.h"
@@ -58,7 +60,9 @@ class PointsRestoreRun {
         selection_(selection),
         options_{*invocation.environment().files, ScratchDirectory(invocation.environment())},
         meta_(invocation, NewRestoreRunnerId()),
-        homes_(invocation) {}
+        homes_(invocation) {
+    if (selection.options.is_cluster) cluster_.emplace(invocation, saved, selection);
+  }
 
   CommandResult Run(const CommandFlags& flags) {
     skips_errors_ = flags.skip_errors;
@@ -81,10 +85,8 @@ class PointsRestoreRun {
     if (const auto problems = CheckArchives(/*problems_max=*/1); !problems.empty()) {
       return NothingRestored(problems.front());
     }
-    if (CommandResult begun = Begin(); !begun) return begun;
-    if (CommandResult loaded = Load(); !loaded) return Interrupted(loaded.error());
-    if (CommandResult finished = Finish(); !finished) return finished;
-    CommandResult granted = Grant();
+    if (CommandResult added = AddDatabases(); !added) return added;
+    CommandResult granted = cluster_ ? cluster_->Finish() : Grant();
     AwaitDataNodes();
     const SkippedReport skipped = DescribeSkipped(saved_, skipped_);
     for (const std::string& text : skipped.phrases) {
@@ -92,6 +94,7 @@ class PointsRestoreRun {
     }
     if (!granted) return granted;
     Report(skipped);
+    if (cluster_) cluster_->Report();
     return skipped.verdict;
   }
 
@@ -119,12 +122,14 @@ class PointsRestoreRun {
       return SuggestMerge(invocation_, flags, saved_, database);
     };
     review_ = ReviewRestore(saved_, selection_, target_);
+    if (cluster_) cluster_->Review(target_, &review_);
     if (flags.grants) grants_ = std::exchange(review_.unrestored.grants, {});
     for (const backup::SavedGrant& grant : grants_) {
       review_.would.push_back("grant " + SavedGrantText(grant));
     }
     left_out_ = DescribeUnrestoredItems(invocation_, review_.unrestored);
     for (const std::string& text : left_out_) review_.would.push_back("leave out " + text);
+    if (cluster_ && cluster_->has_databases()) return {};
     return homes_.Choose(saved_, selection_, target_, &review_);
   }
 
@@ -173,6 +178,15 @@ class PointsRestoreRun {
                               .Raw("missing", skipped.json)
                               .ToString());
     return against.empty() ? skipped.verdict : tl::unexpected(review_.against.front());
+  }
+
+  CommandResult AddDatabases() {
+    if (cluster_ && cluster_->has_databases()) return cluster_->Begin();
+    if (CommandResult begun = Begin(); !begun) return begun;
+    CommandResult loaded = Load();
+    if (loaded && cluster_) loaded = cluster_->Begin();
+    if (!loaded) return Interrupted(loaded.error());
+    return Finish(cluster_ ? model::FinishRestore() : selection_.finish);
   }
 
   CommandResult Begin() {
@@ -333,18 +347,21 @@ class PointsRestoreRun {
     return tl::unexpected(std::move(error));
   }
 
-  CommandResult Finish() {
-    const CommandResult finished = meta_.Finish(selection_.finish);
+  CommandResult Finish(const model::FinishRestore& finish) {
+    const CommandResult finished = meta_.Finish(finish);
     if (finished) return {};
     CommandError error = finished.error();
     // 404 can mean that an earlier attempt was applied, and only its response was lost.
-    if (error.status == 404 && IsInMetadata()) return {};
+    if (error.status == 404 && IsInMetadata(finish)) return {};
     if (error.status / 100 == 4 && error.status != 404) return Interrupted(error);
-    error.next = "the restore may have finished; if the databases are missing, repeat the command";
+    error.next =
+        cluster_
+            ? "repeat the command to continue"
+            : "the restore may have finished; if the databases are missing, repeat the command";
     return tl::unexpected(error);
   }
 
-  [[nodiscard]] bool IsInMetadata() {
+  [[nodiscard]] bool IsInMetadata(const model::FinishRestore& finish) {
     const auto live = meta_.ReadMetadata();
     if (!live) return false;
     const auto& databases = live->databases;
@@ -353,7 +370,7 @@ class PointsRestoreRun {
     };
     const auto has_user = [&](const auto& each) { return live->users.Find(each.name) != nullptr; };
     return std::ranges::all_of(selection_.databases, has_database) &&
-           std::ranges::all_of(selection_.finish.users, has_user) &&
+           std::ranges::all_of(finish.users, has_user) &&
            (reserved_shard_ == ShardId() ||
             model::ShardIndex::Build(databases).Find(databases, reserved_shard_));
   }
@@ -426,6 +443,7 @@ class PointsRestoreRun {
   const backup::ShardFileOptions options_;
   RestoreClient meta_;
   RestoredHomes homes_;
+  std::optional<ClusterRestore> cluster_;  ///< With -cluster.
   RestoreTarget target_;
   RestoreReview review_;
   std::vector<backup::SavedGrant> grants_;  ///< With -grants.

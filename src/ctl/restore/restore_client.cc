@@ -8,8 +8,10 @@
 
 #include "base/os/await.h"
 #include "http/json_fields.h"
+#include "wire/backup_codec.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
+#include "wire/response_codec.h"
 
 namespace almanac::ctl {
 namespace {
@@ -109,6 +111,25 @@ RestoreClient::Reply<model::PublicState> RestoreClient::ReadMetadata() {
   return std::move(*state);
 }
 
+RestoreClient::Reply<std::vector<model::Grantee>> RestoreClient::ReadRoles() {
+  const Answer answer = leader_.Ask({"GET", "", "/backup-extras", {}});
+  if (!answer) return Refused(answer.error());
+  auto extras = wire::DecodeBackupExtras(*answer);
+  if (!extras) return OperationError("the response has no roles: " + extras.error().message);
+  for (model::Command& extra : *extras) {
+    if (auto* access = std::get_if<model::RestoreAccess>(&extra)) return std::move(access->roles);
+  }
+  return std::vector<model::Grantee>();
+}
+
+RestoreClient::Reply<std::string> RestoreClient::Post(std::string path, std::string body) {
+  Question question{"POST", "", std::move(path), {}};
+  question.body = std::move(body);
+  Answer answer = leader_.Ask(question);
+  if (!answer) return Refused(answer.error());
+  return std::move(*answer);
+}
+
 RestoreClient::Reply<std::string> RestoreClient::Acquire(const model::Command& command) {
   Answer answer = Execute(command);
   const auto is_held = [&answer] { return !answer && answer.error().status == kHeldStatus; };
@@ -151,13 +172,22 @@ CommandResult RestoreClient::Grant(const backup::SavedGrant& grant) {
   for (const std::string_view name : model::PermissionNames(grant.bits)) {
     list.emplace_back(std::string(name));
   }
-  Question question;
-  question.method = "POST";
-  question.path = "/" + grant.kind;
-  question.body = boost::json::serialize(request);
-  const Answer answer = leader_.Ask(question);
-  if (!answer) return Refused(answer.error());
-  return {};
+  return Post("/" + grant.kind, boost::json::serialize(request)).map([](const std::string&) {});
+}
+
+CommandResult RestoreClient::DeleteRole(const std::string& name) {
+  boost::json::object request{{"action", "delete"}};
+  request["role"].emplace_object()["name"] = name;
+  return Post("/role", boost::json::serialize(request)).map([](const std::string&) {});
+}
+
+CommandResult RestoreClient::Apply(const model::Command& command) {
+  const auto body = Post("/execute", wire::EncodeCommand(command));
+  if (!body) return tl::unexpected(body.error());
+  const auto response = wire::DecodeResponse(*body);
+  if (response && !response->error) return {};
+  return OperationError(std::string(model::Name(command)) + " failed: " +
+                        (response ? response->error.value_or("") : response.error().message));
 }
 
 CommandResult RestoreClient::Renew() {

@@ -45,12 +45,17 @@ class RestoreClient {
   [[nodiscard]] Reply<std::vector<ShownRestore>> List();
   [[nodiscard]] Reply<ShownRestore> Show(std::uint64_t id);
   [[nodiscard]] Reply<model::PublicState> ReadMetadata();
+  [[nodiscard]] Reply<std::vector<model::Grantee>> ReadRoles();
 
   /// Both take the hold, and wait for that of a killed process to expire.
   [[nodiscard]] CommandResult Begin(model::BeginRestore command);
   [[nodiscard]] CommandResult Take(std::uint64_t id);
 
   [[nodiscard]] CommandResult Grant(const backup::SavedGrant& grant);
+  [[nodiscard]] CommandResult DeleteRole(const std::string& name);
+  /// Executes one of the data nodes' commands. If its response is lost, the repeated request may be
+  /// rejected although the command has been applied.
+  [[nodiscard]] CommandResult Apply(const model::Command& command);
 
   // The rest needs the hold.
 
@@ -67,6 +72,7 @@ class RestoreClient {
 
  private:
   [[nodiscard]] Answer Execute(const model::Command& command);
+  [[nodiscard]] Reply<std::string> Post(std::string path, std::string body);
   /// Executes a command that takes the hold.
   [[nodiscard]] Reply<std::string> Acquire(const model::Command& command);
   [[nodiscard]] tl::unexpected<CommandError> Refused(const Refusal& refusal) const;

@@ -30,6 +30,7 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
                     RestoreReview& review) {
   DigestBuilder source;
   source.Add(saved.manifest.name).Add(StateDigest(model::RestorePlan{selection.databases}));
+  if (selection.options.is_cluster) source.Add("-cluster");
   for (const model::RestoredDatabase& database : selection.databases) {
     const std::size_t shards_before = review.archives.size();
     const std::uint64_t bytes_before = review.bytes;
@@ -81,8 +82,8 @@ void ReviewUsers(const model::FinishRestore& finish, const RestoreTarget& target
   }
 }
 
-void ReviewNames(const backup::RestoreSelection& selection, const RestoreTarget& target,
-                 RestoreReview& review) {
+void ReviewNames(const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
+                 const RestoreTarget& target, RestoreReview& review) {
   for (const ShownRestore& open : target.open) {
     const std::string id = std::to_string(open.id);
     if (open.source == review.source) {
@@ -97,11 +98,20 @@ void ReviewNames(const backup::RestoreSelection& selection, const RestoreTarget&
            "repeat it with that manifest and its options, or run restore -abort " + id});
     }
   }
+  if (selection.options.is_cluster) return;
+  const bool may_rebuild = selection.options.database.empty() && saved.manifest.is_almanacs() &&
+                           saved.manifest.selection == backup::Selection() &&
+                           saved.manifest.cluster_id != target.state.cluster_id;
+  const std::string rebuild =
+      may_rebuild
+          ? "to rebuild the backup's cluster, drop the database and add -cluster; otherwise "
+          : "";
   for (const model::RestoredDatabase& database : selection.databases) {
     if (target.state.databases.Find(database.name) == nullptr) continue;
     review.against.push_back({false, "database " + database.name + " already exists",
-                              "restore it under another name with -db and -newdb, or write its "
-                              "points into the live database: " +
+                              rebuild +
+                                  "restore it under another name with -db and -newdb, or write its "
+                                  "points into the live database: " +
                                   target.merge_command(database.name)});
   }
 }
@@ -180,10 +190,15 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
   review.warnings.insert(review.warnings.end(), selection.warnings.begin(),
                          selection.warnings.end());
   ReviewArchives(saved, selection, review);
-  ReviewUsers(selection.finish, target, review);
-  review.unrestored = backup::FindUnrestoredItems(saved, selection, target.state, target.roles);
+  if (selection.options.is_cluster) {
+    // Existing users and roles are replaced, so they keep nothing out.
+    review.unrestored = backup::FindUnrestoredItems(saved, selection, model::PublicState(), {});
+  } else {
+    ReviewUsers(selection.finish, target, review);
+    review.unrestored = backup::FindUnrestoredItems(saved, selection, target.state, target.roles);
+  }
   ReviewDoubts(saved, review);
-  ReviewNames(selection, target, review);
+  ReviewNames(saved, selection, target, review);
   ReviewNodes(selection, target, review);
   return review;
 }

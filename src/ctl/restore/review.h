@@ -43,6 +43,7 @@ struct RestoreReview {
   std::vector<CommandError> against;
 };
 
+/// For `restore -cluster`, ClusterRestore::Review() completes the result.
 [[nodiscard]] RestoreReview ReviewRestore(const backup::SavedBackup& saved,
                                           const backup::RestoreSelection& selection,
                                           const RestoreTarget& target);

@@ -105,6 +105,7 @@ CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
                              .Raw("measurements", MeasurementUsageJson(measurements))
                              .ToString());
   }
+  ReportUncounted(invocation, UsageSource::kShardFiles);
   if (unread.empty()) return {};
   return OperationError("the report lacks all or part of " + backup::NameShardIds(unread));
 }

@@ -35,6 +35,7 @@ CommandResult ListClusterUsage(Invocation& invocation) {
   }
   invocation.SetAnswer(boost::json::serialize(usage));
   PrintDatabaseUsage(usage, invocation.out());
+  ReportUncounted(invocation, UsageSource::kListings);
   return {};
 }
 
@@ -70,6 +71,7 @@ CommandResult ListBackupUsage(Invocation& invocation, const backup::SavedBackup&
   const boost::json::object usage{{"total", sizes.size()}, {"databases", std::move(databases)}};
   invocation.SetAnswer(boost::json::serialize(usage));
   PrintDatabaseUsage(usage, invocation.out());
+  ReportUncounted(invocation, UsageSource::kShardFiles);
   return {};
 }
 
@@ -124,7 +126,7 @@ Command UsageCommand() {
       .flags = {{"db", "name", "read this database's shards, and list its measurements",
                  &CommandFlags::database},
                 {"rp", "name", "only this retention policy of -db", &CommandFlags::shards_policy},
-                {"start", "time", "only points from this RFC 3339 time on",
+                {"start", "time", "only points from this time on, such as 2026-12-28 or 7d",
                  &CommandFlags::backup_start},
                 {"end", "time", "only points up to and including this time",
                  &CommandFlags::backup_end},

@@ -49,6 +49,16 @@ std::uint64_t SeriesThreshold(const std::vector<backup::MeasurementUsage>& measu
 
 }  // namespace
 
+void ReportUncounted(Invocation& invocation, UsageSource source) {
+  const bool has_logs = source == UsageSource::kListings;
+  std::vector<std::string> keys = {"series-files", "tsi1-indexes", "hinted-handoff"};
+  if (!has_logs) keys.emplace_back("write-ahead-logs");
+  invocation.Extend(JsonObject().Texts("not-counted", keys));
+  invocation.out() << "Not counted: series files, tsi1 indexes"
+                   << (has_logs ? "" : ", write-ahead logs") << " and hinted handoff. With many "
+                   << "series, they can exceed these sizes; check with du on a data node.\n";
+}
+
 void PrintDatabaseUsage(const boost::json::object& usage, std::ostream& out) {
   const std::vector<boost::json::object> databases = http::JsonObjects(usage, "databases");
   if (databases.empty()) {

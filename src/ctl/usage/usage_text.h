@@ -6,14 +6,22 @@
 // Layer: ctl.
 #pragma once
 
+#include <cstdint>
 #include <ostream>
 #include <vector>
 
 #include <boost/json/object.hpp>
 
 #include "backup/usage/breakdown.h"
+#include "ctl/invocation.h"
 
 namespace almanac::ctl {
+
+/// What a report has measured.
+enum class UsageSource : std::uint8_t { kListings, kShardFiles };
+
+/// Prints what the sizes of a report leave out, and adds that to its JSON.
+void ReportUncounted(Invocation& invocation, UsageSource source);
 
 /// Prints `usage`, which has the format of a response to GET /usage. A column is left out if the
 /// databases have no value for it.

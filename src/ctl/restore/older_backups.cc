@@ -1,0 +1,96 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/older_backups.h"
+
+#include <map>
+#include <string>
+
+#include "base/text/quantities.h"
+#include "base/text/shell_word.h"
+#include "ctl/backup/location.h"
+#include "ctl/output/progress_report.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// A week of daily backups. Each costs the plan a read of the archives that differ.
+constexpr int kOlderBackupsComparedMax = 7;
+/// An older backup has far more values if it has this many times those of the chosen one.
+constexpr std::uint64_t kFullerBackupFactor = 2;
+
+/// Equal for two backups that share the archives of a shard. Empty if it has none.
+std::string KeyOfArchives(const backup::MergeSource& source) {
+  std::string key;
+  if (source.archives == nullptr) return key;
+  for (const backup::ArchiveEntry& entry : *source.archives) key += entry.file_name + "/";
+  return key;
+}
+
+void AddValueCounts(const backup::ValueCounts& more, backup::ValueCounts* sum) {
+  for (const auto& [measurement, count] : more) (*sum)[measurement] += count;
+}
+
+/// `known` has the counts by KeyOfArchives(), and gets those of the archives that are read.
+Result<backup::ValueCounts> CountSavedValues(Invocation& invocation,
+                                             const backup::SavedBackup& saved,
+                                             const backup::MergeSelection& selection,
+                                             const model::PublicState& live,
+                                             std::map<std::string, backup::ValueCounts>* known) {
+  const Environment& environment = invocation.environment();
+  const backup::ShardFileOptions options{*environment.files, ScratchDirectory(environment)};
+  backup::MergeReader reader(saved, selection, options, live, environment.clock.WallNow());
+  const auto sources = backup::SelectMergeSources(saved, selection);
+  ProgressReport report(invocation, {});
+  backup::ValueCounts sum;
+  for (std::size_t done = 0; done < sources.size(); ++done) {
+    const backup::MergeSource& source = sources[done];
+    const std::string key = KeyOfArchives(source);
+    if (!known->contains(key)) {
+      report.Show({PercentOf(done, sources.size()), "Comparing with " + saved.manifest.name});
+      backup::MergePlan plan;
+      const Status read = backup::AddToMergePlan(reader, source, nullptr, &plan);
+      if (!read) return tl::unexpected(read.error());
+      (*known)[key] = plan.counts[source.shard];
+    }
+    AddValueCounts(known->at(key), &sum);
+  }
+  return sum;
+}
+
+}  // namespace
+
+void WarnOfFullerBackup(Invocation& invocation, OlderBackups older,
+                        const backup::MergeSelection& selection,
+                        const std::vector<backup::MergeSource>& sources,
+                        const backup::MergePlan& plan, const model::PublicState& live) {
+  std::map<std::string, backup::ValueCounts> known;
+  backup::ValueCounts chosen;
+  for (const backup::MergeSource& source : sources) {
+    known[KeyOfArchives(source)] = plan.counts.at(source.shard);
+    AddValueCounts(plan.counts.at(source.shard), &chosen);
+  }
+  std::vector<std::string>& names = older.choices.manifests;
+  for (int i = 0; i < kOlderBackupsComparedMax && !names.empty(); ++i, names.pop_back()) {
+    const auto counts = backup::ReadSavedBackup(older.choices, older.archive_choice)
+                            .and_then([&](const backup::SavedBackup& saved) {
+                              return CountSavedValues(invocation, saved, selection, live, &known);
+                            });
+    if (!counts) {
+      invocation.Warn("cannot tell whether the older backup " + names.back() +
+                      " holds more values: " + counts.error().message);
+      if (backup::IsStoreFailure(counts.error())) return;
+      continue;
+    }
+    for (const auto& [measurement, count] : *counts) {
+      if (count < kFullerBackupFactor * chosen[measurement]) continue;
+      return invocation.Warn(
+          "the older backup " + names.back() + " holds " + FormatCount(count, "value") + " of " +
+          (measurement.empty() ? "the selection" : "measurement \"" + measurement + "\"") +
+          ", and the newest only " + std::to_string(chosen[measurement]) +
+          "; if the newest was made after the loss, merge from " +
+          ShellWord(older.choices.store->PathOf(names.back())));
+    }
+  }
+}
+
+}  // namespace almanac::ctl

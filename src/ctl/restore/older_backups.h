@@ -1,0 +1,30 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Warns if `restore -merge` has chosen a backup that was made after the points were lost.
+//
+// Layer: ctl.
+#pragma once
+
+#include <vector>
+
+#include "backup/merge/merge_plan.h"
+#include "ctl/invocation.h"
+
+namespace almanac::ctl {
+
+/// The backups that precede the chosen one, and how they are read.
+struct OlderBackups {
+  backup::BackupChoices choices{};  ///< It may have no manifest.
+  backup::ArchiveChoice archive_choice = backup::ArchiveChoice::kNewest;
+};
+
+/// Counts the selected values in the latest few of `older`, newest first, and warns of the first
+/// backup that has far more than `plan`. It reads no archive twice, and none of the chosen backup's
+/// `sources`. A backup that cannot be read gets a warning too.
+void WarnOfFullerBackup(Invocation& invocation, OlderBackups older,
+                        const backup::MergeSelection& selection,
+                        const std::vector<backup::MergeSource>& sources,
+                        const backup::MergePlan& plan, const model::PublicState& live);
+
+}  // namespace almanac::ctl
