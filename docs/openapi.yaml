@@ -879,6 +879,23 @@ paths:
                 values: {type: integer, description: The values that were written.}
                 rejected: {type: integer, description: The values that could not be stored.}
       responses: *done
+  /merges/claim:
+    post:
+      operationId: claimForMerge
+      summary: Takes, renews or ends the claim of `restore -merge`, which keeps the owners of the database from stopping or changing.
+      x-right: admin
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [database, runner, hold]
+              properties:
+                database: {type: string}
+                runner: {type: integer, description: A random number that tells concurrent merges apart.}
+                hold: {type: string, description: "How long the claim lasts, at most 10m. 0s ends it."}
+      responses: *done
   /truncate-shards:
     post:
       operationId: truncateShards
@@ -2166,6 +2183,8 @@ components:
             required: [id, tcp_address, http_address, state, shards, bytes]
             properties:
               state: {enum: [up, busy, hung, draining, full, refused, down]}
+              conditions: {type: array, items: {type: string}, description: As docs/conditions.md names them.}
+              unfit_for_clients: {type: string, description: The worst of its conditions that bar clients. Absent if none does.}
               problem: {type: string}
               version: {type: string}
               capacity: {type: integer, description: "Bytes, from the label."}

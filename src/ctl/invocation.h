@@ -185,6 +185,8 @@ class Invocation {
   /// Whether the admin service is asked, and its manners apply (contracts 23).
   [[nodiscard]] bool uses_admin() const { return !flags_.admin.empty(); }
   [[nodiscard]] const Environment& environment() const { return environment_; }
+  /// Another Invocation with the same flags, for use on another thread.
+  [[nodiscard]] Invocation Fork() const { return {flags_, auth_, environment_, client_}; }
 
   /// Replaces the list of -bind with one of its servers.
   void UseServer(std::string address) { flags_.bind = std::move(address); }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/os/socket.h"
+#include "server/fitness/standing.h"
 #include "tls/context.h"
 
 namespace almanac::apps {
@@ -107,6 +108,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       adopter_({env.store, files_, env.clock, stop_.get_token()}),
       census_({env.store, env.announcements, rpc_,
                [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
+               server::fitness::UpdateTally,
                [this](const server::CensusReport& report) { adopter_.Observe(report); },
                [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
                [&member = env.member] { return CensusRoleOf(member); },

@@ -172,7 +172,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .access = {auth, passwords, config.meta.new_user_rights == "admin",
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
-                   data_nodes.census(), data_nodes.verifier(), data_nodes.losses()},
+                   data_nodes.census(), data_nodes.verifier()},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),

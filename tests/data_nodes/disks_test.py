@@ -143,9 +143,10 @@ class OtherDisks(Case):
         _, emptied = self.begin_marked({**REFILLING, "move-grace": "1m"})
         self.swap(emptied)
         job = self.wait_for_job()
-        wait_status(self.cluster, "the refill", lambda found: any(
-            f"on a new or old disk: {emptied.tcp}" in reason["text"] and f"wait for job {job}" in reason["do"]
-            for reason in found["reasons"]))
+        found = wait_status(self.cluster, "the refill", lambda found: any(
+            reason["code"] == "data-node-refilling" and f"{emptied.tcp} is on a new or old disk" in reason["text"]
+            and f"wait for job {job}" in reason["do"] for reason in found["reasons"]))
+        self.assertEqual(found["verdict"], "warning")
 
     def test_heal_does_not_replace_a_down_owner_from_an_emptied_one(self):
         down, emptied = self.begin_marked()

@@ -82,6 +82,7 @@ class NoLoss(unittest.TestCase):
     def test_remove_shard_fills_a_replica_that_came_back_empty(self):
         with scenario.Cluster(size=1) as cluster:
             shard, full, emptied = with_shard(cluster, 2)
+            pc.wait_for("the disk is marked", emptied.markers, 30, 0.1)
             cluster.let_the_leader_see()
             emptied.kill()
             emptied.wipe()

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import signal
 import ssl
 import subprocess
 import time
@@ -265,11 +266,15 @@ class Obstacles(MergeCase):
             with subprocess.Popen([*command, *merge(directory, "-rate", "2KB")], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.PIPE, text=True) as tool:
                 pc.wait_for("the merge has begun", lambda: only(first.read_shard("db", shard), b"cpu"), 30, 0.1)
-                cluster.must("move-shard", second.tcp, third.tcp, str(shard))
+                tool.send_signal(signal.SIGSTOP)
+                move = ("move-shard", second.tcp, third.tcp, str(shard))
+                self.assertIn("(claimed)", cluster.ctl(*move).stderr)
+                pc.wait_for("the claim expires", lambda: cluster.ctl(*move).returncode == 0, 40, 1)
                 pc.wait_for("the owners change", lambda: third in cluster.shards("db")[shard], 30, 0.05)
                 jobs = cluster.leader().get_json("/jobs")["jobs"]
                 (job,) = [str(each["id"]) for each in jobs if each["kind"] == "move"]
                 cluster.must("jobs", "pause", job)
+                tool.send_signal(signal.SIGCONT)
                 _, errors = tool.communicate(timeout=60)
             self.assertEqual(tool.returncode, 1)
             self.assertRegex(errors, f"shard {shard} got other owners .* had been written\nrepeat the command")

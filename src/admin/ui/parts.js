@@ -52,6 +52,7 @@ export const badge = (tone, text, mark = MARKS[tone]) =>
 const TONES = {
   'ok': 'ok', 'up': 'ok', 'healthy': 'ok', 'done': 'ok',
   'warning': 'warn', 'degraded': 'warn', 'incomplete': 'warn', 'full': 'warn',
+  'refilling': 'warn', 'starting': 'warn', 'catching-up': 'warn', 'maintenance': 'warn', 'writes-failing': 'bad', 'detached': 'bad',
   'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn',
   'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'hung': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
   'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',

@@ -12,7 +12,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
- *            capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
+ *            unfit_for_clients?: string, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
  */
 /**
  * @typedef {{shards: number, bytes: number, seconds?: number, shards_at_rest: number, verified_at_rest_percent: number,
@@ -43,7 +43,9 @@ export const useDataNodes = () => {
   const stated = new Map((status.data ? status.data.data_nodes : []).map((node) => [node.id, node]));
   /** @type {(node: DataNode) => DataNode} */
   const merged = (node) => (status.error ? { ...stated.get(node.id), ...node } : { ...node, problem: '', ...stated.get(node.id) });
-  return { ...own, data: own.data && own.data.nodes.map(merged) };
+  /** @type {(node: DataNode) => DataNode} A running node that is unfit for clients shows that condition as its state. */
+  const judged = (node) => (node.state === 'up' && node.unfit_for_clients && !status.error ? { ...node, state: node.unfit_for_clients } : node);
+  return { ...own, data: own.data && own.data.nodes.map(merged).map(judged) };
 };
 
 /** @type {(label: string, value: Child, ...details: Child[]) => HTMLElement} */

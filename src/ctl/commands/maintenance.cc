@@ -185,10 +185,12 @@ class MaintenanceRun {
     if (!is_in_time && flags_.wait > Duration()) {
       error.message += " (waited " + FormatGoDuration(flags_.wait) + ")";
     }
-    const bool would_force_help =
-        std::ranges::all_of(http::JsonObjects(*step, "obstacles"),
-                            [](const auto& each) { return http::JsonFlag(each, "needs-force"); });
-    if (would_force_help) error.next = "to accept the outage, add -force";
+    // -force also overrides an outage that waiting would avoid, but that is not advised.
+    const bool needs_force =
+        std::ranges::all_of(http::JsonObjects(*step, "obstacles"), [](const auto& each) {
+          return http::JsonFlag(each, "needs-force") && http::JsonFlag(each, "permanent");
+        });
+    if (needs_force) error.next = "to accept the outage, add -force";
     return tl::unexpected(std::move(error));
   }
 

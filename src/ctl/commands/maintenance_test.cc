@@ -46,6 +46,13 @@ TEST_F(CtlMaintenance, APermanentObstacleEndsTheWaitAndNamesForce) {
                                             "outage, add -force"));
 }
 
+TEST_F(CtlMaintenance, AnOutageThatWaitingAvoidsDoesNotNameForce) {
+  Serve(R"("obstacles":[{"text":"no quorum","needs-force":true,"permanent":false}])");
+  const Ran ran = Maintain({"start", "4", "-wait", "0"});
+  EXPECT_EQ(ran.status, 1);
+  EXPECT_THAT(ran.err, ::testing::Not(::testing::HasSubstr("-force")));
+}
+
 TEST_F(CtlMaintenance, AResponseWithoutObstaclesIsNoPermission) {
   Serve(R"("outages":[])");
   EXPECT_EQ(Maintain({"start", "4"}).status, 1);

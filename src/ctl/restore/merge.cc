@@ -13,6 +13,7 @@
 #include "ctl/backup/report.h"
 #include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
+#include "ctl/restore/merge_claim.h"
 #include "ctl/restore/merge_client.h"
 #include "ctl/restore/merge_review.h"
 #include "ctl/restore/review.h"
@@ -193,6 +194,8 @@ class MergeRun {
     MergeRecord record{
         selection_.database, saved_.manifest.name,    DescribeMergeSelection(selection_), false,
         plan_.values,        plan_.rejections.total()};
+    MergeClaim claim(invocation_, selection_.database);
+    claim.Take();
     if (CommandResult begun = meta_.Record(record); !begun) return NothingMerged(begun.error());
     backup::MergeWriter writer(client_, selection_.database, target_.state, bytes_per_second_,
                                std::bind_front(&MergeRun::CreateGroup, this));

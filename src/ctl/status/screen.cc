@@ -92,7 +92,8 @@ TableRow ServerRow(const boost::json::object& server) {
 
 TableRow DataNodeRow(const boost::json::object& node) {
   const std::uint64_t capacity = JsonNumber(node, "capacity");
-  const std::string problem = JsonText(node, "problem");
+  std::string problem = JsonText(node, "problem");
+  if (problem.empty() && IsNodeUp(node)) problem = JsonText(node, "unfit_for_clients");
   return {JsonText(node, "tcp_address"), JsonText(node, "state"),
           FormatCount(JsonNumber(node, "shards"), "shard"),
           FormatBytes(JsonNumber(node, "bytes")) +

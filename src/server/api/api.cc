@@ -74,6 +74,8 @@ const std::vector<Route>& Routes() {
        Parameters::kStrict},
       {"POST", "/merges", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportMerge,
        Parameters::kStrict},
+      {"POST", "/merges/claim", Right::kAdmin, WhenClosing::k503, kDebug, routes::ClaimForMerge,
+       Parameters::kStrict},
       {"GET", "/ping", Right::kNone, WhenClosing::kServe, kDebug, routes::Ping},
       {"GET", "/status", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::GetStatus},
       {"GET", "/peers", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Peers},

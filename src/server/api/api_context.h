@@ -69,8 +69,6 @@ struct AccessServices {
   bool retention_autocreate = true;
 };
 
-class ReturnWatch;
-
 /// What data nodes are asked for, and what they ask for.
 struct DataServices {
   DataNodes& nodes;
@@ -79,7 +77,6 @@ struct DataServices {
   Leases& leases;
   Census& census;
   Verifier& verifier;
-  ReturnWatch& losses;
 };
 
 class JobStarter;

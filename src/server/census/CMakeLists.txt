@@ -1,10 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_census
-  SOURCES activity_watch.cc catch_up_watch.cc census.cc census_calls.cc census_report.cc disk_identity.cc inventory.cc lost_shards.cc
-          queue_watch.cc shard_map.cc unowned_copies.cc usage.cc write_watch.cc
+  SOURCES activity_watch.cc catch_up_watch.cc census.cc census_calls.cc census_report.cc disk_identity.cc inventory.cc job_history.cc
+          lost_shards.cc queue_watch.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
 almanac_test(census_test PROGRAM shard_tests
-  SOURCES activity_watch_test.cc catch_up_watch_test.cc census_test.cc disk_identity_test.cc shard_map_test.cc
+  SOURCES activity_watch_test.cc disk_identity_test.cc
   DEPS almanac_server_census almanac_testing)

@@ -8,7 +8,7 @@
 #include "base/numbers.h"
 #include "model/lookups.h"
 #include "model/observations.h"
-#include "model/shard_jobs.h"
+#include "server/census/job_history.h"
 
 namespace almanac::server {
 namespace {
@@ -47,23 +47,8 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
   return stored;
 }
 
-/// Forgets that a shard's handoff was dropped if a repair or comparison that began after the drop
-/// has ended with equal replicas.
-void ForgetRepaired(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
-  for (const auto& job : model::JobsOf(cluster).jobs) {
-    if (job->kind != model::JobKind::kRepair && job->kind != model::JobKind::kCompare) continue;
-    job->tasks.ForEach([&](const auto& task) {
-      const auto drop = dropped->find(task->shard);
-      const bool covers_owners =
-          task->kind == model::TaskKind::kRepair || task->kind == model::TaskKind::kCompare;
-      if (drop != dropped->end() && covers_owners && task->result == model::TaskResult::kDone &&
-          job->started_at > drop->second.unix_nanos) {
-        dropped->erase(drop);
-      }
-    });
-  }
-}
-
+/// Forgets that a shard has missed writes if a repair or comparison that began afterwards has ended
+/// with equal replicas.
 void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
   std::erase_if(*dropped, [&](const auto& drop) {
     const model::ShardView shard = model::FindShard(cluster, drop.first);
@@ -72,7 +57,11 @@ void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* 
     return verdict != nullptr && verdict->is_clean() &&
            verdict->compared_at > drop.second.unix_nanos;
   });
-  if (!dropped->empty()) ForgetRepaired(cluster, dropped);
+  if (dropped->empty()) return;
+  for (const auto& [shard, started_at] : LastRepairs(cluster)) {
+    const auto drop = dropped->find(shard);
+    if (drop != dropped->end() && started_at > drop->second.unix_nanos) dropped->erase(drop);
+  }
 }
 
 }  // namespace
@@ -91,6 +80,11 @@ void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* n
   const std::uint64_t failed = writes.Observe(before, now, span, timing.asked_at);
   next->write_fault = writes.fault();
   next->is_suspect = writes.is_suspect();
+  if (const std::optional<WriteFault>& fault = next->write_fault) {
+    for (const ShardId shard : fault->shards) {
+      if (failed > 0 || !missed_writes.contains(shard)) missed_writes[shard] = timing.received;
+    }
+  }
   if (!has_baseline) {
     totals = {{timing.asked_at}};
     return;
@@ -136,11 +130,17 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
                             const CallTiming& timing, const CensusReport& report) {
   WatchedNode& watched = nodes_[node];
   watched.problem = statistics.handoff.reason;
+  watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
   if (statistics.handoff.state != datanode::HandoffQueues::State::kListed) return;
   NodeActivity next{timing.asked_at, std::move(statistics)};
   next.clock_offset = ClockOffsetOf(next.statistics, timing);
   watched.Count(timing, &next);
-  for (const ShardId shard : watched.queues.Observe(report, &next)) {
+  for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
+    // A drop that an earlier leader has noted may have been meant for any owner.
+    const model::ShardNote* note = model::ObservationsOf(*report.cluster).notes.Find(shard);
+    const bool is_first =
+        !dropped_.contains(shard) && (note == nullptr || !note->has_dropped_handoff);
+    if (is_first || dropped_for_.contains(shard)) dropped_for_[shard].insert(target);
     dropped_[shard] = timing.received;
   }
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
@@ -166,12 +166,18 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
 void ActivityWatch::Fill(CensusReport* report) {
   std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
-    const WatchedNode& watched = nodes_[node.node.id];
+    WatchedNode& watched = nodes_[node.node.id];
+    ForgetVerified(*report->cluster, &watched.missed_writes);
+    node.missed_writes = watched.missed_writes;
     node.activity = watched.activity;
     node.activity_problem = watched.problem;
+    node.hides_statistics = watched.is_hidden;
   }
   ForgetVerified(*report->cluster, &dropped_);
+  std::erase_if(dropped_for_,
+                [this](const auto& entry) { return !dropped_.contains(entry.first); });
   report->dropped_handoff = dropped_;
+  report->dropped_for = dropped_for_;
 }
 
 }  // namespace almanac::server

@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "server/census/census_report.h"
@@ -32,7 +33,7 @@ class ActivityWatch {
   /// down.
   void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
                const CensusReport& report);
-  /// Sets the report's `dropped_handoff`, and each node's `activity` and `activity_problem`.
+  /// Sets the report's dropped handoff, and what the statistics say of each node.
   /// Forgets the nodes that are not in the report.
   void Fill(CensusReport* report);
 
@@ -50,6 +51,8 @@ class ActivityWatch {
   struct WatchedNode {
     std::shared_ptr<const NodeActivity> activity;
     std::string problem;
+    bool is_hidden = false;
+    std::map<ShardId, WallTime> missed_writes;
     WriteWatch writes;
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
@@ -61,6 +64,7 @@ class ActivityWatch {
 
   std::map<NodeId, WatchedNode> nodes_;
   std::map<ShardId, WallTime> dropped_;
+  std::map<ShardId, std::set<NodeId>> dropped_for_;
 };
 
 }  // namespace almanac::server

@@ -36,9 +36,8 @@ bool OwnsKeptShard(const model::Cluster& cluster, ShardId id, NodeId node) {
 }
 
 void AddShardsBehindFromFaults(const CensusReport& report, DataNodeReport& node) {
-  if (node.activity) {
-    const std::optional<WriteFault>& fault = node.activity->write_fault;
-    if (fault) node.behind.insert(fault->shards.begin(), fault->shards.end());
+  if (const WriteFault* fault = node.write_fault()) {
+    node.behind.insert(fault->shards.begin(), fault->shards.end());
   }
   for (const DataNodeReport& sender : report.nodes) {
     if (!sender.activity || !sender.activity->stalled.contains(node.node.id)) continue;
@@ -64,10 +63,14 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
     const NodeActivity* activity = sender.activity.get();
     if (activity == nullptr || activity->asked_at < watched.at) {
       // Do not wait for a sender whose queues cannot be read; the status reports it separately.
-      node.awaits_queues |= is_recent && sender.state != DataNodeState::kDown && !sender.is_hung &&
-                            sender.activity_problem.empty();
+      if (sender.state == DataNodeState::kDown || sender.is_hung ||
+          !sender.activity_problem.empty()) {
+        watched.awaited.erase(sender.node.id);
+      }
+      node.awaits_queues |= is_recent && watched.awaited.contains(sender.node.id);
       continue;
     }
+    watched.awaited.erase(sender.node.id);
     const auto [entry, is_new] =
         watched.backlogs.try_emplace(sender.node.id, HandoffBacklog{activity->asked_at});
     HandoffBacklog& backlog = entry->second;
@@ -96,7 +99,13 @@ void CatchUpWatch::Fill(CensusReport* report) {
     if (node.state == DataNodeState::kDown) continue;
     if (const std::optional<Instant> at = node.returned_at) {
       Return& watched = returns_[node.node.id];
-      if (watched.at != *at) watched = {*at};
+      if (watched.at != *at) {
+        watched = {*at};
+        // A node that returned under an earlier leader already has its clients.
+        for (const DataNodeReport& sender : report->nodes) {
+          if (*at >= report->leads_since) watched.awaited.insert(sender.node.id);
+        }
+      }
       TrackCatchUp(*report, watched, node);
     }
     AddShardsBehindFromFaults(*report, node);

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "server/census/census_report.h"
 
@@ -38,6 +39,9 @@ class CatchUpWatch {
   };
   struct Return {
     Instant at;
+    /// The nodes whose queues have yet to be read. No node is ever added, so a node that has caught
+    /// up does not lose its clients again for a fact that is merely unknown.
+    std::set<NodeId> awaited{};
     std::map<NodeId, HandoffBacklog> backlogs{};  ///< By sender.
   };
 

@@ -53,21 +53,6 @@ Duration ListingLife(const CensusReport& report) {
              : kListingLifeWithFaults;
 }
 
-/// Whether TallyShards() would count the same for both.
-bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
-  const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
-    return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
-           x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
-           x.unowned == y.unowned && x.is_starting == y.is_starting &&
-           x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
-           x.is_in_maintenance == y.is_in_maintenance && x.is_detached == y.is_detached;
-  };
-  return a.cluster->public_digest() == b.cluster->public_digest() &&
-         a.cluster->private_state().observations == b.cluster->private_state().observations &&
-         a.cluster->private_state().disks == b.cluster->private_state().disks &&
-         std::ranges::equal(a.nodes, b.nodes, is_same);
-}
-
 /// During a restore, every node counts as receiving uploads: only the tool knows which ones do.
 bool IsRestoreRunning(const model::Cluster& cluster, WallTime now) {
   return std::ranges::any_of(model::RestoresOf(cluster).open, [&](const model::OpenRestore& open) {
@@ -260,14 +245,21 @@ void Census::Publish() {
   const CensusRole current_role = role();
   CensusReport next{env_.store.view()->cluster, {}, nullptr, env_.clock.Now()};
   next.is_current = current_role != CensusRole::kOutdated;
-  const bool is_restoring = IsRestoreRunning(*next.cluster, env_.clock.WallNow());
+  next.taken_at_wall = env_.clock.WallNow();
+  next.leads_since = next.taken_at;
+  if (current_role == CensusRole::kLeader) {
+    leads_since_ = next.leads_since = leads_since_.value_or(next.taken_at);
+  } else {
+    leads_since_.reset();
+  }
+  const bool is_restoring = IsRestoreRunning(*next.cluster, next.taken_at_wall);
   std::map<NodeId, decltype(Contact::responses)> responses;
   for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
     const bool is_receiving = is_restoring || (env_.is_uploading && env_.is_uploading(node.id));
     const std::lock_guard lock(mutex_);
     next.nodes.push_back(Describe(node, is_receiving));
     next.nodes.back().is_in_maintenance =
-        model::IsInMaintenance(*next.cluster, node.id, env_.clock.WallNow());
+        model::IsInMaintenance(*next.cluster, node.id, next.taken_at_wall);
     if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
   }
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
@@ -298,8 +290,7 @@ void Census::ClassifyShards(CensusReport* draft) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
   }
-  next.shards = HasSameInputs(*last, next) ? last->shards
-                                           : std::make_shared<const ShardTally>(TallyShards(next));
+  next.shards = env_.tally(*last, next);
   tally_took_ = env_.clock.Now() - began;
   const std::vector<Announcement> announced = env_.announcements.All();
   for (DataNodeReport& node : next.nodes) {

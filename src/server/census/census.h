@@ -48,6 +48,8 @@ struct CensusEnvironment {
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Result<datanode::Pong>(const std::string&)> ping;
   const Clock& clock;
+  /// Classifies the shards of `next`, which follows the report `last`.
+  std::shared_ptr<const ShardTally> (*tally)(const CensusReport& last, const CensusReport& next);
   /// Called with the report of each round, on the round's thread. Must not block.
   std::function<void(const CensusReport&)> on_round = nullptr;
   /// For UnownedCopy::is_refused. Must not block.
@@ -178,7 +180,8 @@ class Census {
 
   Instant links_due_ = Instant::min();  ///< Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards both watches. Never held while waiting for a node.
+  WaitableMutex publishing_;  ///< Guards the next three. Never held while waiting for a node.
+  std::optional<Instant> leads_since_;
   ActivityWatch watch_;
   CatchUpWatch catch_up_;
   std::atomic<Duration> tally_took_{};

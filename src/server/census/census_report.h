@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What one server knows of the data nodes and their shard copies, and how healthy that makes each
-// shard.
+// What one server knows of the data nodes and their shard copies. server/fitness judges it, and
+// supplies the tally.
 //
 // Layer: server/census. Pure: plain values, and functions of them.
 #pragma once
@@ -106,6 +106,10 @@ struct DataNodeReport {
   /// writes fail.
   std::set<ShardId> behind{};
   std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
+  bool hides_statistics = false;  ///< `activity_problem` lasts until a setting is changed.
+  /// On the leader: the shards for which it has failed to store a write, and when that was last
+  /// seen. An entry ends when the replicas are found equal afterwards.
+  std::map<ShardId, WallTime> missed_writes{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -114,6 +118,10 @@ struct DataNodeReport {
   /// Whether `activity` describes the present.
   [[nodiscard]] bool has_workload() const {
     return activity && activity_problem.empty() && state != DataNodeState::kDown && !is_hung;
+  }
+  /// Null unless its newest statistics show failed writes.
+  [[nodiscard]] const WriteFault* write_fault() const {
+    return activity && activity->write_fault ? &*activity->write_fault : nullptr;
   }
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
   /// "refused", "down", "hung", "full", "busy", "draining" or "up": the first that applies.
@@ -201,6 +209,10 @@ struct CensusReport {
   /// Shards whose handoff queue has dropped a write, and when that was last seen. An entry ends
   /// when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> dropped_handoff{};
+  /// For those of these shards for which it is known: the nodes that the writes were meant for.
+  std::map<ShardId, std::set<NodeId>> dropped_for{};
+  WallTime taken_at_wall{};
+  Instant leads_since{};  ///< On a follower, the same as `taken_at`.
 
   /// The owners' copies for which a running node lists a handoff queue that may hold points.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
@@ -212,8 +224,6 @@ struct CensusReport {
   /// A hash of the owners and their listings of the shard. Nothing if an owner is down, or its last
   /// listing has failed or not returned.
   [[nodiscard]] std::optional<std::uint64_t> ListingsOf(const model::Shard& shard) const;
-  /// `shard` may come from newer metadata.
-  [[nodiscard]] ShardStanding Classify(const model::Shard& shard, std::uint32_t replica_n) const;
 };
 
 /// Whether the group's points still matter: it is neither deleted nor in `_internal`. An expired
@@ -228,8 +238,5 @@ using ShardVisitor =
 /// Each of these is a pass over all groups: for worker threads.
 void ForEachKeptGroup(const model::Cluster& cluster, const GroupVisitor& visit);
 void ForEachKeptShard(const model::Cluster& cluster, const ShardVisitor& visit);
-
-/// Classifies every shard of `report.cluster` by `report.nodes`. A pass over all groups.
-[[nodiscard]] ShardTally TallyShards(const CensusReport& report);
 
 }  // namespace almanac::server

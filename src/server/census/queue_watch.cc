@@ -54,11 +54,12 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
   return is_holding;
 }
 
-std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivity* activity) {
+std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& report,
+                                                            NodeActivity* activity) {
   const Instant now = activity->asked_at;
   const auto earlier = std::exchange(queues_, {});
   const bool is_first = !std::exchange(has_observed_, true);
-  std::vector<ShardId> dropped;
+  std::vector<std::pair<NodeId, ShardId>> dropped;
   for (const auto& [key, listed] : activity->statistics.handoff.queues) {
     const DataNodeReport* target = report.Find(key.first);
     if (target == nullptr) continue;
@@ -69,7 +70,7 @@ std::vector<ShardId> QueueWatch::Observe(const CensusReport& report, NodeActivit
         listed.bytes_written < queue.deliveries.bytes_written) {
       queue = {};
     }
-    if (listed.dropped > queue.deliveries.dropped) dropped.push_back(key.second);
+    if (listed.dropped > queue.deliveries.dropped) dropped.push_back(key);
     // A new leader infers a queue's age from its failures, so that an existing warning continues.
     if (is_first && listed.succeeded == 0 && listed.failed >= kFailuresOfAnOldQueue) {
       queue.pending_since = now - kOverdueAfter;

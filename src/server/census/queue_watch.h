@@ -19,9 +19,10 @@ namespace almanac::server {
 /// Tracks the handoff queues of one node. Thread-compatible.
 class QueueWatch {
  public:
-  /// Sets `pending` and `stalled` from the activity's statistics, and returns the shards whose
-  /// queues have dropped a write since the last call.
-  std::vector<ShardId> Observe(const CensusReport& report, NodeActivity* activity);
+  /// Sets `pending` and `stalled` from the activity's statistics, and returns the target and the
+  /// shard of each queue that has dropped a write since the last call.
+  std::vector<std::pair<NodeId, ShardId>> Observe(const CensusReport& report,
+                                                  NodeActivity* activity);
   /// Call it when the node has restarted, which resets its counters but keeps its queues.
   void NoteRestart();
 

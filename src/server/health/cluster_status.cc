@@ -13,6 +13,7 @@
 #include "model/lookups.h"
 #include "model/maintenance.h"
 #include "server/census/census_report.h"
+#include "server/fitness/standing.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 
@@ -129,12 +130,13 @@ std::size_t CountVerified(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
   std::size_t verified = census.shards->verified;
   if (!facts.watches_activity) return verified;
+  const fitness::Judge judge(census);
   std::set<ShardId> queued;
   for (const auto& [shard, owner] : census.QueuedCopies()) queued.insert(shard);
   for (const ShardId id : queued) {
     const model::ShardView shard = model::FindShard(*census.cluster, id);
     if (shard && shard.is_live && shard.database->name != kMonitorDatabaseName && verified > 0 &&
-        census.Classify({id, shard.owners->list(), {}}, 1).is_verified) {
+        Classify(judge, {id, shard.owners->list(), {}}, 1).is_verified) {
       --verified;
     }
   }

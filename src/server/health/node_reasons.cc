@@ -12,19 +12,19 @@
 
 #include "base/text/quantities.h"
 #include "model/observations.h"
-#include "server/census/catch_up_watch.h"
+#include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/judge.h"
+#include "server/health/capacity_reason.h"
 #include "server/health/losses.h"
-#include "server/placement/capacity.h"
-#include "server/placement/room.h"
 
 namespace almanac::server {
 namespace {
 
+using enum fitness::Condition;
+
 /// How long a listing or statistics count as proof that a node works: three census periods.
 constexpr std::chrono::seconds kProofLife{90};
-/// A node that has been down for less than this may only be rebooting.
-constexpr std::chrono::minutes kRebootTimeMax{10};
 
 class NodeReasonList {
  public:
@@ -82,7 +82,8 @@ bool CanHealReplace(const CensusReport& census, const DataNodeReport& node) {
   return std::cmp_less(stranded, node.shard_count);
 }
 
-HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& node, Instant now) {
+HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& node,
+                            fitness::Conditions is) {
   HealthReason reason{.code = "data-node-down",
                       .text = DataNodeName(node) + " is down: " + node.problem,
                       .advice = "start or restart it; only if it is lost permanently, ",
@@ -95,19 +96,19 @@ HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& no
   }
   // Once a heal has replaced all its replicas, the removal is the operator's next step.
   reason.dangerous.back().is_premature =
-      node.shard_count > 0 && now - node.down_since.value_or(now) < kRebootTimeMax;
+      node.shard_count > 0 && !IsFit(is, fitness::Purpose::kGiveUp);
   return reason;
 }
 
-void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_leader,
-                NodeReasonList* out) {
+void AddListing(const ClusterFacts& facts, const DataNodeReport& node, fitness::Conditions is,
+                bool is_leader, NodeReasonList* out) {
   const CensusReport& census = *facts.health.census;
   const NodeId id = node.node.id;
-  if (node.state == DataNodeState::kDown) {
-    if (node.is_refused || node.is_in_maintenance) return;
-    return out->Add(id, DownNodeReason(census, node, facts.instant));
+  if (is.Has(kDown)) {
+    if (!is.HasAny({kRefused, kMaintenance})) out->Add(id, DownNodeReason(census, node, is));
+    return;
   }
-  if (node.is_hung) return out->Add(id, HungNodeReason(census, node));
+  if (is.Has(kHung)) return out->Add(id, HungNodeReason(census, node));
   if (!node.problem.empty()) {
     return out->Add(id, {.code = "data-node-unlisted",
                          .text = DataNodeName(node) + " responds, but " + node.problem,
@@ -122,41 +123,44 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, bool is_l
                 .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
 }
 
-void AddReturn(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
-  if (node.is_detached) {
+void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonList* out) {
+  if (is.Has(kDetached)) {
     out->Add(node.node.id,
              {.code = "data-node-detached",
               .text = DataNodeName(node) + " has lost its list of meta servers, and rejects writes",
               .advice = "add it again; it keeps its id",
               .commands = {"influxd-ctl add-data " + ShellWord(node.node.tcp_address)}});
   }
-  if (!node.is_starting && !node.is_catching_up) return;
-  const std::string lack = node.is_starting || node.awaits_queues
+  if (!is.HasAny({kStarting, kCatchingUp, kOverdue})) return;
+  const std::string lack = is.Has(kStarting) || node.awaits_queues
                                ? "the leader has not yet checked what it has missed"
                                : "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
                                      " has not arrived yet";
-  const bool is_overdue = node.is_catching_up && !IsHeldForCatchUp(node, facts.instant);
   out->Add(
       node.node.id,
       {.code = "data-node-catching-up",
        .text = DataNodeName(node) + " has restarted or returned, and " + lack +
-               (is_overdue ? "; it gets clients again nevertheless" : ""),
+               (is.Has(kOverdue) ? "; it gets clients again nevertheless" : ""),
        .advice = "wait before you stop another data node; if this lasts, check the log and the "
                  "disk of this node, and start the nodes that are down"});
 }
 
-void AddCapacityReason(const ClusterFacts& facts, const DataNodeReport& node, NodeReasonList* out) {
-  const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id);
-  if (!capacity || placement::FitsCapacity(*capacity, facts.capacity_percent, node.bytes(), 0, 0))
-    return;
-  out->Add(node.node.id,
-           {.code = "data-node-filling",
-            .text = DataNodeName(node) + " holds " + FormatBytes(node.bytes()) +
-                    ", which is over " + std::to_string(facts.capacity_percent) +
-                    " % of its capacity of " + FormatBytes(*capacity),
-            .advice = "find what fills it; then delete points, shorten a retention policy, enlarge "
-                      "its disk and its label, or add a node and rebalance",
-            .commands = {"influxd-ctl usage"}});
+/// A refilled copy counts as a replica before its task has ended, and its node gets no clients yet.
+void AddRunningRefill(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
+  if (census.shards->under_replicated + census.shards->unavailable > 0) return;
+  for (const auto& job : model::JobsOf(*census.cluster).jobs) {
+    bool refills = false;
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      refills = IsRefillOfLostCopy(task) && task.destination == node.node.id;
+      return refills;
+    });
+    if (!refills || job->kind != model::JobKind::kHeal) continue;
+    return out->Add(node.node.id,
+                    {.code = "data-node-refilling",
+                     .text = DataNodeName(node) +
+                             " is on a new or old disk, and gets no clients until it is refilled",
+                     .advice = "wait for job " + std::to_string(job->id.value())});
+  }
 }
 
 /// Formats the failures per second, as in "0.03", "2.5" or "120".
@@ -202,8 +206,8 @@ std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure c
 }
 
 void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
-  if (!node.activity || !node.activity->write_fault) return;
-  const WriteFault& fault = *node.activity->write_fault;
+  if (node.write_fault() == nullptr) return;
+  const WriteFault& fault = *node.write_fault();
   const bool is_another_at_fault =
       fault.cause >= WriteFailure::kTimeout &&
       std::ranges::any_of(census.nodes, [&](const DataNodeReport& other) {
@@ -262,14 +266,18 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
                       "port"});
 }
 
-void AddDroppedHandoff(const CensusReport& census, std::vector<HealthReason>* out) {
+void AddDroppedHandoff(const fitness::Judge& judge, std::vector<HealthReason>* out) {
+  const CensusReport& census = judge.census();
   std::vector<ShardId> shards;
   shards.reserve(census.dropped_handoff.size());
   for (const auto& [shard, seen] : census.dropped_handoff) shards.push_back(shard);
   // Add the drops that earlier leaders have recorded.
-  model::ObservationsOf(*census.cluster)
+  model::ObservationsOf(judge.cluster())
       .notes.ForEach([&](ShardId id, const model::ShardNote& note) {
-        if (note.has_dropped_handoff && !census.dropped_handoff.contains(id)) shards.push_back(id);
+        if (note.has_dropped_handoff && !census.dropped_handoff.contains(id) &&
+            judge.HasDroppedHandoff(id)) {
+          shards.push_back(id);
+        }
       });
   if (shards.empty()) return;
   std::ranges::sort(shards);
@@ -290,12 +298,15 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
   const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
   const bool is_leader = raft && raft->leadership.role == consensus::Role::kLeader;
+  const fitness::Judge judge(census);
   NodeReasonList list;
   for (const DataNodeReport& node : census.nodes) {
-    AddListing(facts, node, is_leader, &list);
-    AddReturn(facts, node, &list);
-    AddCapacityReason(facts, node, &list);
-    if (node.is_full) {
+    const fitness::Conditions is = judge.OfNode(node.node.id);
+    AddListing(facts, node, is, is_leader, &list);
+    AddReturn(node, is, &list);
+    if (is.Has(kRefilling)) AddRunningRefill(census, node, &list);
+    if (auto filling = CapacityReason(facts, node)) list.Add(node.node.id, std::move(*filling));
+    if (is.Has(kFull)) {
       list.Add(
           node.node.id,
           {.code = "data-node-full",
@@ -308,13 +319,13 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
            .commands = {"influxd-ctl clear-full " + ShellWord(node.node.tcp_address),
                         "influxd-ctl heal"}});
     }
-    if (!is_leader || !facts.watches_activity || node.state == DataNodeState::kDown) continue;
+    if (!is_leader || !facts.watches_activity || is.Has(kDown)) continue;
     AddWrites(census, node, &list);
     AddStalledHandoff(census, node, &list);
     AddUnreadStatistics(node, facts.instant, &list);
   }
   std::vector<HealthReason> reasons = list.Take();
-  if (facts.watches_activity) AddDroppedHandoff(census, &reasons);
+  if (facts.watches_activity) AddDroppedHandoff(judge, &reasons);
   return reasons;
 }
 

@@ -31,8 +31,8 @@ class NodeReasonsTest : public ::testing::Test {
   }
 
   ClusterStatus Assessed() {
-    facts_.health.census = std::make_shared<const CensusReport>(
-        CensusReport{facts_.cluster, {node_}, std::make_shared<const ShardTally>(tally_)});
+    facts_.health.census = std::make_shared<const CensusReport>(CensusReport{
+        facts_.cluster, {node_}, std::make_shared<const ShardTally>(tally_), facts_.instant});
     return AssessCluster(facts_);
   }
   Codes CodesNow() {

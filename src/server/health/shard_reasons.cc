@@ -15,6 +15,7 @@
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/standing.h"
 #include "server/health/losses.h"
 
 namespace almanac::server {
@@ -266,11 +267,12 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
 }
 
 std::size_t CountHealthyButLost(const CensusReport& report) {
+  const fitness::Judge judge(report);
   return static_cast<std::size_t>(
       std::ranges::count_if(LostShards(*report.cluster), [&](ShardId id) {
         const model::ShardView shard = model::FindShard(*report.cluster, id);
         return IsKept(*shard.database, *shard.group) &&
-               report.Classify({id, shard.owners->list(), {}}, shard.policy->replica_n).health ==
+               Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n).health ==
                    ShardHealth::kHealthy;
       }));
 }

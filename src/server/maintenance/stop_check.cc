@@ -4,141 +4,82 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "model/lookups.h"
-#include "model/restores.h"
 #include "model/shard_jobs.h"
+#include "server/fitness/claims.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
 
-/// The most shards, databases or causes that one list names.
+using enum fitness::Condition;
+using fitness::Judge;
+
+/// The most shards, databases or nodes that one list names.
 constexpr std::size_t kObstacleItemsMax = 5;
+/// Any node may hold a queue for any other, so these bar the stop of every node.
+constexpr fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueuesHidden};
 
-using QueuedPoints = std::set<std::pair<NodeId, ShardId>>;
-
-bool IsResponsive(const DataNodeReport& node) {
-  return node.state != DataNodeState::kDown && !node.is_hung;
-}
-
-bool HasFreshListing(const DataStopFacts& facts, const DataNodeReport& node) {
-  return node.is_listed() && node.listing->asked_at >= facts.asked_at;
-}
-
-/// A node that is down or hung cannot be asked, so its last known queues count.
-QueuedPoints AllQueuedPoints(const CensusReport& census) {
-  QueuedPoints queued;
-  for (const DataNodeReport& node : census.nodes) {
-    if (node.activity) queued.insert(node.activity->pending.begin(), node.activity->pending.end());
-  }
-  return queued;
-}
-
-/// Any node may hold a queue for any other, so the statistics of every running node are needed.
-void CheckStatistics(const DataStopFacts& facts, StopObstacles* out) {
-  for (const DataNodeReport& node : facts.census.nodes) {
-    if (!IsResponsive(node)) continue;
-    if (node.has_workload() && node.activity->asked_at >= facts.asked_at) continue;
+void CheckStatistics(const Judge& judge, StopObstacles* out) {
+  for (const DataNodeReport& node : judge.census().nodes) {
+    const auto bar =
+        FindBar(judge.OfNode(node.node.id).Among(kUnreadQueues), fitness::Purpose::kStop);
+    if (!bar) continue;
+    const std::string& address = node.node.tcp_address;
     out->push_back({ObstacleKind::kNoEvidence,
-                    "the handoff queues of " + node.node.tcp_address + " are unknown" +
-                        (node.activity_problem.empty() ? "" : ": " + node.activity_problem)});
+                    Describe(*bar, address) + (node.activity_problem.empty() ? "" : ": ") +
+                        node.activity_problem + "; " + Remedy(*bar, address, {}),
+                    /*is_permanent=*/bar == kQueuesHidden});
   }
 }
 
-/// Returns why this owner's copy cannot replace that of the stopping node, as a phrase that follows
-/// the owner's address. Returns "" if it can.
-std::string_view WhyNoSubstitute(const DataStopFacts& facts, const DataNodeReport& owner,
-                                 const ShardStanding& standing, bool has_queued_points) {
-  const auto is_in = [&owner](const std::vector<NodeId>& nodes) {
-    return std::ranges::find(nodes, owner.node.id) != nodes.end();
-  };
-  if (facts.in_maintenance.contains(owner.node.id)) return "is in maintenance";
-  if (owner.state == DataNodeState::kDown) return "is down";
-  if (owner.is_hung) return "is hung";
-  if (owner.is_detached) return "has lost its list of meta servers";
-  if (owner.activity && owner.activity->write_fault) return "fails writes";
-  if (owner.is_starting || owner.is_catching_up || is_in(standing.behind)) return "is catching up";
-  if (!HasFreshListing(facts, owner)) return "has not listed its shards";
-  if (!is_in(standing.replicas)) return "lacks points";
-  if (has_queued_points) return "has not received its queued points";
-  if (standing.needs_newer_listing) return "has an unconfirmed copy";
-  return "";
-}
-
-/// The shards that would have no complete replica if one node stopped.
-struct ExposedShards {
-  std::map<std::string, std::vector<ShardId>> by_cause;  ///< The replicated shards, by cause.
+void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out) {
+  fitness::Exposure exposure(judge);
+  std::vector<ShardId> unhealed;
   std::vector<ShardId> unreplicated;
-  std::set<std::string> unreplicated_databases;
-};
-
-/// Returns why none of `other_owners` has a complete replica of the shard, or "" if one has.
-std::string WhyLastReplica(const DataStopFacts& facts, const QueuedPoints& queued,
-                           const ShardStanding& standing, ShardId shard,
-                           const std::set<NodeId>& other_owners) {
-  std::vector<std::string> causes;
-  std::size_t substitutes = 0;
-  for (const NodeId id : other_owners) {
-    const DataNodeReport& owner = *facts.census.Find(id);
-    const std::string_view why =
-        WhyNoSubstitute(facts, owner, standing, queued.contains({id, shard}));
-    if (why.empty()) {
-      ++substitutes;
-    } else {
-      causes.push_back(owner.node.tcp_address + " " + std::string(why));
-    }
-  }
-  // If the replicas cannot be compared, one of them is probably damaged.
-  if (substitutes > (standing.problem.empty() ? 0U : 1U)) return "";
-  return substitutes > 0 ? "the replicas cannot be compared" : FormatList(causes);
-}
-
-ExposedShards FindExposedShards(const DataStopFacts& facts, NodeId node) {
-  const QueuedPoints queued = AllQueuedPoints(facts.census);
-  ExposedShards exposed;
-  ForEachKeptShard(
-      facts.cluster, [&](const model::Database& database, const model::RetentionPolicy& policy,
+  std::set<std::string> databases;
+  std::set<std::string> claimed;
+  const auto check = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
-        std::set<NodeId> owners;
-        for (const model::ShardOwner& owner : shard.owners) {
-          if (facts.census.Find(owner.node_id) != nullptr) owners.insert(owner.node_id);
-        }
-        if (owners.erase(node) == 0) return;
-        const ShardStanding standing = facts.census.Classify(shard, policy.replica_n);
-        if (owners.empty() && standing.wanted > 1) {
-          exposed.by_cause["it is the only owner; run heal"].push_back(shard.id);
-          return;
-        }
-        if (owners.empty()) {
-          exposed.unreplicated.push_back(shard.id);
-          exposed.unreplicated_databases.insert(database.name);
-          return;
-        }
-        const std::string cause = WhyLastReplica(facts, queued, standing, shard.id, owners);
-        if (!cause.empty()) exposed.by_cause[cause].push_back(shard.id);
-      });
-  return exposed;
-}
-
-void CheckShards(const DataStopFacts& facts, const DataNodeReport& node, StopObstacles* out) {
-  const ExposedShards exposed = FindExposedShards(facts, node.node.id);
-  std::size_t listed = 0;
-  for (const auto& [cause, shards] : exposed.by_cause) {
-    if (listed++ == kObstacleItemsMax) break;
-    out->push_back({ObstacleKind::kLastReplica, NameList("shard", shards, kObstacleItemsMax) +
-                                                    " would have no complete replica: " + cause});
+    if (!shard.owners.Contains(node.id)) return;
+    fitness::JudgedShard judged = judge.OfShard(shard);
+    if (judged.Find(node.id)->conditions.Has(kClaimed)) claimed.insert(database.name);
+    judged.LeaveOut(node);
+    if (!judged.copies.empty()) {
+      exposure.Check(judged, fitness::Purpose::kStandIn);
+    } else if (policy.replica_n > 1 && judge.census().nodes.size() > 1) {
+      unhealed.push_back(shard.id);
+    } else {
+      unreplicated.push_back(shard.id);
+      databases.insert(database.name);
+    }
+  };
+  ForEachKeptShard(judge.cluster(), check);
+  const std::string outcome = " would have no complete replica";
+  for (std::string& text : exposure.Explain("", outcome)) {
+    out->push_back({ObstacleKind::kLastReplica, std::move(text)});
   }
-  if (exposed.unreplicated.empty()) return;
+  if (!unhealed.empty()) {
+    out->push_back({ObstacleKind::kLastReplica, NameList("shard", unhealed, kObstacleItemsMax) +
+                                                    outcome + ": it is the only owner; run heal"});
+  }
+  if (!claimed.empty()) {
+    out->push_back({ObstacleKind::kJob, NameList("database", claimed, kObstacleItemsMax) + ": " +
+                                            Describe(kClaimed, node.tcp_address)});
+  }
+  if (unreplicated.empty()) return;
   out->push_back({ObstacleKind::kUnreplicated,
-                  NameList("shard", exposed.unreplicated, kObstacleItemsMax) + " of " +
-                      NameList("database", exposed.unreplicated_databases, kObstacleItemsMax) +
-                      " cannot be read or written while the only owner, " + node.node.tcp_address +
-                      ", is down"});
+                  NameList("shard", unreplicated, kObstacleItemsMax) + " of " +
+                      NameList("database", databases, kObstacleItemsMax) +
+                      " cannot be read or written while the only owner, " + node.tcp_address +
+                      ", is down",
+                  /*is_permanent=*/true});
 }
 
 /// A task reads or merges every owner's copy, so it depends on owners that it does not name.
@@ -148,45 +89,38 @@ bool TaskNeedsNode(const model::Cluster& cluster, const model::ShardTask& task, 
   return shard && shard.owners->Contains(node);
 }
 
-void CheckJobs(const DataStopFacts& facts, const DataNodeReport& node, StopObstacles* out) {
-  const NodeId id = node.node.id;
-  for (const model::Ref<model::ShardJob>& job : model::JobsOf(facts.cluster).jobs) {
+void CheckJobs(const Judge& judge, const model::Node& node, StopObstacles* out) {
+  for (const model::Ref<model::ShardJob>& job : model::JobsOf(judge.cluster()).jobs) {
     if (model::HasEnded(job->state)) continue;
     bool needs_node = false;
     job->ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
-      needs_node = TaskNeedsNode(facts.cluster, task, id);
+      needs_node = TaskNeedsNode(judge.cluster(), task, node.id);
       return needs_node;
     });
     if (!needs_node) continue;
     out->push_back({ObstacleKind::kJob, "job " + std::to_string(job->id.value()) + " (" +
                                             std::string(model::Name(job->kind)) + ", " +
                                             std::string(model::Name(job->state)) + ") depends on " +
-                                            node.node.tcp_address});
+                                            node.tcp_address});
   }
-  for (const model::OpenRestore& restore : model::RestoresOf(facts.cluster).open) {
-    if (facts.now.unix_nanos >= restore.held_until_wall) continue;
-    bool needs_node = false;
-    model::ForEachRestoredShard(
-        restore.plan->databases, [&](const auto&, const auto&, const model::RestoredShard& shard) {
-          needs_node = needs_node || std::ranges::count(shard.owners, id) > 0;
-        });
-    if (!needs_node) continue;
-    out->push_back({ObstacleKind::kJob, "restore " + std::to_string(restore.id) + " depends on " +
-                                            node.node.tcp_address});
+  for (const std::uint64_t id : fitness::RestoresOnto(judge.cluster(), node.id, judge.now())) {
+    out->push_back(
+        {ObstacleKind::kJob, "restore " + std::to_string(id) + " depends on " + node.tcp_address});
   }
 }
 
 /// Reports the node's pending handoff queues. `are_targets_responsive` selects those whose targets
 /// respond, or those whose targets do not.
-void CheckQueuesOf(const CensusReport& census, const DataNodeReport& node,
-                   bool are_targets_responsive, StopObstacles* out) {
-  if (!IsResponsive(node) || !node.activity) return;
+void CheckQueuesOf(const Judge& judge, const DataNodeReport& node, bool are_targets_responsive,
+                   StopObstacles* out) {
+  const auto is_responsive = [&](NodeId id) { return !judge.OfNode(id).HasAny({kDown, kHung}); };
+  if (!is_responsive(node.node.id) || !node.activity) return;
   std::set<std::string> targets;
   for (const auto& [id, shard] : node.activity->pending) {
-    const DataNodeReport* target = census.Find(id);
-    if (target == nullptr || IsResponsive(*target) != are_targets_responsive) continue;
-    const model::ShardView found = model::FindShard(*census.cluster, shard);
-    if (!found || !found.is_live || found.database->name == kMonitorDatabaseName) continue;
+    const DataNodeReport* target = judge.census().Find(id);
+    if (target == nullptr || is_responsive(id) != are_targets_responsive) continue;
+    const model::ShardView found = model::FindShard(judge.cluster(), shard);
+    if (!found || !IsKept(*found.database, *found.group)) continue;
     targets.insert(target->node.tcp_address +
                    (are_targets_responsive ? "" : " (" + std::string(target->state_name()) + ")"));
   }
@@ -204,25 +138,24 @@ std::string_view Name(ObstacleKind kind) {
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
-StopObstacles CheckDataNodeStop(const DataStopFacts& facts, NodeId node) {
-  const DataNodeReport* report = facts.census.Find(node);
+StopObstacles CheckDataNodeStop(const Judge& judge, NodeId node) {
+  const DataNodeReport* report = judge.census().Find(node);
   CHECK(report != nullptr);
   StopObstacles obstacles;
-  if (IsResponsive(*report) && (report->is_starting || report->is_catching_up)) {
-    obstacles.push_back(
-        {ObstacleKind::kCatchingUp, report->node.tcp_address + " is still catching up"});
-  }
-  CheckShards(facts, *report, &obstacles);
-  CheckJobs(facts, *report, &obstacles);
-  CheckQueuesOf(facts.census, *report, /*are_targets_responsive=*/false, &obstacles);
-  if (facts.census.nodes.size() > 1) CheckStatistics(facts, &obstacles);
+  std::string why = WhyUnfit(judge.OfNode(node).Without(kUnreadQueues), fitness::Purpose::kStop,
+                             report->node.tcp_address);
+  if (!why.empty()) obstacles.push_back({ObstacleKind::kCatchingUp, std::move(why)});
+  CheckShards(judge, report->node, &obstacles);
+  CheckJobs(judge, report->node, &obstacles);
+  CheckQueuesOf(judge, *report, /*are_targets_responsive=*/false, &obstacles);
+  if (judge.census().nodes.size() > 1) CheckStatistics(judge, &obstacles);
   return obstacles;
 }
 
-StopObstacles CheckOwnQueues(const CensusReport& census, NodeId node) {
+StopObstacles CheckOwnQueues(const Judge& judge, NodeId node) {
   StopObstacles obstacles;
-  if (const DataNodeReport* report = census.Find(node)) {
-    CheckQueuesOf(census, *report, /*are_targets_responsive=*/true, &obstacles);
+  if (const DataNodeReport* report = judge.census().Find(node)) {
+    CheckQueuesOf(judge, *report, /*are_targets_responsive=*/true, &obstacles);
   }
   return obstacles;
 }
@@ -236,8 +169,7 @@ StopObstacles CheckServerStop(const std::vector<VoterFact>& voters, NodeId node)
     if (voter.is_dependable()) {
       ++remaining;
     } else {
-      causes.push_back(voter.http_address +
-                       (voter.is_in_maintenance ? " is in maintenance" : " is down or behind"));
+      causes.push_back(voter.mark.empty() ? voter.http_address + " is down or behind" : voter.mark);
     }
   }
   if (remaining >= quorum) return {};
@@ -246,7 +178,9 @@ StopObstacles CheckServerStop(const std::vector<VoterFact>& voters, NodeId node)
            "the meta servers would lose their quorum, so no database or shard group could be "
            "created: " +
                (has_few_voters ? "the cluster has only " + FormatCount(voters.size(), "voter")
-                               : FormatList(causes))}};
+                               : FormatList(causes, "; ") +
+                                     "; wait until the other servers are back in service"),
+           has_few_voters}};
 }
 
 }  // namespace almanac::server

@@ -7,13 +7,11 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
-#include "server/census/census_report.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -35,40 +33,30 @@ enum class ObstacleKind : std::uint8_t {
 struct StopObstacle {
   ObstacleKind kind = ObstacleKind::kNoEvidence;
   std::string text;
+  /// It lasts until the operator changes the cluster or a setting, so waiting cannot help.
+  bool is_permanent = false;
 
   /// Whether it is an outage that the operator may accept with -force.
   [[nodiscard]] bool is_outage() const { return kind >= ObstacleKind::kUnreplicated; }
-  /// Whether it lasts until the operator changes the cluster, so that waiting cannot help.
-  [[nodiscard]] bool is_permanent() const {
-    return kind == ObstacleKind::kUnreplicated || kind == ObstacleKind::kFewVoters;
-  }
 };
 using StopObstacles = std::vector<StopObstacle>;
 
-struct DataStopFacts {
-  const CensusReport& census;
-  const model::Cluster& cluster;  ///< At least as new as the census's own metadata.
-  std::set<NodeId> in_maintenance;
-  Instant asked_at;  ///< Listings and statistics from before this time are ignored.
-  WallTime now;
-};
-
-/// Returns the reasons why the data node must not stop now. `node` must be in the census. It visits
-/// every shard group.
-[[nodiscard]] StopObstacles CheckDataNodeStop(const DataStopFacts& facts, NodeId node);
+/// Returns the reasons why the data node must not stop now. `node` must be in the census. The judge
+/// must take only listings and statistics from after the request. It visits every shard group.
+[[nodiscard]] StopObstacles CheckDataNodeStop(const fitness::Judge& judge, NodeId node);
 
 /// Reports the handoff queues that the node is still delivering. These drain only after clients
 /// stop writing to the node, so CheckDataNodeStop() ignores them. It reports only the queues whose
 /// target is down or hung.
-[[nodiscard]] StopObstacles CheckOwnQueues(const CensusReport& census, NodeId node);
+[[nodiscard]] StopObstacles CheckOwnQueues(const fitness::Judge& judge, NodeId node);
 
 struct VoterFact {
   NodeId node;
   std::string http_address;
   bool is_current = false;  ///< It responds, and has every committed entry.
-  bool is_in_maintenance = false;
+  std::string mark{};       ///< fitness::DescribeMark() if it is in maintenance; otherwise empty.
 
-  [[nodiscard]] bool is_dependable() const { return is_current && !is_in_maintenance; }
+  [[nodiscard]] bool is_dependable() const { return is_current && mark.empty(); }
 };
 
 /// Returns the reasons why the meta server must not stop now. `node` need not be a voter.

@@ -10,6 +10,8 @@
 
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
+#include "model/shard_jobs.h"
+#include "server/fitness/claims.h"
 
 namespace almanac::server {
 namespace {
@@ -58,12 +60,26 @@ class DataStopTest : public ::testing::Test {
     holder->activity = std::make_shared<const NodeActivity>(activity);
   }
   StopObstacles Check(const DataNodeReport& node) const {
-    return CheckDataNodeStop({census_, *census_.cluster, marked_, now_, WallTime()}, node.node.id);
+    return CheckDataNodeStop(Judged(), node.node.id);
+  }
+  [[nodiscard]] fitness::Judge Judged() const {
+    return fitness::Judge(fitness::Evidence{census_, *census_.cluster, WallTime(), now_});
+  }
+  void Mark(const DataNodeReport& node) {
+    Commit(model::SetMaintenance{node.node.id, model::kHour});
+  }
+  void Repair(std::int64_t at) {
+    model::EntryContext entry;
+    entry.wall_now = WallTime{at};
+    const model::StartJob start{.kind = model::JobKind::kRepair,
+                                .tasks = {{.shard = ShardId(1), .kind = model::TaskKind::kRepair}}};
+    census_.cluster = model::Apply(census_.cluster, start, entry).next;
+    Commit(model::AdvanceTask{model::JobsOf(*census_.cluster).last_id, 0, model::TaskStep::kQueued,
+                              model::TaskStep::kFinished, model::TaskResult::kDone});
   }
 
   const Instant now_ = Instant() + std::chrono::hours(1);
   CensusReport census_{model::BootstrapCluster(model::GroupId{1}, "m:8091", "m:8089"), {}, nullptr};
-  std::set<NodeId> marked_;
 };
 
 TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover) {
@@ -73,7 +89,7 @@ TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover)
       {"is down", [&] { Peer().state = DataNodeState::kDown; }},
       {"is hung", [&] { Peer().is_hung = true; }},
       {"is catching up", [&] { Peer().is_catching_up = true; }},
-      {"is catching up", [&] { Peer().is_starting = true; }},
+      {"is starting", [&] { Peer().is_starting = true; }},
       {"has lost its list", [&] { Peer().is_detached = true; }},
       {"has not listed",
        [&] {
@@ -86,7 +102,14 @@ TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover)
          Queue(&Third(), Peer());
          Third().state = DataNodeState::kDown;
        }},
-      {"is in maintenance", [&] { marked_.insert(Peer().node.id); }}};
+      {"may lack writes", [&] { census_.dropped_handoff[ShardId(1)] = WallTime(); }},
+      {"may lack writes", [&] { Peer().missed_writes[ShardId(1)] = WallTime(); }},
+      {"runs on a new or old disk",
+       [&] {
+         Commit(model::NoteShards{{{.shard = ShardId(1), .bytes = 1000}}});
+         Commit(model::RecordDisk{Peer().node.id, 0, 1, model::DiskKind::kNew});
+       }},
+      {"is in maintenance until 1970-01-01T01:00:00Z, marked by", [&] { Mark(Peer()); }}};
   for (const auto& [text, cause] : faults) {
     census_ = healthy;
     cause();
@@ -98,12 +121,45 @@ TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover)
 }
 
 TEST_F(DataStopTest, ANodeThatSharesNoShardDoesNotMatterUnlessItHidesItsQueues) {
-  marked_.insert(Third().node.id);
+  Mark(Third());
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
   Third().activity = std::make_shared<const NodeActivity>(NodeActivity{Instant()});
   EXPECT_EQ(CodesOf(Check(Self())), Codes{"no-evidence"});
   Third().state = DataNodeState::kDown;
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
+}
+
+TEST_F(DataStopTest, HiddenQueuesAreRefusedAtOnceWithTheSetting) {
+  Third().activity_problem = "HTTP 401";
+  EXPECT_FALSE(Check(Self()).at(0).is_permanent);
+  Third().hides_statistics = true;
+  EXPECT_TRUE(Check(Self()).at(0).is_permanent);
+  EXPECT_THAT(Check(Self()).at(0).text, HasSubstr("debug-user"));
+}
+
+TEST_F(DataStopTest, DroppedHandoffKeepsOnlyTheOtherOwnersFromStopping) {
+  census_.dropped_handoff[ShardId(1)] = WallTime();
+  census_.dropped_for[ShardId(1)] = {Peer().node.id};
+  EXPECT_THAT(Check(Self()).at(0).text, HasSubstr("run `influxd-ctl entropy repair 1`"));
+  EXPECT_EQ(CodesOf(Check(Peer())), Codes{});
+}
+
+TEST_F(DataStopTest, ADropThatAnEarlierLeaderNotedNeedsARepairUnderThisOne) {
+  Commit(model::NoteShards{{{.shard = ShardId(1), .has_dropped_handoff = true}}});
+  census_.taken_at_wall = WallTime{100};
+  Repair(99);
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{"last-replica"});
+  EXPECT_EQ(CodesOf(Check(Peer())), Codes{"last-replica"});
+  Repair(101);
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{});
+}
+
+TEST_F(DataStopTest, AMergeKeepsTheOwnersOfItsDatabaseUntilItsClaimExpires) {
+  Commit(model::AcquireLease{fitness::ClaimLeaseName("db", 3), NodeId(77), 10});
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{"job"});
+  EXPECT_EQ(CodesOf(Check(Third())), Codes{});
+  const fitness::Judge later(fitness::Evidence{census_, *census_.cluster, WallTime{10}, now_});
+  EXPECT_EQ(CodesOf(CheckDataNodeStop(later, Self().node.id)), Codes{});
 }
 
 TEST_F(DataStopTest, TheNodeMayBeDownButNotCatchingUp) {
@@ -120,7 +176,7 @@ TEST_F(DataStopTest, UnreplicatedShardsAreAnOutageOutsideTheMonitorDatabase) {
   const StopObstacles obstacles = Check(Self());
   ASSERT_EQ(CodesOf(obstacles), Codes{"unreplicated"});
   EXPECT_THAT(obstacles[0].text, HasSubstr("of database single"));
-  EXPECT_TRUE(obstacles[0].is_outage() && obstacles[0].is_permanent());
+  EXPECT_TRUE(obstacles[0].is_outage() && obstacles[0].is_permanent);
 }
 
 TEST_F(DataStopTest, AJobDependsOnItsDestinationAndOnEveryOwner) {
@@ -132,7 +188,7 @@ TEST_F(DataStopTest, AJobDependsOnItsDestinationAndOnEveryOwner) {
 TEST_F(DataStopTest, OwnQueuesBlockTheMarkOnlyIfTheirTargetIsDown) {
   Queue(&Third(), Peer());
   EXPECT_EQ(CodesOf(Check(Third())), Codes{});
-  EXPECT_EQ(CodesOf(CheckOwnQueues(census_, Third().node.id)), Codes{"own-queues"});
+  EXPECT_EQ(CodesOf(CheckOwnQueues(Judged(), Third().node.id)), Codes{"own-queues"});
   Peer().state = DataNodeState::kDown;
   EXPECT_EQ(CodesOf(Check(Third())), Codes{"own-queues"});
 }
@@ -141,7 +197,9 @@ TEST(ServerStop, TheQuorumCountsNeitherTheServerNorThoseInMaintenance) {
   std::vector<VoterFact> voters = {
       {NodeId(1), "a", true}, {NodeId(2), "b", true}, {NodeId(3), "c", true}};
   EXPECT_EQ(CodesOf(CheckServerStop(voters, NodeId(1))), Codes{});
-  voters[1].is_in_maintenance = true;
+  voters[1].mark = "b is in maintenance";
+  EXPECT_THAT(CheckServerStop(voters, NodeId(1)).at(0).text,
+              HasSubstr("b is in maintenance; wait"));
   EXPECT_EQ(CodesOf(CheckServerStop(voters, NodeId(1))), Codes{"quorum"});
   EXPECT_EQ(CodesOf(CheckServerStop(voters, NodeId(2))), Codes{});
   voters[1] = {NodeId(2), "b", false};
@@ -150,7 +208,7 @@ TEST(ServerStop, TheQuorumCountsNeitherTheServerNorThoseInMaintenance) {
   voters.erase(voters.begin() + 1);
   const StopObstacles obstacles = CheckServerStop(voters, NodeId(1));
   ASSERT_EQ(CodesOf(obstacles), Codes{"few-voters"});
-  EXPECT_TRUE(obstacles[0].is_outage() && obstacles[0].is_permanent());
+  EXPECT_TRUE(obstacles[0].is_outage() && obstacles[0].is_permanent);
 }
 
 }  // namespace

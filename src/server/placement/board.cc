@@ -86,7 +86,7 @@ bool Board::IsPinned(NodeIndex node, ShardIndex shard) const {
 std::size_t Board::CountInZone(ShardIndex shard, NodeIndex node) const {
   std::size_t count = 0;
   for (const NodeIndex owner : owners_[shard]) {
-    if (zones_[owner] == zones_[node] && layout_.nodes[owner].is_up) ++count;
+    if (zones_[owner] == zones_[node] && layout_.nodes[owner].is_up()) ++count;
   }
   return count;
 }
@@ -96,7 +96,8 @@ bool Board::KeepsZones(ShardIndex shard, NodeIndex from, NodeIndex to) const {
 }
 
 bool Board::HasRoom(NodeIndex node, ShardIndex shard) const {
-  return room_.Has(node, sizes_[shard]) || Original(node, shard) != nullptr;
+  return (layout_.nodes[node].receives_shards() && room_.Has(node, sizes_[shard])) ||
+         Original(node, shard) != nullptr;
 }
 
 bool Board::Admits(NodeIndex node, ShardIndex shard) {
@@ -109,7 +110,7 @@ bool Board::Admits(NodeIndex node, ShardIndex shard) {
 NodeIndex Board::BestDestination(ShardIndex shard, NodeIndex leaving) {
   std::vector<std::size_t> staying(zones_.size());  // By zone.
   for (const NodeIndex owner : owners_[shard]) {
-    if (owner != leaving && layout_.nodes[owner].takes_shards()) ++staying[zones_[owner]];
+    if (owner != leaving && layout_.nodes[owner].keeps_shards()) ++staying[zones_[owner]];
   }
   const Shard& planned = layout_.shards[shard];
   const int* counts = counts_.Of(planned.policy, planned.is_over ? Tier::kAll : Tier::kCurrent);

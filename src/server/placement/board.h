@@ -69,7 +69,7 @@ class Board {
   [[nodiscard]] std::size_t CountInZone(ShardIndex shard, NodeIndex node) const;
   /// Whether that move leaves the replicas at least as well spread over the zones.
   [[nodiscard]] bool KeepsZones(ShardIndex shard, NodeIndex from, NodeIndex to) const;
-  /// Whether `node` can become an owner. A lack of room is recorded, for the plan's warnings.
+  /// Whether `node` can become an owner. If it cannot, that is recorded for the plan's warnings.
   [[nodiscard]] bool Admits(NodeIndex node, ShardIndex shard);
   /// The best node for one more replica, once `leaving` has left. kNoNode: no node can take it.
   [[nodiscard]] NodeIndex BestDestination(ShardIndex shard, NodeIndex leaving = kNoNode);

@@ -3,6 +3,7 @@
 //
 // The plan that leads from the layout to the board, with the reason for each move.
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/text/quantities.h"
@@ -49,9 +50,9 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
     }
     // Prefer a move within one zone, so that the zones stay spread while the job is under way.
     const auto paired = std::ranges::min_element(left, {}, [&](NodeIndex from) {
-      return std::pair(layout_.nodes[from].is_up, zones_[from] != zones_[to]);
+      return std::pair(layout_.nodes[from].is_up(), zones_[from] != zones_[to]);
     });
-    if (layout_.nodes[*paired].is_up) {
+    if (layout_.nodes[*paired].is_up()) {
       append(Action::kMove, *paired, to, kNoNode);
     } else {
       append(Action::kReplace, BestSource(shard), to, *paired);
@@ -63,7 +64,8 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
 
 NodeIndex Board::BestSource(ShardIndex shard) const {
   const auto rank = [this](const Replica& replica) {
-    return std::pair(layout_.nodes[replica.node].is_up, replica.bytes);
+    return std::tuple(layout_.IsFit(replica, fitness::Purpose::kSource),
+                      layout_.nodes[replica.node].is_up(), replica.bytes);
   };
   return std::ranges::max_element(layout_.shards[shard].owners, {}, rank)->node;
 }
@@ -74,7 +76,7 @@ std::string Board::Explain(ShardIndex shard, const Move& move) const {
     reason += "; zone " + layout_.nodes[move.destination].zone +
               " holds several replicas, because no other zone can take one";
   }
-  if (layout_.nodes[move.source].is_up && Lacks(move.source, shard)) {
+  if (layout_.nodes[move.source].is_up() && Lacks(move.source, shard)) {
     reason += "; " + layout_.nodes[move.source].address +
               " does not list the shard, which was never written or failed to open";
   }
@@ -85,8 +87,8 @@ std::string Board::ExplainDeparture(ShardIndex shard, const Move& move) const {
   const Shard& planned = layout_.shards[shard];
   const Node& source = layout_.nodes[move.source];
   if (move.action == Action::kReplace) return layout_.nodes[move.replaced].address + " is down";
-  if (move.action != Action::kCopy && !source.takes_shards()) {
-    return source.address + (source.is_up ? " is draining" : " is down");
+  if (move.action != Action::kCopy && !source.keeps_shards()) {
+    return source.address + (source.is_up() ? " is draining" : " is down");
   }
   if (move.action != Action::kMove) {
     return "it has " + FormatCount(planned.owners.size(), "replica") + ", and its policy wants " +

@@ -60,7 +60,8 @@ bool SweepPairs(const Board& board, const Surplus& surplus, const Vacancy& vacan
                 const MakeTrade& trade) {
   std::vector<NodeIndex> givers = board.active();
   std::vector<NodeIndex> takers = givers;
-  std::erase_if(takers, [&](NodeIndex node) { return board.layout().nodes[node].is_full; });
+  std::erase_if(takers,
+                [&](NodeIndex node) { return !board.layout().nodes[node].receives_shards(); });
   std::vector<std::vector<NodeIndex>> untried(board.layout().nodes.size());  // Empty: all takers.
   bool has_traded = false;
   while (!givers.empty() && !takers.empty()) {

@@ -78,10 +78,13 @@ bool Homes::PrepareToGather(DatabaseIndex database) {
   const std::vector<NodeIndex>& homes = of(database);
   if (homes.size() < wanted(database)) return false;
   for (std::size_t rank = 0; rank < wanted(database); ++rank) {
-    if (!layout_.nodes[homes[rank]].takes_shards()) return false;
+    if (!layout_.nodes[homes[rank]].keeps_shards()) return false;
   }
   for (std::size_t rank = 0; rank < wanted(database); ++rank) {
     if (Fits(database, rank, homes[rank])) continue;
+    // Only a lack of room is a reason to give up a home.
+    const Node& home = layout_.nodes[homes[rank]];
+    if (!home.receives_shards() && !home.is_full()) return false;
     if (layout_.databases[database].is_chosen || !AssignBest(database, rank)) {
       states_[database].lacks_room = true;
       return false;
@@ -106,13 +109,13 @@ NodeIndex Homes::Destination(ShardIndex shard, NodeIndex leaving) {
   Prepare(database);
   const auto neighbors = [&](NodeIndex node) {
     return std::ranges::count_if(board_.owners(shard), [&](NodeIndex owner) {
-      return owner != leaving && layout_.nodes[owner].takes_shards() &&
+      return owner != leaving && layout_.nodes[owner].keeps_shards() &&
              board_.zone(owner) == board_.zone(node);
     });
   };
   NodeIndex best = kNoNode;
   for (const NodeIndex home : OwnersFor(shard)) {
-    if (!layout_.nodes[home].takes_shards() || !board_.Admits(home, shard)) continue;
+    if (!layout_.nodes[home].keeps_shards() || !board_.Admits(home, shard)) continue;
     if (best == kNoNode || neighbors(home) < neighbors(best)) best = home;
   }
   return best;
@@ -155,7 +158,8 @@ std::size_t Homes::CountZoneConflicts(DatabaseIndex database, std::size_t rank,
 }
 
 bool Homes::Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const {
-  if (!layout_.nodes[node].capacity && !layout_.nodes[node].is_full) return true;
+  const bool receives = layout_.nodes[node].receives_shards();
+  if (!layout_.nodes[node].capacity && receives) return true;
   bool lacks_any = false;
   std::int64_t bytes = 0;
   std::int64_t largest = 0;
@@ -168,7 +172,7 @@ bool Homes::Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const
     bytes += board_.size(shard);
     largest = std::max(largest, board_.size(shard));
   }
-  return !lacks_any || board_.room().Has(node, bytes, largest);
+  return !lacks_any || (receives && board_.room().Has(node, bytes, largest));
 }
 
 void Homes::Assign(DatabaseIndex database, std::size_t rank, NodeIndex node) {
@@ -199,7 +203,7 @@ void Homes::WriteTo(Plan* plan) const {
 }
 
 bool Homes::IsLeaving(NodeIndex node) const {
-  return layout_.nodes[node].is_draining || ListsNode(lost_, node);
+  return layout_.nodes[node].is_draining() || ListsNode(lost_, node);
 }
 
 NodeIndex Homes::BestHome(DatabaseIndex database, std::size_t rank) const {
@@ -221,7 +225,7 @@ NodeIndex Homes::BestHome(DatabaseIndex database, std::size_t rank) const {
   NodeIndex best = kNoNode;
   decltype(cost(best)) best_cost;
   for (const NodeIndex node : board_.active()) {
-    if (ListsNode(used, node) || layout_.nodes[node].is_full) continue;
+    if (ListsNode(used, node) || !layout_.nodes[node].receives_shards()) continue;
     const auto own_cost = cost(node);
     if ((best != kNoNode && own_cost >= best_cost) || !Fits(database, rank, node)) continue;
     best = node;
@@ -234,8 +238,11 @@ bool Homes::AssignBest(DatabaseIndex database, std::size_t rank) {
   const NodeIndex best = BestHome(database, rank);
   if (best != kNoNode) {
     Assign(database, rank, best);
-  } else if (std::ranges::any_of(board_.active(),
-                                 [&](NodeIndex node) { return !ListsNode(of(database), node); })) {
+  } else if (std::ranges::any_of(board_.active(), [&](NodeIndex node) {
+               const Node& other = layout_.nodes[node];
+               return !ListsNode(of(database), node) &&
+                      (other.receives_shards() || other.is_full());
+             })) {
     states_[database].lacks_room = true;
   }
   return best != kNoNode;

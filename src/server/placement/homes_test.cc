@@ -77,7 +77,7 @@ TEST(Together, EveryPlanIsSafeAndStaysWithinCapacities) {
   for (std::uint64_t seed = 0; seed < kLayouts; ++seed) {
     SCOPED_TRACE(seed);
     Layout layout = WithDatabases(TightLayout(seed));
-    layout.nodes[0].is_draining = true;
+    layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
     for (const Plan& plan : {PlanRebalance(layout), PlanHeal(layout), PlanDrain(layout, 0)}) {
       static_cast<void>(WithHomesExecuted(layout, plan));
       std::vector<std::uint64_t> held(layout.nodes.size());
@@ -87,7 +87,7 @@ TEST(Together, EveryPlanIsSafeAndStaysWithinCapacities) {
       for (const Move& move : plan.moves) {
         if (move.destination == kNoNode) continue;
         const Node& node = layout.nodes[move.destination];
-        EXPECT_FALSE(node.is_full);
+        EXPECT_FALSE(node.is_full());
         held[move.destination] += move.bytes;
         EXPECT_LE(held[move.destination] * 100,
                   node.capacity.value_or(std::uint64_t{1} << 50U) * layout.capacity_percent);
@@ -154,7 +154,7 @@ TEST(Together, RebalanceSeparatesZonesAndFollowsTheReplicationFactor) {
 TEST(Together, DrainReplacesTheHomeByANodeWithRoomForTheWholeDatabase) {
   Layout layout = NodesIn("----");
   AddDatabase(&layout, {0, 1}, {{0, 1}, {0, 1}, {0, 1}, {0, 1}});
-  layout.nodes[0].is_draining = true;
+  layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
   layout.nodes[2].capacity = 4999;
   layout.nodes[3].capacity = 5000;
   const Layout after = WithHomesExecuted(layout, PlanDrain(layout, 0));
@@ -171,7 +171,7 @@ TEST(Together, DrainReplacesTheHomeByANodeWithRoomForTheWholeDatabase) {
 TEST(Together, HealPrefersTheSubstituteAndRebalanceKeepsAHomeThatIsDown) {
   Layout layout = NodesIn("----");
   AddDatabase(&layout, {0, 1}, {{0, 1}, {0, 1}, {1, 3}});
-  layout.nodes[0].is_up = false;
+  layout.nodes[0].conditions.Set(fitness::Condition::kDown);
   const Plan waiting = PlanRebalance(layout);
   EXPECT_THAT(waiting.moves, IsEmpty());
   EXPECT_THAT(waiting.homes, IsEmpty());

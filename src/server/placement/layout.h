@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
+#include "server/fitness/table.h"
 
 namespace almanac::server::placement {
 
@@ -30,15 +31,25 @@ struct Node {
   NodeId id;
   std::string address;    ///< TCP.
   std::string zone = {};  ///< Empty: the node is a zone of its own.
-  bool is_up = true;
-  bool is_draining = false;
-  std::int64_t pending_bytes = 0;  ///< What unfinished jobs will add or remove.
-  bool is_full = false;            ///< It has had no space for a copy, and gets no more.
+  fitness::Conditions conditions = {};
+  std::int64_t pending_bytes = 0;              ///< What unfinished jobs will add or remove.
   std::optional<std::uint64_t> capacity = {};  ///< As the operator declared it; above 0.
   std::uint64_t listed_bytes = 0;    ///< Of all its copies, also those outside the layout.
   std::uint64_t arriving_bytes = 0;  ///< What unfinished jobs will add.
 
-  [[nodiscard]] bool takes_shards() const { return is_up && !is_draining; }
+  [[nodiscard]] bool is_up() const { return !conditions.Has(fitness::Condition::kDown); }
+  [[nodiscard]] bool is_draining() const { return conditions.Has(fitness::Condition::kDraining); }
+  [[nodiscard]] bool is_full() const { return conditions.Has(fitness::Condition::kFull); }
+  /// Whether a plan leaves it its share of the replicas.
+  [[nodiscard]] bool keeps_shards() const { return is_up() && !is_draining(); }
+  /// Whether a plan may also send it replicas now.
+  [[nodiscard]] bool receives_shards() const {
+    return IsFit(conditions, fitness::Purpose::kDestination);
+  }
+  /// Why receives_shards() is false, and what ends that.
+  [[nodiscard]] std::string WhyNoDestination() const {
+    return WhyUnfit(conditions, fitness::Purpose::kDestination, address);
+  }
 };
 
 struct Replica {
@@ -48,7 +59,8 @@ struct Replica {
   bool is_incomplete = false;  ///< It lacks values that another replica has.
   bool is_hot = false;         ///< `bytes` may include a write-ahead log and uncompacted files.
   bool is_pinned = false;      ///< A recent rebalance has placed it, so only a rule moves it again.
-  bool is_only_unindexed = false;  ///< It is incomplete only because its index lacks series.
+  bool is_only_unindexed = false;       ///< It is incomplete only because its index lacks series.
+  fitness::Conditions conditions = {};  ///< Need not repeat those of its node.
 };
 
 struct Shard {
@@ -79,6 +91,17 @@ struct Layout {
   std::vector<Shard> shards;
   std::uint64_t capacity_percent = 100;  ///< How far a plan may fill a node.
   std::vector<Database> databases = {};
+
+  [[nodiscard]] fitness::Conditions ConditionsOf(const Replica& replica) const {
+    return replica.conditions.With(nodes[replica.node].conditions);
+  }
+  [[nodiscard]] bool IsFit(const Replica& replica, fitness::Purpose purpose) const {
+    return fitness::IsFit(ConditionsOf(replica), purpose);
+  }
+  /// Empty if the replica is fit.
+  [[nodiscard]] std::string WhyUnfit(const Replica& replica, fitness::Purpose purpose) const {
+    return fitness::WhyUnfit(ConditionsOf(replica), purpose, nodes[replica.node].address);
+  }
 };
 
 /// In the order of urgency, which is also the order of one shard's moves.

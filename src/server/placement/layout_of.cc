@@ -11,7 +11,7 @@
 #include "model/lookups.h"
 #include "model/placement.h"
 #include "model/shard_jobs.h"
-#include "server/census/disk_identity.h"
+#include "server/fitness/judge.h"
 #include "server/placement/capacity.h"
 
 namespace almanac::server::placement {
@@ -21,7 +21,7 @@ class LayoutBuilder {
  public:
   LayoutBuilder(const model::Cluster& cluster, const CensusReport& census, WallTime now,
                 const LayoutScope& scope)
-      : cluster_(cluster),
+      : judge_(fitness::Evidence{census, cluster, now}),
         now_(now),
         scope_(scope),
         busy_(model::BusyShards(model::JobsOf(cluster))) {
@@ -30,11 +30,9 @@ class LayoutBuilder {
       if (!positions_.emplace(node.id, layout_.nodes.size()).second) continue;
       const DataNodeReport* report = census.Find(node.id);
       reports_.push_back(report);
-      layout_.nodes.push_back({node.id, node.tcp_address, std::string(marks.ZoneOf(node.id)),
-                               report == nullptr || report->state != DataNodeState::kDown,
-                               marks.MarksOf(node.id).is_draining});
+      layout_.nodes.push_back(
+          {node.id, node.tcp_address, std::string(marks.ZoneOf(node.id)), judge_.OfNode(node.id)});
       Node& added = layout_.nodes.back();
-      added.is_full = IsMarkedFull(cluster, node.id);
       added.capacity = CapacityOf(cluster, node.id);
       added.listed_bytes = report == nullptr ? 0 : report->bytes();
     }
@@ -43,7 +41,7 @@ class LayoutBuilder {
       std::vector<NodeIndex> awaited;
       for (NodeIndex at = 0; at < layout_.nodes.size(); ++at) {
         const Node& node = layout_.nodes[at];
-        if (!node.is_up && std::ranges::count(job->absent, node.id) == 0) awaited.push_back(at);
+        if (!node.is_up() && std::ranges::count(job->absent, node.id) == 0) awaited.push_back(at);
       }
       job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
         AddPending(task);
@@ -137,7 +135,8 @@ class LayoutBuilder {
     const bool has_joined =
         task.step == model::TaskStep::kAdmit || task.step == model::TaskStep::kCatchUp;
     const auto destination = positions_.find(task.destination);
-    if (has_joined && destination != positions_.end() && layout_.nodes[destination->second].is_up) {
+    if (has_joined && destination != positions_.end() &&
+        layout_.nodes[destination->second].is_up()) {
       joined_.insert(task.shard);
     }
   }
@@ -151,6 +150,7 @@ class LayoutBuilder {
   }
 
   [[nodiscard]] std::vector<Replica> ReplicasOf(const model::Shard& shard) const {
+    const fitness::JudgedShard judged = judge_.OfShard(shard);
     std::vector<Replica> replicas;
     for (const model::ShardOwner& owner : shard.owners) {
       const auto at = positions_.find(owner.node_id);
@@ -160,26 +160,11 @@ class LayoutBuilder {
       }
       replicas.push_back({at->second, BytesOn(reports_[at->second], shard.id)});
       replicas.back().is_hot = IsHotOn(reports_[at->second], shard.id);
+      if (const fitness::JudgedCopy* copy = judged.Find(owner.node_id)) {
+        replicas.back().conditions = copy->conditions;
+      }
     }
-    HideDisplaced(shard.id, &replicas);
     return replicas;
-  }
-
-  /// While the owners that have the shard's points are down, a copy on another disk is no source.
-  void HideDisplaced(ShardId shard, std::vector<Replica>* replicas) const {
-    const auto is_displaced = [&](const Replica& replica) {
-      const DataNodeReport* node = reports_[replica.node];
-      return node != nullptr && IsDisplaced(cluster_, *node, shard);
-    };
-    const auto is_source = [&](const Replica& replica) {
-      return layout_.nodes[replica.node].is_up && !is_displaced(replica);
-    };
-    if (std::ranges::any_of(*replicas, is_source) || std::ranges::all_of(*replicas, is_displaced)) {
-      return;
-    }
-    for (Replica& replica : *replicas) {
-      if (is_displaced(replica)) replica.bytes.reset();
-    }
   }
 
   /// Only a current listing shows that a node lacks a shard; without one, the size is 0.
@@ -198,7 +183,7 @@ class LayoutBuilder {
     return copy != nullptr && copy->is_hot;
   }
 
-  const model::Cluster& cluster_;
+  const fitness::Judge judge_;
   const WallTime now_;
   const LayoutScope scope_;
   const std::map<ShardId, model::JobId> busy_;

@@ -37,7 +37,7 @@ NodeIndex EmptyOwner(const Layout& layout, const Shard& shard) {
   NodeIndex empty = kNoNode;
   bool has_copy = false;
   for (const Replica& replica : shard.owners) {
-    if (!layout.nodes[replica.node].is_up) continue;
+    if (!layout.nodes[replica.node].is_up()) continue;
     if (replica.bytes) {
       has_copy = true;
     } else {
@@ -52,15 +52,17 @@ std::string WhyNotMove(Board& board, ShardIndex shard, NodeIndex from, NodeIndex
   const Node& source = board.layout().nodes[from];
   const Node& destination = board.layout().nodes[to];
   const Shard& planned = board.layout().shards[shard];
-  if (planned.job != 0) return BusyReason(board.layout(), planned);
-  if (!board.Owns(from, shard)) return source.address + " does not own it; see `show-shards`";
+  if (std::string why = WhyHeld(board.layout(), planned); !why.empty()) return why;
+  const Replica* replica = board.Original(from, shard);
+  if (replica == nullptr) return source.address + " does not own it; see `show-shards`";
   if (board.Owns(to, shard)) return destination.address + " already owns it";
-  if (!source.is_up) return source.address + " is down; start it, or run `heal`";
-  if (!destination.is_up) return destination.address + " is down";
-  if (destination.is_draining) {
-    return destination.address + " is draining; to undo that, run `drain " + destination.address +
-           " -cancel`";
+  if (!source.is_up()) return source.address + " is down; start it, or run `heal`";
+  // A source without a readable copy can still hand its place on, if another owner has the points.
+  if (replica->bytes || replica->conditions.Has(fitness::Condition::kDisplaced)) {
+    std::string why = board.layout().WhyUnfit(*replica, fitness::Purpose::kSource);
+    if (!why.empty()) return why;
   }
+  if (!destination.receives_shards()) return destination.WhyNoDestination();
   if (!board.KeepsZones(shard, from, to)) {
     return "zone " + destination.zone + " already holds a replica; choose a node in another zone";
   }
@@ -115,6 +117,11 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
            nodes.back() + " are incomplete";
   }
   if (!unindexed.empty()) return "the index lacks series on " + FormatList(unindexed);
+  for (const Replica& replica : shard.owners) {
+    const auto bar =
+        FindBar(replica.conditions.Among(fitness::kSuspect), fitness::Purpose::kStandIn);
+    if (bar) return Describe(*bar, layout.nodes[replica.node].address);
+  }
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
 }
 
@@ -133,7 +140,7 @@ Plan PlanHeal(const Layout& layout, std::span<const NodeIndex> lost) {
 Plan PlanHeal(const Layout& layout) {
   std::vector<NodeIndex> lost;
   for (NodeIndex node = 0; node < layout.nodes.size(); ++node) {
-    if (!layout.nodes[node].is_up) lost.push_back(node);
+    if (!layout.nodes[node].is_up()) lost.push_back(node);
   }
   Planning planning(layout, lost);
   for (const ShardIndex shard : planning.BySize()) {
@@ -141,7 +148,11 @@ Plan PlanHeal(const Layout& layout) {
     if (!EvictAll(planned, shard, lost, &planning)) continue;
     const bool is_short = planning.board().owners(shard).size() < planning.Wanted(shard);
     std::string flaw = WhyRepair(layout, planned);
-    if ((!is_short && flaw.empty()) || !planning.Admit(shard)) continue;
+    // What such an owner lacks is not known yet, so the shard gets a refusal instead of silence.
+    const bool is_unknown = std::ranges::any_of(planned.owners, [&](const Replica& replica) {
+      return layout.ConditionsOf(replica).HasAny(fitness::kUnsettled);
+    });
+    if ((!is_short && flaw.empty() && !is_unknown) || !planning.Admit(shard)) continue;
     planning.Fill(shard);
     if (!flaw.empty() && planning.DownOwner(shard) == kNoNode && planning.ReserveForRepair(shard)) {
       planning.Repair(shard, std::move(flaw));

@@ -5,9 +5,9 @@
 //
 // Layer: server/placement. Pure and deterministic. A pass over all shards: for worker threads.
 //
-// Replicas go only to nodes that are up, not draining, and have room (room.h): to the zone with the
-// fewest replicas of the shard, and within that to the node with the fewest replicas of its policy,
-// and then the fewest bytes. A shard on which a job works is never changed.
+// Replicas go only to nodes that are fit as a destination, and have room (room.h): to the zone with
+// the fewest replicas of the shard, and within that to the node with the fewest replicas of its
+// policy, and then the fewest bytes. A shard on which a job works is never changed.
 //
 // The replicas of a database that is kept together go to its homes (homes.h). The rules above apply
 // to such a shard only if no home can take it.

@@ -17,7 +17,7 @@ std::size_t ExpectWithinCapacity(const Layout& layout, const Plan& plan) {
   std::size_t checked = 0;
   const auto send = [&](NodeIndex to, std::uint64_t bytes) {
     const Node& node = layout.nodes[to];
-    EXPECT_FALSE(node.is_full);
+    EXPECT_FALSE(node.is_full());
     held[to] += bytes;
     if (!node.capacity) return;
     ++checked;
@@ -45,7 +45,7 @@ TEST(EveryPlan, StaysWithinCapacitiesAndSendsNothingToAFullNode) {
     for (const Shard& shard : layout.shards) {
       checked += ExpectWithinCapacity(layout, PlanMove(layout, shard.id, shard.owners[0].node, 1));
     }
-    layout.nodes[0].is_draining = true;
+    layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
     checked += ExpectWithinCapacity(layout, PlanDrain(layout, 0));
   }
   EXPECT_GT(checked, kLayouts);
@@ -58,11 +58,11 @@ TEST(EveryPlan, NamesTheLackOfRoomThatStopsIt) {
   layout.nodes[1].listed_bytes = 7501;
   AddShard(&layout, {0});
   EXPECT_THAT(PlanMove(layout, ShardId(1), 0, 1).refusals.at(0).reason, HasSubstr("exceeds 85 %"));
-  layout.nodes[0].is_draining = true;
+  layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
   EXPECT_THAT(PlanDrain(layout, 0).refusals.at(0).reason, HasSubstr("no other data node has room"));
   layout.nodes[1].listed_bytes = 7500;
   EXPECT_THAT(PlanDrain(layout, 0).moves, SizeIs(1));
-  layout.nodes[1].is_full = true;
+  layout.nodes[1].conditions.Set(fitness::Condition::kFull);
   EXPECT_THAT(PlanDrain(layout, 0).refusals.at(0).reason, HasSubstr("run `clear-full n1`"));
   layout.shards[0].owners.push_back({1});
   EXPECT_THAT(PlanRepair(layout).refusals.at(0).reason, HasSubstr("run `clear-full n1`"));
@@ -82,7 +82,7 @@ TEST(Drain, EmptiesTheNodeOrRefusesAndTouchesNothingElse) {
   for (std::uint64_t seed = 0; seed < kLayouts; ++seed) {
     SCOPED_TRACE(seed);
     Layout layout = RandomLayout(seed);
-    layout.nodes[0].is_draining = true;
+    layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
     const Plan plan = PlanDrain(layout, 0);
     for (const Shard& shard : Executed(layout, plan).shards) {
       EXPECT_EQ(HasOwner(shard, 0), IsRefused(plan, shard));
@@ -93,7 +93,7 @@ TEST(Drain, EmptiesTheNodeOrRefusesAndTouchesNothingElse) {
 
 TEST(Drain, ReassignsAndReportsAnUnlistedCopy) {
   Layout layout = NodesIn("--");
-  layout.nodes[0].is_draining = true;
+  layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
   AddShard(&layout, {0}).owners[0].bytes.reset();
   const Plan plan = PlanDrain(layout, 0);
   ASSERT_THAT(plan.moves, SizeIs(1));
@@ -102,7 +102,7 @@ TEST(Drain, ReassignsAndReportsAnUnlistedCopy) {
 
 TEST(Drain, NeverLowersTheNumberOfReplicas) {
   Layout layout = NodesIn("--");
-  layout.nodes[0].is_draining = true;
+  layout.nodes[0].conditions.Set(fitness::Condition::kDraining);
   AddShard(&layout, {0, 1});
   const Plan plan = PlanDrain(layout, 0);
   EXPECT_THAT(plan.moves, IsEmpty());
@@ -122,7 +122,7 @@ TEST(Heal, RestoresEveryShardOrRefusesAndRemovesNoLiveReplica) {
       EXPECT_GE(shard.owners.size(), std::min(shard.replica_n, layout.nodes.size()));
     }
     for (const Move& move : plan.moves) {
-      EXPECT_TRUE(move.action < Action::kMove || !layout.nodes[move.source].is_up);
+      EXPECT_TRUE(move.action < Action::kMove || !layout.nodes[move.source].is_up());
     }
     EXPECT_EQ(PlanHeal(after).moves.size(), 0U);
   }
@@ -130,7 +130,7 @@ TEST(Heal, RestoresEveryShardOrRefusesAndRemovesNoLiveReplica) {
 
 TEST(Heal, CopiesFromTheLargestReplicaIntoTheLostZone) {
   Layout layout = NodesIn("abcac");
-  layout.nodes[2].is_up = false;
+  layout.nodes[2].conditions.Set(fitness::Condition::kDown);
   AddShard(&layout, {0, 1, 2}).owners[1].bytes = 2000;
   const Plan plan = PlanHeal(layout);
   ASSERT_THAT(plan.moves, SizeIs(1));
@@ -142,7 +142,7 @@ TEST(Heal, CopiesFromTheLargestReplicaIntoTheLostZone) {
 
 TEST(Heal, RefillsAnEmptyOwnerAndIgnoresLostStatistics) {
   Layout layout = NodesIn("---");
-  layout.nodes[2].is_up = false;
+  layout.nodes[2].conditions.Set(fitness::Condition::kDown);
   AddShard(&layout, {0, 1}).owners[1].bytes.reset();
   AddShard(&layout, {2}).is_expendable = true;
   AddShard(&layout, {2});
@@ -155,7 +155,7 @@ TEST(Heal, RefillsAnEmptyOwnerAndIgnoresLostStatistics) {
 
 TEST(Heal, KeepsADownOwnerThatHasTheOnlyCopy) {
   Layout layout = NodesIn("---");
-  layout.nodes[1].is_up = false;
+  layout.nodes[1].conditions.Set(fitness::Condition::kDown);
   AddShard(&layout, {0, 1}).owners[0].bytes.reset();
   const Plan plan = PlanHeal(layout);
   EXPECT_THAT(plan.moves, IsEmpty());
@@ -163,9 +163,50 @@ TEST(Heal, KeepsADownOwnerThatHasTheOnlyCopy) {
   EXPECT_THAT(plan.refusals[0].reason, HasSubstr("no running owner has a copy; start n1"));
 }
 
+TEST(Heal, TakesNoDisplacedCopyAsASourceAndNamesWhatIsNotKnownYet) {
+  Layout layout = NodesIn("----");
+  layout.nodes[0].conditions = {fitness::Condition::kDown};
+  layout.nodes[3].conditions = {fitness::Condition::kDiskUnknown};
+  AddShard(&layout, {0, 1}, 0).owners[1].conditions = {fitness::Condition::kDisplaced};
+  AddShard(&layout, {2, 3});
+  const Plan plan = PlanHeal(layout);
+  EXPECT_THAT(plan.moves, IsEmpty());
+  ASSERT_THAT(plan.refusals, SizeIs(2));
+  EXPECT_THAT(plan.refusals[0].reason, HasSubstr("n1 runs on a new or old disk (displaced)"));
+  EXPECT_THAT(plan.refusals[1].reason, HasSubstr("(disk-unknown)"));
+}
+
+TEST(Maintenance, AMarkedNodeGetsNoShardAndKeepsNoneAlone) {
+  Layout layout = NodesIn("--");
+  layout.nodes[1].conditions = {fitness::Condition::kMaintenance};
+  for (int i = 0; i < 4; ++i) AddShard(&layout, {0});
+  const Plan balanced = PlanRebalance(layout);
+  EXPECT_THAT(balanced.moves, IsEmpty());
+  EXPECT_THAT(balanced.warnings, ::testing::Contains(HasSubstr("n1 is in maintenance")));
+  EXPECT_THAT(PlanMove(layout, ShardId(1), 0, 1).refusals.at(0).reason,
+              HasSubstr("in maintenance"));
+  AddShard(&layout, {0, 1}).replica_n = 1;
+  layout.nodes[0].conditions = {fitness::Condition::kDraining};
+  const Plan drained = PlanDrain(layout, 0);
+  EXPECT_THAT(drained.moves, IsEmpty());
+  ASSERT_THAT(drained.refusals, SizeIs(5));
+  for (const Refusal& refusal : drained.refusals) {
+    EXPECT_THAT(refusal.reason, HasSubstr("n1 is in maintenance"));
+  }
+}
+
+TEST(Maintenance, AMarkedNodeIsStillRepaired) {
+  Layout layout = NodesIn("--");
+  layout.nodes[1].conditions = {fitness::Condition::kMaintenance};
+  AddShard(&layout, {0, 1}).owners[1].bytes.reset();
+  const Plan plan = PlanHeal(layout);
+  EXPECT_THAT(plan.refusals, IsEmpty());
+  EXPECT_EQ(plan.moves.at(0).action, Action::kRepair);
+}
+
 TEST(Heal, OfOneNodeLeavesOtherDownNodesAlone) {
   Layout layout = NodesIn("----");
-  layout.nodes[1].is_up = layout.nodes[2].is_up = false;
+  layout.nodes[1].conditions = layout.nodes[2].conditions = {fitness::Condition::kDown};
   AddShard(&layout, {0, 1});
   AddShard(&layout, {0, 2});
   const Plan plan = PlanHeal(layout, std::vector<NodeIndex>{2});
@@ -175,8 +216,8 @@ TEST(Heal, OfOneNodeLeavesOtherDownNodesAlone) {
 
 TEST(SingleMove, IsRefusedWithItsReason) {
   Layout layout = NodesIn("abb---");
-  layout.nodes[3].is_up = false;
-  layout.nodes[4].is_draining = true;
+  layout.nodes[3].conditions.Set(fitness::Condition::kDown);
+  layout.nodes[4].conditions.Set(fitness::Condition::kDraining);
   AddShard(&layout, {0, 1});
   AddShard(&layout, {0}).job = 9;
   AddShard(&layout, {3});
@@ -199,7 +240,7 @@ TEST(SingleMove, IsRefusedWithItsReason) {
 
 TEST(Repair, CoversShardsWhoseOwnersAreUp) {
   Layout layout = NodesIn("---");
-  layout.nodes[2].is_up = false;
+  layout.nodes[2].conditions.Set(fitness::Condition::kDown);
   AddShard(&layout, {0});
   AddShard(&layout, {0, 1});
   AddShard(&layout, {0, 2});

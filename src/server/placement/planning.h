@@ -20,14 +20,26 @@
 
 namespace almanac::server::placement {
 
-inline std::string BusyReason(const Layout& layout, const Shard& shard) {
-  const std::string id = std::to_string(shard.job);
+/// Why no job may begin on the shard now. Empty if one may.
+inline std::string WhyHeld(const Layout& layout, const Shard& shard) {
+  const std::string id = shard.job == 0 ? "" : std::to_string(shard.job);
   if (shard.job_waits_for != kNoNode) {
-    return "job " + id + " is working on it, and waits for " +
-           layout.nodes[shard.job_waits_for].address +
-           "; start that node, or remove it with `remove-data -force`";
+    const Node& awaited = layout.nodes[shard.job_waits_for];
+    return "job " + id + " is working on it, and waits for " + awaited.address +
+           "; start that node" +
+           (IsFit(awaited.conditions, fitness::Purpose::kGiveUp)
+                ? ", or remove it with `remove-data -force`"
+                : "");
   }
-  return "job " + id + " is working on it; wait until `jobs show " + id + "` reports its end";
+  if (shard.job != 0) {
+    return "job " + id + " is working on it; wait until `jobs show " + id + "` reports its end";
+  }
+  for (const Replica& replica : shard.owners) {
+    if (!layout.IsFit(replica, fitness::Purpose::kChange)) {
+      return layout.WhyUnfit(replica, fitness::Purpose::kChange);
+    }
+  }
+  return "";
 }
 
 /// The rules that the plans share, each applied to one shard.
@@ -72,7 +84,7 @@ class Planning {
     return found == board_.owners(shard).end() ? kNoNode : *found;
   }
   [[nodiscard]] NodeIndex DownOwner(ShardIndex shard) const {
-    return FindOwner(shard, [this](NodeIndex node) { return !layout_.nodes[node].is_up; });
+    return FindOwner(shard, [this](NodeIndex node) { return !layout_.nodes[node].is_up(); });
   }
   /// The replication factor, as far as the cluster has nodes for it.
   [[nodiscard]] std::size_t Wanted(ShardIndex shard) const {
@@ -88,32 +100,40 @@ class Planning {
   /// Whether a shard that needs a change can get one. Records the refusal if not.
   [[nodiscard]] bool Admit(ShardIndex shard) {
     const Shard& planned = layout_.shards[shard];
-    if (planned.job != 0) {
-      Refuse(shard, BusyReason(layout_, planned));
+    if (std::string why = WhyHeld(layout_, planned); !why.empty()) {
+      Refuse(shard, std::move(why));
       return false;
     }
     bool is_any_up = false;
     bool had_points = false;
+    std::string why_unfit;
     for (const Replica& replica : planned.owners) {
-      const bool is_up = layout_.nodes[replica.node].is_up;
-      if (is_up && replica.bytes) return true;
+      if (replica.bytes && layout_.IsFit(replica, fitness::Purpose::kSource)) return true;
+      const bool is_up = layout_.nodes[replica.node].is_up();
+      const bool is_displaced = replica.conditions.Has(fitness::Condition::kDisplaced);
       is_any_up = is_any_up || is_up;
-      had_points = had_points || replica.bytes.value_or(0) > 0;
+      had_points = had_points || replica.bytes.value_or(0) > 0 || is_displaced;
+      if (is_up && (replica.bytes || is_displaced)) {
+        why_unfit = layout_.WhyUnfit(replica, fitness::Purpose::kSource);
+      }
     }
     // A shard that no owner ever listed needs new owners too, for the points that may still come.
     if (is_any_up && !had_points) return true;
     if (planned.is_expendable) return false;
-    Refuse(shard, planned.owners.empty()
-                      ? "it has no owner, and no data node lists its files"
-                      : "no running owner has a copy; start " +
-                            layout_.nodes[DownOwner(shard)].address + ", or restore a backup");
+    if (const NodeIndex down = DownOwner(shard); down != kNoNode) {
+      Refuse(shard, "no running owner has a copy; start " + layout_.nodes[down].address +
+                        ", or restore a backup" + (why_unfit.empty() ? "" : "; ") + why_unfit);
+    } else {
+      Refuse(shard, planned.owners.empty() ? "it has no owner, and no data node lists its files"
+                                           : why_unfit);
+    }
     return false;
   }
 
   /// Takes the shard off `node`, and gives it to another node unless enough replicas remain.
   void Evict(ShardIndex shard, NodeIndex node) {
     const auto staying = std::ranges::count_if(board_.owners(shard), [this](NodeIndex owner) {
-      return layout_.nodes[owner].takes_shards();
+      return layout_.nodes[owner].keeps_shards();
     });
     if (static_cast<std::size_t>(staying) < layout_.shards[shard].replica_n) {
       const NodeIndex to = Destination(shard, node);
@@ -190,15 +210,16 @@ class Planning {
   }
 
   [[nodiscard]] Plan Finish() && {
+    for (ShardIndex shard = 0; shard < layout_.shards.size(); ++shard) KeepUnlessInherited(shard);
     board_.WriteTo(&plan_);
     homes_.WriteTo(&plan_);
     board_.room().AppendWarnings(&plan_.warnings);
     std::ranges::sort(plan_.refusals, {}, &Refusal::shard);
     const bool deletes = std::ranges::any_of(plan_.moves, [this](const Move& move) {
-      return move.action >= Action::kMove && layout_.nodes[move.source].is_up;
+      return move.action >= Action::kMove && layout_.nodes[move.source].is_up();
     });
     for (const Node& node : layout_.nodes) {
-      if (!deletes || node.is_up) continue;
+      if (!deletes || node.is_up()) continue;
       plan_.warnings.push_back(node.address +
                                " is down and may hold queued writes; moves cannot finish until it "
                                "returns or is removed");
@@ -207,6 +228,21 @@ class Planning {
   }
 
  private:
+  /// Gives the shard its running owners back if none that would remain can take over their points.
+  void KeepUnlessInherited(ShardIndex shard) {
+    const Replica* unfit = nullptr;
+    for (const NodeIndex node : board_.owners(shard)) {
+      unfit = board_.Original(node, shard);
+      if (unfit == nullptr || layout_.IsFit(*unfit, fitness::Purpose::kHeir)) return;
+    }
+    if (unfit == nullptr) return;
+    for (const Replica& replica : layout_.shards[shard].owners) {
+      if (board_.Owns(replica.node, shard) || !layout_.nodes[replica.node].is_up()) continue;
+      board_.Add(shard, replica.node);
+      Refuse(shard, layout_.WhyUnfit(*unfit, fitness::Purpose::kHeir));
+    }
+  }
+
   /// A home if one can take the shard, and else any node: a replica matters more than the rule.
   [[nodiscard]] NodeIndex Destination(ShardIndex shard, NodeIndex leaving) {
     const NodeIndex home = homes_.Destination(shard, leaving);
@@ -225,10 +261,10 @@ class Planning {
     for (const NodeIndex node : board_.active()) {
       if (board_.Owns(node, shard)) continue;
       const Node& other = layout_.nodes[node];
-      return other.is_full ? FullText(other.address)
-                           : "no other data node has room for it within " +
-                                 std::to_string(layout_.capacity_percent) +
-                                 " % of its capacity; add a data node, or free space";
+      return !other.receives_shards() ? other.WhyNoDestination()
+                                      : "no other data node has room for it within " +
+                                            std::to_string(layout_.capacity_percent) +
+                                            " % of its capacity; add a data node, or free space";
     }
     return "the policy wants " + FormatCount(layout_.shards[shard].replica_n, "replica") +
            ", and every other data node is an owner, down or draining; add a data node" +

@@ -14,7 +14,7 @@ PolicyCounts::PolicyCounts(const Layout& layout) {
     declaring += node.capacity ? 1 : 0;
   }
   for (const Node& node : layout.nodes) {
-    if (node.takes_shards()) active_.push_back(shares_.size());
+    if (node.keeps_shards()) active_.push_back(shares_.size());
     shares_.push_back(node.capacity ? static_cast<double>(*node.capacity) * declaring / declared
                                     : 1);
   }

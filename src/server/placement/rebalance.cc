@@ -32,11 +32,11 @@ bool Conform(const Layout& layout, ShardIndex shard, Planning* planning) {
   const Shard& planned = layout.shards[shard];
   if (planned.is_excluded) return false;
   const NodeIndex down = planning->DownOwner(shard);
-  const auto is_draining = [&layout](NodeIndex node) { return layout.nodes[node].is_draining; };
+  const auto is_draining = [&layout](NodeIndex node) { return layout.nodes[node].is_draining(); };
   const bool conforms = down == kNoNode && planned.owners.size() == planning->Wanted(shard) &&
                         planning->FindOwner(shard, is_draining) == kNoNode &&
                         planning->LessCrowded(shard) == kNoNode;
-  if (conforms) return planned.job == 0;
+  if (conforms) return WhyHeld(layout, planned).empty();
   if (!planning->Admit(shard)) return false;
   if (down != kNoNode) {
     RefuseForDownOwner(layout, shard, down, planning);
@@ -62,7 +62,7 @@ bool Gather(const Layout& layout, DatabaseIndex database, Planning* planning) {
   }
   bool is_movable = !layout.databases[database].is_chosen;
   for (const ShardIndex shard : homes.shards(database)) {
-    is_movable = is_movable && layout.shards[shard].job == 0;
+    is_movable = is_movable && WhyHeld(layout, layout.shards[shard]).empty();
     if (homes.IsAtHome(shard)) continue;
     if (!planning->Admit(shard)) {
       is_movable = false;
@@ -156,7 +156,7 @@ Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
     planning.Warn(kUnsettledSizesText);
   }
   for (const NodeIndex node : planning.board().active()) {
-    if (layout.nodes[node].is_full) planning.board().room().NoteShortage(node);
+    if (!layout.nodes[node].receives_shards()) planning.board().room().NoteShortage(node);
   }
   planning.WarnOfTooFewNodes();
   Plan plan = std::move(planning).Finish();

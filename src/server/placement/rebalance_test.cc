@@ -19,7 +19,7 @@ TEST(Rebalance, MeetsEveryRuleOrRefusesAndLeavesNothingForASecondRun) {
     moves += plan.moves.size();
     Shard everywhere{ShardId(0), 1, {}};
     for (NodeIndex node = 0; node < layout.nodes.size(); ++node) {
-      if (layout.nodes[node].takes_shards()) everywhere.owners.push_back({node});
+      if (layout.nodes[node].keeps_shards()) everywhere.owners.push_back({node});
     }
     for (const Shard& shard : after.shards) {
       if (IsRefused(plan, shard)) continue;
@@ -115,7 +115,7 @@ TEST(Rebalance, ExplainsCopiesDropsAndZoneMoves) {
 
 TEST(Rebalance, LeavesTheShardsOfADownNodeToHeal) {
   Layout layout = NodesIn("---");
-  layout.nodes[1].is_up = false;
+  layout.nodes[1].conditions.Set(fitness::Condition::kDown);
   AddShard(&layout, {0, 1});
   AddShard(&layout, {0});
   const Plan plan = PlanRebalance(layout);

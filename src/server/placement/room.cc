@@ -39,10 +39,7 @@ std::string NoCapacityText(const std::string& address, std::uint64_t capacity,
 }
 
 std::string FullText(const std::string& address) {
-  return address +
-         " has run out of disk space, or fails to write files; remove the cause, restart it, and "
-         "run `clear-full " +
-         address + "`";
+  return WhyUnfit({fitness::Condition::kFull}, fitness::Purpose::kDestination, address);
 }
 
 Room::Room(const Layout& layout) : layout_(layout), nodes_(layout.nodes.size()) {
@@ -61,7 +58,7 @@ Room::Room(const Layout& layout) : layout_(layout), nodes_(layout.nodes.size()) 
 bool Room::Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const {
   const Node& of = layout_.nodes[node];
   const auto size = static_cast<std::uint64_t>(bytes);
-  return !of.is_full &&
+  return !of.is_full() &&
          (!of.capacity ||
           FitsCapacity(*of.capacity, layout_.capacity_percent, nodes_[node].held, size,
                        std::max(static_cast<std::uint64_t>(largest), nodes_[node].largest)));
@@ -69,7 +66,7 @@ bool Room::Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const {
 
 std::string Room::WhyNot(NodeIndex node, std::int64_t bytes) const {
   const Node& of = layout_.nodes[node];
-  if (of.is_full) return FullText(of.address);
+  if (of.is_full()) return FullText(of.address);
   return NoCapacityText(of.address, of.capacity.value_or(0), layout_.capacity_percent,
                         nodes_[node].held, static_cast<std::uint64_t>(bytes));
 }
@@ -84,11 +81,12 @@ void Room::AppendWarnings(std::vector<std::string>* warnings) const {
   for (NodeIndex at = 0; at < nodes_.size(); ++at) {
     if (!nodes_[at].is_short) continue;
     const Node& node = layout_.nodes[at];
-    warnings->push_back(node.is_full ? "no shard goes to a full node: " + FullText(node.address)
-                                     : node.address + " gets fewer shards, to stay within " +
-                                           std::to_string(layout_.capacity_percent) +
-                                           " % of its capacity of " +
-                                           FormatBytes(node.capacity.value_or(0)));
+    warnings->push_back(!node.receives_shards()
+                            ? "one node gets no shards: " + node.WhyNoDestination()
+                            : node.address + " gets fewer shards, to stay within " +
+                                  std::to_string(layout_.capacity_percent) +
+                                  " % of its capacity of " +
+                                  FormatBytes(node.capacity.value_or(0)));
   }
 }
 

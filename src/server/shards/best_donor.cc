@@ -7,6 +7,7 @@
 
 #include "model/lookups.h"
 #include "model/observations.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 namespace {
@@ -36,10 +37,11 @@ NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, Shar
     return source;
   }
   NodeId best = source;
-  for (const model::ShardOwner& owner : *view.owners) {
-    const NodeId node = owner.node_id;
+  const fitness::Judge judge(fitness::Evidence{census, cluster});
+  for (const fitness::JudgedCopy& copy : judge.OfShard(listed).copies) {
+    const NodeId node = copy.id();
     const std::optional<std::uint64_t> bytes = census.BytesOf(node, shard);
-    if (!bytes || census.Find(node)->state == DataNodeState::kDown) continue;
+    if (!bytes || !IsFit(copy.conditions, fitness::Purpose::kSource)) continue;
     const std::uint64_t to_beat = census.BytesOf(best, shard).value_or(*bytes);
     const bool is_larger = *bytes > to_beat + std::max(to_beat / kLargerByOneIn, kLargerByBytes);
     const std::uint64_t gap = KnownMissingValues(verdict, node);

@@ -10,10 +10,10 @@
 
 namespace almanac::server {
 
-/// Returns `source`, unless another running owner has a better copy: one that verification has not
-/// found incomplete, or that lacks fewer values. If verification does not decide, a copy with a
-/// much larger listed size is preferred. `census` supplies the sizes, and may be older than
-/// `cluster`.
+/// Returns `source`, unless another owner that is fit as a source has a better copy: one that
+/// verification has not found incomplete, or that lacks fewer values. If verification does not
+/// decide, a copy with a much larger listed size is preferred. `census` supplies the sizes, and may
+/// be older than `cluster`.
 [[nodiscard]] NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census,
                                ShardId shard, NodeId source);
 

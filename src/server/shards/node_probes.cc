@@ -65,8 +65,8 @@ std::optional<ShardObservation> NodeProbes::Probe(const model::Node& node,
     } else {
       // The advice precedes the error text, because a task's detail is truncated.
       outages_.try_emplace(node.id, Outage{env_.clock.Now(), ""}).first->second.reason =
-          node.tcp_address + " does not respond; start it, or if it is lost, run `heal` and " +
-          "then `remove-data -force` (" + answered.error().message + ")";
+          node.tcp_address + " does not respond; start it, or if it is lost, run `heal` (" +
+          answered.error().message + ")";
     }
   }
   return KnownDown(node.id);

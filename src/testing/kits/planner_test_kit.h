@@ -47,7 +47,7 @@ inline bool HasOwner(const Shard& shard, NodeIndex node) {
 
 inline std::size_t LiveReplicas(const Layout& layout, const Shard& shard) {
   return static_cast<std::size_t>(std::ranges::count_if(
-      shard.owners, [&](const Replica& replica) { return layout.nodes[replica.node].is_up; }));
+      shard.owners, [&](const Replica& replica) { return layout.nodes[replica.node].is_up(); }));
 }
 
 /// Carries out the moves in order, and checks that each is possible and safe when its turn comes.
@@ -58,7 +58,7 @@ inline Layout Executed(Layout layout, const Plan& plan) {
     EXPECT_EQ(shard.job, 0U);
     EXPECT_NE(move.reason, "");
     const bool has_copy = std::ranges::any_of(shard.owners, [&](const Replica& replica) {
-      return layout.nodes[replica.node].is_up && replica.bytes;
+      return layout.nodes[replica.node].is_up() && replica.bytes;
     });
     const auto copied = has_copy ? std::optional(move.bytes) : std::nullopt;
     // These actions merge into the other owners.
@@ -68,8 +68,8 @@ inline Layout Executed(Layout layout, const Plan& plan) {
     if (move.action == Action::kRepair) continue;
     EXPECT_TRUE(HasOwner(shard, move.source));
     if (move.action != Action::kDrop) {
-      EXPECT_TRUE(layout.nodes[move.source].is_up);
-      EXPECT_TRUE(layout.nodes[move.destination].takes_shards());
+      EXPECT_TRUE(layout.nodes[move.source].is_up());
+      EXPECT_TRUE(layout.nodes[move.destination].receives_shards());
       EXPECT_FALSE(HasOwner(shard, move.destination));
       shard.owners.push_back(
           {.node = move.destination, .bytes = copied, .is_hot = shard.owners[0].is_hot});
@@ -101,8 +101,8 @@ inline Layout RandomLayout(std::uint64_t seed) {
   for (char& letter : letters) letter = zones[random.Below(zones.size())];
   Layout layout = NodesIn(letters);
   for (Node& node : layout.nodes) {
-    node.is_up = !random.Chance(0.1);
-    node.is_draining = random.Chance(0.1);
+    node.conditions.Set(fitness::Condition::kDown, random.Chance(0.1));
+    node.conditions.Set(fitness::Condition::kDraining, random.Chance(0.1));
   }
   for (std::uint64_t left = random.Below(40); left > 0; --left) {
     std::set<NodeIndex> owners;
@@ -131,7 +131,7 @@ inline Layout TightLayout(std::uint64_t seed) {
     AddShard(&layout, {at}, random.Below(1U << 26U)).is_expendable = true;
     Node& node = layout.nodes[at];
     if (random.Chance(0.8)) node.capacity = 1 + random.Below(1U << (26 + random.Below(6)));
-    node.is_full = random.Chance(0.1);
+    node.conditions.Set(fitness::Condition::kFull, random.Chance(0.1));
     if (random.Chance(0.2)) node.arriving_bytes = random.Below(1U << 26U);
   }
   return layout;

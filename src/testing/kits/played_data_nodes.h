@@ -14,6 +14,7 @@
 
 #include "server/announcements/announcement_table.h"
 #include "server/census/census.h"
+#include "server/fitness/standing.h"
 #include "server/shards/copies/shard_copies.h"
 #include "server/shards/orders/shard_moves.h"
 
@@ -116,7 +117,7 @@ struct PlayedDataCluster {
                 [this](const std::string& address) {
                   return nodes.Ping(address).map([] { return datanode::Pong(); });
                 },
-                clock}),
+                clock, fitness::UpdateTally}),
         moves({store, nodes, census, nodes, clock, {}, Duration::zero(), 100, Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.

@@ -9,6 +9,7 @@
 
 #include "model/apply/apply.h"
 #include "model/lookups.h"
+#include "server/fitness/standing.h"
 #include "testing/sim/fiber_scheduler.h"
 
 namespace almanac::testing::sim {
@@ -304,7 +305,7 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     }
   }
   activity_.Fill(&report);
-  report.shards = std::make_shared<server::ShardTally>(TallyShards(report));
+  report.shards = std::make_shared<server::ShardTally>(server::fitness::TallyShards(report));
   census_ = std::make_shared<const server::CensusReport>(std::move(report));
   return census_;
 }

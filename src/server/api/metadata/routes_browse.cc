@@ -20,7 +20,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
-#include "server/census/shard_map.h"
+#include "server/health/shard_map.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -175,8 +175,8 @@ Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& clus
   if (policy == nullptr) return Fail(ErrorCode::kNotFound, "retention policy not found");
   const auto census = call.context().data.census.report();
   const auto moving = BusyTasks(model::JobsOf(cluster));
-  return render(
-      ShardMapSource{*census, moving, LiveGroupsIn(*policy, query.range), policy->replica_n});
+  return render(ShardMapSource{fitness::Judge(*census), moving, LiveGroupsIn(*policy, query.range),
+                               policy->replica_n});
 }
 
 boost::json::object MapColumnJson(const ShardMapColumn& column) {
@@ -263,7 +263,7 @@ Result<boost::json::object> BrowseCell(Call& call, const model::Cluster& cluster
         ListCell(source, NodeId(query.node), query.offset, kCellShardsPerPage);
     boost::json::array shards;
     for (const MappedShard& mapped : listing.shards) {
-      shards.push_back(MappedShardJson(mapped, source.census));
+      shards.push_back(MappedShardJson(mapped, source.judge.census()));
     }
     return boost::json::object{{"total", listing.total}, {"shards", std::move(shards)}};
   });

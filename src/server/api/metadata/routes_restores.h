@@ -15,5 +15,6 @@ void ShowRestores(const CallPtr& call);
 void ChangeRestore(const CallPtr& call);
 void ReportBackup(const CallPtr& call);
 void ReportMerge(const CallPtr& call);
+void ClaimForMerge(const CallPtr& call);
 
 }  // namespace almanac::server::routes

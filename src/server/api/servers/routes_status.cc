@@ -16,6 +16,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
+#include "server/fitness/judge.h"
 #include "server/health/advice_json.h"
 #include "server/health/shard_reasons.h"
 #include "server/placement/capacity.h"
@@ -54,6 +55,7 @@ boost::json::array StatusServersJson(const ClusterFacts& facts, const ClusterSta
 }
 
 boost::json::array StatusNodesJson(const ClusterFacts& facts) {
+  const fitness::Judge judge(fitness::Evidence{*facts.health.census, *facts.cluster, facts.now});
   boost::json::array out;
   for (const DataNodeReport& node : facts.health.census->nodes) {
     boost::json::object one{{"id", node.node.id.value()},
@@ -62,6 +64,11 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
                             {"state", std::string(node.state_name())},
                             {"shards", node.shard_count},
                             {"bytes", node.bytes()}};
+    const fitness::Conditions conditions = judge.OfNode(node.node.id);
+    one["conditions"] = boost::json::value_from(NamesOf(conditions));
+    if (const auto bar = FindBar(conditions, fitness::Purpose::kClients)) {
+      one["unfit_for_clients"] = std::string(Name(*bar));
+    }
     if (node.is_refused) one["problem"] = "its cluster token is missing or refused";
     if (!node.problem.empty()) one["problem"] = node.problem;
     if (const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id)) {

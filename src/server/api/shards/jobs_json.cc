@@ -109,11 +109,11 @@ boost::json::array UsageJson(const PlannedJob& planned) {
   boost::json::array out;
   for (std::size_t i = 0; i < planned.nodes.size(); ++i) {
     const placement::Node& node = planned.nodes[i];
-    const char* state_if_up = node.is_draining ? "draining" : node.is_full ? "full" : "up";
+    const char* state_if_up = node.is_draining() ? "draining" : node.is_full() ? "full" : "up";
     out.push_back(boost::json::object{
         {"id", node.id.value()},
         {"tcpAddr", node.address},
-        {"state", node.is_up ? state_if_up : "down"},
+        {"state", node.is_up() ? state_if_up : "down"},
         {"zone", node.zone},
         {"shards", planned.plan.before[i].shards},
         {"bytes", std::max<std::int64_t>(planned.plan.before[i].bytes, 0)},

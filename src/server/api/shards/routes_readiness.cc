@@ -8,7 +8,8 @@
 #include <boost/json.hpp>
 
 #include "server/api/routes.h"
-#include "server/shards/losses/return_watch.h"
+#include "server/census/census.h"
+#include "server/fitness/readiness.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -20,10 +21,29 @@ constexpr std::size_t kReadinessNameBytesMax = 300;
 /// Only a node that is not ready gets this status, so a probe can treat any other as ready.
 constexpr int kGetsNoClientsStatus = 409;
 
-void ReplyReadiness(const CallPtr& call, Readiness readiness) {
-  const boost::json::object body{{"ready", GetsClients(readiness)},
+/// For the data node with this TCP address, HTTP address or id.
+fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string& name) {
+  // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
+  // metadata already has its refill.
+  const auto report = context.data.census.report();
+  const auto cluster = context.store.view()->cluster;
+  NodeId asked;
+  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
+    if (name == node.tcp_address || name == node.http_address ||
+        name == std::to_string(node.id.value())) {
+      asked = node.id;
+    }
+  }
+  fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
+  const DataNodeReport* seen = report->Find(asked);
+  if (seen != nullptr && context.data.census.HasRestartedSince(*seen)) evidence.restarted = asked;
+  return ReadinessOf(fitness::Judge(evidence), asked);
+}
+
+void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {
+  const boost::json::object body{{"ready", readiness.gets_clients()},
                                  {"reason", std::string(Name(readiness))}};
-  call->Reply(GetsClients(readiness) ? 200 : kGetsNoClientsStatus, "application/json",
+  call->Reply(readiness.gets_clients() ? 200 : kGetsNoClientsStatus, "application/json",
               boost::json::serialize(body) + "\n");
 }
 
@@ -36,18 +56,18 @@ void DataReady(const CallPtr& call) {
                       "node must be the TCP address, the HTTP address or the id of a data node");
   }
   const ApiContext& context = call->context();
-  const Readiness own = context.data.losses.ReadinessOf(node);
-  const std::string leader = context.member.LeaderAddress().http;
-  if (own != Readiness::kUndecided || leader.empty() || call->Parameter("relayed") == "true") {
-    return ReplyReadiness(call, own);
+  if (context.member.leadership().is_serving) {
+    return ReplyReadiness(call, LeadersReadiness(context, node));
   }
+  const std::string leader = context.member.LeaderAddress().http;
+  if (leader.empty() || call->Parameter("relayed") == "true") return ReplyReadiness(call, {});
   // Ask the leader on the caller's behalf, because a load balancer follows no redirect.
   const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
   const bool is_submitted = context.workers.questions.Submit([call, node, leader, deadline] {
     const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);
-    ReplyReadiness(call, ParseReadiness(reason.value_or("")));
+    ReplyReadiness(call, fitness::ParseReadiness(reason.value_or("")));
   });
-  if (!is_submitted) ReplyReadiness(call, own);
+  if (!is_submitted) ReplyReadiness(call, {});
 }
 
 }  // namespace almanac::server::routes

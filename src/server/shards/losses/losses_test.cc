@@ -3,7 +3,6 @@
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
 #include "datanode/marker.h"
-#include "server/shards/losses/readiness.h"
 #include "server/shards/losses/refill_plan.h"
 #include "testing/kits/job_test_kit.h"
 
@@ -238,41 +237,6 @@ TEST(Refill, IsRepeatedAfterTheNodeHasFailed) {
     EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
     EXPECT_EQ(leader.Refill(), JobId());
   });
-}
-
-TEST(Readiness, NamesWhyANodeIsOut) {
-  using enum Readiness;
-  for (const auto& [node, expected] : {std::pair(NodeFitness{kB}, kOk),
-                                       {{.node = kB, .is_draining = true}, kDraining},
-                                       {{.node = kB, .is_starting = true}, kStarting},
-                                       {{.node = kB, .lacking = 1}, kIncomplete},
-                                       {{.node = kB, .is_catching_up = true}, kCatchingUp},
-                                       {{.node = kB, .is_in_maintenance = true}, kMaintenance},
-                                       {{.node = kB, .fails_writes = true}, kWritesFailing},
-                                       {{.node = kB, .is_hung = true}, kHung},
-                                       {{.node = kB, .is_down = true}, kDown},
-                                       {{.node = kB, .is_detached = true}, kUnknown},
-                                       {{kC}, kUnknown}}) {
-    EXPECT_EQ(DecideReadiness({{kA}, node}, kB), expected) << Name(expected);
-    EXPECT_EQ(GetsClients(expected), expected == kOk);
-  }
-}
-
-TEST(Readiness, FailingWritesOnSeveralNodesAndAtLeastHalfTakeNoneOut) {
-  std::vector<NodeFitness> nodes{
-      {.node = kA, .fails_writes = true}, {.node = kB, .fails_writes = true}, {kC}, {NodeId(4)}};
-  EXPECT_EQ(DecideReadiness(nodes, kA), Readiness::kOk);
-  nodes.push_back({NodeId(5)});
-  EXPECT_EQ(DecideReadiness(nodes, kA), Readiness::kWritesFailing);
-}
-
-TEST(Readiness, KeepsTheBestRunningNodeIn) {
-  const std::vector<NodeFitness> nodes{
-      {.node = kA, .lacking = 2}, {.node = kB, .lacking = 1}, {.node = kC, .is_down = true}};
-  EXPECT_EQ(DecideReadiness(nodes, kA), Readiness::kIncomplete);
-  EXPECT_EQ(DecideReadiness(nodes, kB), Readiness::kLast);
-  EXPECT_EQ(DecideReadiness({nodes[2]}, kC), Readiness::kLast);
-  EXPECT_EQ(DecideReadiness({}, kA), Readiness::kLast);
 }
 
 }  // namespace

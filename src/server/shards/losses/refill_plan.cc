@@ -3,46 +3,29 @@
 #include "server/shards/losses/refill_plan.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "model/lookups.h"
-#include "model/observations.h"
+#include "model/shard_jobs.h"
+#include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
-#include "server/shards/steps/next_action.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 namespace {
 
 using CopyKey = std::pair<ShardId, NodeId>;
 
-/// The copies whose last refill ended because a node failed, and which their shard still lacks.
-std::set<CopyKey> FailedRefills(const model::Cluster& cluster) {
-  std::set<CopyKey> failed;
-  for (const auto& job : model::JobsOf(cluster).jobs) {
-    if (job->kind != model::JobKind::kHeal || (failed.empty() && job->progress().failed == 0)) {
-      continue;
-    }
-    job->tasks.ForEach([&](const auto& task) {
-      failed.erase({task->shard, task->destination});
-      if (!IsRefillOfLostCopy(*task) || task->result != model::TaskResult::kNodeFailed) return;
-      const model::ShardView shard = model::FindShard(cluster, task->shard);
-      if (shard && shard.is_live && !shard.owners->Contains(task->destination) &&
-          shard.owners->size() < shard.policy->replica_n) {
-        failed.emplace(task->shard, task->destination);
-      }
-    });
-  }
-  return failed;
-}
-
 class RefillPlanner {
  public:
   RefillPlanner(const model::Cluster& cluster, const CensusReport& census, Refiller refiller)
       : cluster_(cluster),
         census_(census),
+        judge_(fitness::Evidence{census, cluster}),
         refiller_(refiller),
         busy_(model::BusyShards(model::JobsOf(cluster))) {}
 
@@ -127,16 +110,17 @@ class RefillPlanner {
                           .reason = disk.may_hold_deleted_points()
                                         ? "the node runs on an old disk, which is not merged"
                                         : "the node has lost its copy"};
-    const model::ShardVerdict* verdict = model::ObservationsOf(cluster_).verdicts.Find(shard);
-    for (const model::ShardOwner& owner : *model::FindShard(cluster_, shard).owners) {
-      const NodeId id = owner.node_id;
+    using enum fitness::Condition;
+    // Only an operator may refill from a copy that verification has faulted.
+    const fitness::Conditions doubts =
+        refiller_ == Refiller::kOperator
+            ? fitness::Conditions{kOtherDisk}
+            : fitness::Conditions{kOtherDisk, kIncomplete, kIncomparable};
+    for (const fitness::JudgedCopy& copy : judge_.OfShard(shard).copies) {
+      const NodeId id = copy.id();
       const std::optional<std::uint64_t> bytes = census_.BytesOf(id, shard);
-      const bool is_faulted =
-          refiller_ != Refiller::kOperator && verdict != nullptr &&
-          (!verdict->problem.empty() ||
-           std::ranges::count(verdict->incomplete, id, &model::IncompleteCopy::node) > 0);
-      if (id == disk.node || !bytes || *bytes < task.bytes || is_faulted ||
-          model::DisksOf(cluster_).IsDisplaced(shard, id) || !IsListedSince(id, disk)) {
+      if (id == disk.node || !bytes || *bytes < task.bytes || copy.conditions.HasAny(doubts) ||
+          !IsFit(copy.conditions, fitness::Purpose::kSource) || !IsListedSince(id, disk)) {
         continue;
       }
       task.source = id;
@@ -147,6 +131,7 @@ class RefillPlanner {
 
   const model::Cluster& cluster_;
   const CensusReport& census_;
+  const fitness::Judge judge_;
   const Refiller refiller_;
   const std::map<ShardId, model::JobId> busy_;
   model::SettleCopies plan_{{.kind = model::JobKind::kHeal, .description = "automatic refill"}};
@@ -197,19 +182,6 @@ void AddRefills(const model::Cluster& cluster, const CensusReport& census, WallT
   }
   all.resize(std::min(all.size(), model::kTasksPerJobMax));
   *tasks = std::move(all);
-}
-
-std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
-  std::map<NodeId, std::size_t> counts;
-  for (const auto& job : model::JobsOf(cluster).jobs) {
-    if (job->kind != model::JobKind::kHeal) continue;
-    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      if (IsRefillOfLostCopy(task)) ++counts[task.destination];
-      return false;
-    });
-  }
-  for (const auto& [shard, node] : FailedRefills(cluster)) ++counts[node];
-  return counts;
 }
 
 }  // namespace almanac::server

@@ -7,8 +7,7 @@
 // Layer: server/shards. Pure.
 #pragma once
 
-#include <cstddef>
-#include <map>
+#include <cstdint>
 #include <vector>
 
 #include "model/disks.h"
@@ -34,8 +33,5 @@ enum class Refiller : std::uint8_t {
 /// displaced, it adds a repair of all owners instead.
 void AddRefills(const model::Cluster& cluster, const CensusReport& census, WallTime now,
                 std::vector<model::ShardTask>* tasks);
-
-/// Counts, for each node, the refills that have not ended or that will be retried.
-[[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
 
 }  // namespace almanac::server

@@ -4,12 +4,9 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/log.h"
 #include "datanode/marker.h"
-#include "model/maintenance.h"
-#include "model/placement.h"
 #include "server/census/census.h"
 #include "server/shards/losses/refill_plan.h"
 
@@ -157,43 +154,6 @@ std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
   }
   return "the leader has not identified the disk of " + node->node.tcp_address +
          " since its start; if this lasts, check that node's log and free space";
-}
-
-Readiness ReturnWatch::ReadinessOf(std::string_view name) const {
-  if (!env_.store.leading_term()) return Readiness::kUndecided;
-  const Clock& clock = env_.client.clock();
-  // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
-  // metadata already has its refill.
-  const auto census = env_.census.report();
-  const auto cluster = env_.store.cluster();
-  std::map<NodeId, std::size_t> lacking = CountOpenRefills(*cluster);
-  for (const auto& [node, count] : census->shards->displaced) lacking[node] += count;
-  std::vector<NodeFitness> nodes;
-  NodeId asked;
-  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
-    if (name == node.tcp_address || name == node.http_address ||
-        name == std::to_string(node.id.value())) {
-      asked = node.id;
-    }
-    NodeFitness& fitness = nodes.emplace_back(
-        NodeFitness{node.id, model::PlacementOf(*cluster).MarksOf(node.id).is_draining});
-    fitness.is_in_maintenance = model::IsInMaintenance(*cluster, node.id, clock.WallNow());
-    fitness.lacking = lacking[node.id];
-    const DataNodeReport* report = census->Find(node.id);
-    if (report == nullptr || report->node.tcp_address != node.tcp_address) continue;
-    const WriteFault* fault = report->activity && report->activity->write_fault
-                                  ? &*report->activity->write_fault
-                                  : nullptr;
-    fitness.is_starting = env_.census.HasRestartedSince(*report);
-    fitness.is_catching_up = IsHeldForCatchUp(*report, clock.Now());
-    // kTimeout and the causes after it are failures to reach another owner, not faults of this
-    // node.
-    fitness.fails_writes = fault && fault->cause < WriteFailure::kTimeout;
-    fitness.is_detached = report->is_detached;
-    fitness.is_hung = report->is_hung;
-    fitness.is_down = report->state == DataNodeState::kDown;
-  }
-  return DecideReadiness(std::move(nodes), asked);
 }
 
 }  // namespace almanac::server

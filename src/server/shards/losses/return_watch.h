@@ -2,8 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Watches for data nodes that restart or come back from an outage. On the leader, it marks each
-// node's disk (census/disk_identity.h), records a change of disk, starts the refills, and decides
-// which nodes should get clients.
+// node's disk (census/disk_identity.h), records a change of disk, and starts the refills.
 //
 // Layer: server/shards.
 #pragma once
@@ -13,14 +12,12 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "base/os/thread.h"
 #include "base/random.h"
 #include "datanode/client.h"
 #include "server/census/census_report.h"
 #include "server/shards/job_store.h"
-#include "server/shards/losses/readiness.h"
 
 namespace almanac::server {
 
@@ -45,9 +42,6 @@ class ReturnWatch {
 
   /// Call it a few times a second, from one thread. It never blocks.
   void Tick();
-  /// For the data node with this TCP address, HTTP address or id. kUndecided on a follower. Never
-  /// blocks.
-  [[nodiscard]] Readiness ReadinessOf(std::string_view name) const;
   /// For JobEnvironment::why_unconfirmed. Never blocks.
   [[nodiscard]] std::string WhyUnconfirmed(NodeId id) const;
   /// Returns when no call is running. Stop the client first.

@@ -14,7 +14,9 @@
 #include "model/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/claims.h"
 #include "server/shards/orders/holdings.h"
+#include "server/shards/orders/settled_census.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/shards/removal_window.h"
 #include "store/execute_and_wait.h"
@@ -102,7 +104,7 @@ struct ShardMoves::NodeSurvey {
 };
 
 Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
-  auto report = env_.census.Refresh();
+  auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
   if (!report) return tl::unexpected(report.error());
   const auto listed = env_.rpc.ListShards(node.tcp_address);
   const DataNodeReport* seen = (*report)->Find(node.id);
@@ -111,7 +113,8 @@ Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
   NodeSurvey survey;
   survey.report = std::move(*report);
   if (!listed) survey.unreachable = listed.error();
-  survey.holdings = SurveyHoldings(*survey.report, node, listed ? &*listed : nullptr);
+  survey.holdings =
+      SurveyHoldings(fitness::Judge(*survey.report), node, listed ? &*listed : nullptr);
   return survey;
 }
 
@@ -143,19 +146,12 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
 Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, NodeSurvey* survey) {
   const CensusReport& report = *survey->report;
   const Holdings& holdings = survey->holdings;
-  if (!holdings.last_copies.empty()) {
-    return Fail(ErrorCode::kPrecondition,
-                node.tcp_address + " holds the only copy of " + NameShards(holdings.last_copies) +
-                    ", which would be lost (owners that are down do not count); move them with "
-                    "influxd-ctl drain " +
-                    node.tcp_address + " first, or discard them with -force");
-  }
-  if (!holdings.doubtful.empty()) {
-    return Fail(
-        ErrorCode::kPrecondition,
-        node.tcp_address + " does not respond, and may hold the only copy of " +
-            NameShards(holdings.doubtful) +
-            ", of which the other owners have no points; start it, or use -force if it is lost");
+  if (!holdings.refusal.empty()) return Fail(ErrorCode::kPrecondition, holdings.refusal);
+  const auto restores = fitness::RestoresOnto(*report.cluster, node.id, report.taken_at_wall);
+  if (!restores.empty()) {
+    return Fail(ErrorCode::kPrecondition, "restore " + std::to_string(restores.front()) +
+                                              " depends on " + node.tcp_address +
+                                              "; wait until it has ended");
   }
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
   // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
@@ -178,7 +174,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
     return Fail(ErrorCode::kPrecondition,
                 handoff.error().message +
                     ", which the removal would discard; repeat remove-data when it is delivered "
-                    "(an empty queue disappears within a minute), or discard it with -force");
+                    "(an empty queue disappears within a minute)");
   }
   survey->keeps_files_because = *handoff;
   if (model::PlacementOf(*report.cluster).MarksOf(node.id).has_unknown_copies) {
@@ -199,9 +195,11 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
 // DeleteDataNode ends a group with no owner left. One new owner saves it, and gets all its shards.
 Status ShardMoves::KeepGroupsAlive(const model::Node& node, const NodeSurvey& survey,
                                    const model::Origin& origin) {
+  const fitness::Judge judge(*survey.report);
   const auto rank = [&](const DataNodeReport& each) {
-    return std::tuple(each.node.id == node.id, each.state == DataNodeState::kDown, each.is_draining,
-                      each.shard_count);
+    const fitness::Conditions conditions = judge.OfNode(each.node.id);
+    return std::tuple(each.node.id == node.id, conditions.Has(fitness::Condition::kDown),
+                      !IsFit(conditions, fitness::Purpose::kDestination), each.shard_count);
   };
   const auto heir = std::ranges::min_element(survey.report->nodes, {}, rank);
   if (heir == survey.report->nodes.end() || heir->node.id == node.id) return {};

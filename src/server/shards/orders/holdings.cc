@@ -3,27 +3,17 @@
 #include "server/shards/orders/holdings.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/text/lists.h"
 #include "datanode/marker.h"
 #include "model/copy_records.h"
+#include "model/disks.h"
 #include "model/lookups.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
-
-/// UpdateDataNode can give two nodes one address, and with it one disk.
-template <typename Holds>
-bool AnyOtherLiveOwner(const CensusReport& report, const model::Node& node,
-                       const model::ShardOwners& owners, const Holds& holds) {
-  for (const model::ShardOwner& owner : owners) {
-    const DataNodeReport* other = report.Find(owner.node_id);
-    if (other != nullptr && other->state != DataNodeState::kDown &&
-        other->node.tcp_address != node.tcp_address && holds(owner.node_id)) {
-      return true;
-    }
-  }
-  return false;
-}
 
 bool HasNoOwnerBut(const CensusReport& report, NodeId node, const model::Shard& shard) {
   for (const model::ShardOwner& owner : shard.owners) {
@@ -32,59 +22,148 @@ bool HasNoOwnerBut(const CensusReport& report, NodeId node, const model::Shard& 
   return true;
 }
 
-void SurveyShard(const CensusReport& report, const model::Node& node, const HeldShards* listed,
-                 const model::Shard& shard, Holdings* out) {
-  const bool is_owner = shard.owners.Contains(node.id);
-  if (is_owner) ++out->owned;
-  if (listed == nullptr) {
-    const auto has_points = [&](NodeId other) { return report.BytesOf(other, shard.id) > 0U; };
-    if (is_owner && !AnyOtherLiveOwner(report, node, shard.owners, has_points)) {
-      const bool is_shared = HasOtherLiveOwner(report, node, shard.owners);
-      (is_shared ? out->doubtful : out->last_copies).push_back(shard.id);
+class Surveyor {
+ public:
+  Surveyor(const fitness::Judge& judge, const model::Node& node, const HeldShards* listed)
+      : judge_(judge), node_(node), listed_(listed), exposure_(judge) {}
+
+  void Add(const model::Shard& shard) {
+    const bool is_owner = shard.owners.Contains(node_.id);
+    const bool is_listed = listed_ != nullptr && listed_->contains(shard.id);
+    if (is_owner) ++out_.owned;
+    if (listed_ != nullptr && !is_listed &&
+        (is_owner || HasNoOwnerBut(judge_.census(), node_.id, shard))) {
+      out_.unknown.push_back(shard.id);
     }
-  } else if (!listed->contains(shard.id)) {
-    if (is_owner || HasNoOwnerBut(report, node.id, shard)) out->unknown.push_back(shard.id);
-  } else if (HasOtherLiveOwner(report, node, shard.owners)) {
-    const model::CopyRecord* record = model::CopyRecordsOf(*report.cluster).Find(shard.id, node.id);
-    if (!is_owner && (record == nullptr || record->origin == model::CopyOrigin::kSurplus)) {
-      return out->strays.push_back(shard.id);
+    if (!is_listed && (!is_owner || listed_ != nullptr)) return;
+    fitness::JudgedShard judged = judge_.OfShard(shard);
+    for (const fitness::JudgedCopy& copy : judged.copies) {
+      if (held_.empty())
+        held_ = WhyUnfit(copy.conditions, fitness::Purpose::kChange, copy.address());
     }
-    out->tasks.push_back(RemovalTask(node, shard.id, is_owner, *listed));
-    if (!is_owner && record->origin == model::CopyOrigin::kUnfinished) {
-      out->tasks.back().kind = model::TaskKind::kErase;
+    judged.LeaveOut(node_);
+    if (judged.copies.empty()) unshared_.push_back(shard.id);
+    // The copy of a running node is merged into the others, so they need not be complete.
+    if (is_listed) ForgiveNewDisks(&judged);
+    const bool is_covered =
+        exposure_.Check(judged, is_listed ? fitness::Purpose::kHeir : fitness::Purpose::kStandIn);
+    if (std::ranges::all_of(judged.copies, [](const fitness::JudgedCopy& copy) {
+          return copy.conditions.HasAny(
+              {fitness::Condition::kDown, fitness::Condition::kDisplaced});
+        })) {
+      out_.last_copies.push_back(shard.id);
+    } else if (is_listed) {
+      AddTask(shard.id, is_owner);
+    } else if (!is_covered || !HasPoints(judged)) {
+      out_.doubtful.push_back(shard.id);
     }
-  } else {
-    out->last_copies.push_back(shard.id);
   }
-}
+
+  [[nodiscard]] Holdings Finish() && {
+    for (auto* shards : {&unshared_, &out_.last_copies, &out_.doubtful, &out_.strays}) {
+      std::ranges::sort(*shards);
+    }
+    out_.refusal = listed_ != nullptr ? RefusalIfRunning() : RefusalIfDown();
+    if (out_.refusal.empty()) out_.refusal = held_;
+    return std::move(out_);
+  }
+
+ private:
+  /// A copy on a new disk only lacks points. One on an old disk may also have deleted ones.
+  void ForgiveNewDisks(fitness::JudgedShard* shard) const {
+    for (fitness::JudgedCopy& copy : shard->copies) {
+      const model::NodeDisk* disk = model::DisksOf(judge_.cluster()).Find(copy.id());
+      if (disk == nullptr || disk->may_hold_deleted_points()) continue;
+      copy.conditions.Set(fitness::Condition::kDisplaced, false);
+    }
+  }
+
+  [[nodiscard]] bool HasPoints(const fitness::JudgedShard& shard) const {
+    return std::ranges::any_of(shard.copies, [&](const fitness::JudgedCopy& copy) {
+      return IsFit(copy.conditions, fitness::Purpose::kSource) &&
+             judge_.census().BytesOf(copy.id(), shard.id) > 0U;
+    });
+  }
+
+  void AddTask(ShardId shard, bool is_owner) {
+    const model::CopyRecord* record = model::CopyRecordsOf(judge_.cluster()).Find(shard, node_.id);
+    if (!is_owner && (record == nullptr || record->origin == model::CopyOrigin::kSurplus)) {
+      return out_.strays.push_back(shard);
+    }
+    out_.tasks.push_back(RemovalTask(node_, shard, is_owner, *listed_));
+    if (!is_owner && record->origin == model::CopyOrigin::kUnfinished) {
+      out_.tasks.back().kind = model::TaskKind::kErase;
+    }
+  }
+
+  [[nodiscard]] std::string RefusalIfRunning() const {
+    const std::string& address = node_.tcp_address;
+    if (unshared_.empty()) {
+      return FormatList(
+          exposure_.Explain(address + " holds the last copy of ", " that is fit for use"), "; ");
+    }
+    return address + " holds the only copy of " + NameShards(unshared_) +
+           ", which would be lost; move the points first, with move-shard or influxd-ctl drain " +
+           address + ", or discard them with -force";
+  }
+
+  [[nodiscard]] std::string RefusalIfDown() const {
+    const std::string subject = node_.tcp_address + " does not respond, and ";
+    std::string text =
+        FormatList(exposure_.Explain(subject + "may hold the only copy of ", ""), "; ");
+    if (!unshared_.empty()) {
+      text = subject + "holds the only copy of " + NameShards(unshared_) +
+             ", which would be lost; start it, and run influxd-ctl drain " + node_.tcp_address;
+    } else if (text.empty() && !out_.doubtful.empty()) {
+      text =
+          subject + "may hold the only copy of " + NameShards(out_.doubtful) +
+          ", of which the other owners have no points; start it, or replace its replicas with heal";
+    }
+    const bool may_be_lost = IsFit(judge_.OfNode(node_.id), fitness::Purpose::kGiveUp);
+    return text +
+           (text.empty() || !may_be_lost ? "" : "; if it is lost, -force gives up its points");
+  }
+
+  const fitness::Judge& judge_;
+  const model::Node& node_;
+  const HeldShards* const listed_;
+  fitness::Exposure exposure_;
+  std::vector<ShardId> unshared_;  ///< The shards without another owner.
+  std::string held_;               ///< Why one of the shards must not change now.
+  Holdings out_;
+};
 
 }  // namespace
 
-Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
-                        const HeldShards* listed) {
-  Holdings out;
-  const auto is_orphaned = [&](const model::Shard& shard) {
-    return HasNoOwnerBut(report, node.id, shard);
-  };
-  ForEachKeptGroup(*report.cluster, [&](const model::Database&, const model::RetentionPolicy&,
-                                        const model::ShardGroup& group) {
-    for (const model::Shard& shard : group.shards) {
-      SurveyShard(report, node, listed, shard, &out);
+Holdings SurveyHoldings(const fitness::Judge& judge, const model::Node& node,
+                        const HeldShards* listed, std::optional<ShardId> only) {
+  Surveyor surveyor(judge, node, listed);
+  if (only) {
+    if (const model::ShardView shard = model::FindShard(judge.cluster(), *only)) {
+      surveyor.Add(*std::ranges::find(shard.group->shards, *only, &model::Shard::id));
     }
+    return std::move(surveyor).Finish();
+  }
+  std::vector<ShardId> in_ending_groups;
+  const auto is_orphaned = [&](const model::Shard& shard) {
+    return HasNoOwnerBut(judge.census(), node.id, shard);
+  };
+  ForEachKeptGroup(judge.cluster(), [&](const model::Database&, const model::RetentionPolicy&,
+                                        const model::ShardGroup& group) {
+    for (const model::Shard& shard : group.shards) surveyor.Add(shard);
     if (!group.shards.empty() && std::ranges::all_of(group.shards, is_orphaned)) {
-      out.in_ending_groups.push_back(group.shards.front().id);
+      in_ending_groups.push_back(group.shards.front().id);
     }
   });
+  Holdings out = std::move(surveyor).Finish();
+  out.in_ending_groups = std::move(in_ending_groups);
   if (listed != nullptr) {
     for (const auto& [shard, held] : *listed) {
-      if (datanode::IsMarker(shard) || model::FindShard(*report.cluster, shard)) continue;
+      if (datanode::IsMarker(shard) || model::FindShard(judge.cluster(), shard)) continue;
       out.unknown.push_back(shard);
     }
   }
-  std::ranges::sort(out.last_copies);
-  std::ranges::sort(out.doubtful);
   std::ranges::sort(out.unknown);
-  std::ranges::sort(out.strays);
   return out;
 }
 
@@ -105,11 +184,6 @@ std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report, const mode
     }
   });
   return holders;
-}
-
-bool HasOtherLiveOwner(const CensusReport& report, const model::Node& node,
-                       const model::ShardOwners& owners) {
-  return AnyOtherLiveOwner(report, node, owners, [](NodeId) { return true; });
 }
 
 model::ShardTask RemovalTask(const model::Node& node, ShardId shard, bool is_owner,

@@ -8,14 +8,14 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "model/shard_task.h"
-#include "server/census/census_report.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -24,11 +24,12 @@ using HeldShards = std::map<ShardId, datanode::HeldShard>;
 /// Only shards of kept groups (IsKept) count.
 struct Holdings {
   std::size_t owned = 0;
-  /// Shards that have no other running owner to take over their points.
+  /// Shards that have no other running owner with their points.
   std::vector<ShardId> last_copies;
-  /// Shards of an unreachable node whose other running owners hold no points: either they were
-  /// never written, or only this node has the points.
+  /// Shards of an unreachable node that may have points which the other running owners lack.
   std::vector<ShardId> doubtful;
+  /// Why the node must keep its copies, and what to do. Empty if it may give them all up.
+  std::string refusal;
   /// Owned or ownerless but not listed, or listed but not in the metadata. The node's disk may hold
   /// points of them that cannot be merged.
   std::vector<ShardId> unknown;
@@ -40,19 +41,15 @@ struct Holdings {
   std::vector<model::ShardTask> tasks;
 };
 
-/// A pass over all groups of `report.cluster`. `listed` is null if the node did not respond; it is
-/// then assumed to hold every shard that it owns.
-[[nodiscard]] Holdings SurveyHoldings(const CensusReport& report, const model::Node& node,
-                                      const HeldShards* listed);
+/// `listed` is null if the node did not respond; it is then assumed to hold every shard that it
+/// owns. With `only`, it surveys that shard alone, and otherwise visits all groups.
+[[nodiscard]] Holdings SurveyHoldings(const fitness::Judge& judge, const model::Node& node,
+                                      const HeldShards* listed, std::optional<ShardId> only = {});
 
 /// For each kept shard that has no owner but `node`: the running node with the largest copy, if
 /// any.
 [[nodiscard]] std::map<ShardId, NodeId> FindSpareCopies(const CensusReport& report,
                                                         const model::Node& node);
-
-/// Whether an owner at another address is up.
-[[nodiscard]] bool HasOtherLiveOwner(const CensusReport& report, const model::Node& node,
-                                     const model::ShardOwners& owners);
 
 /// The task that merges the node's copy into the other owners and deletes it.
 [[nodiscard]] model::ShardTask RemovalTask(const model::Node& node, ShardId shard, bool is_owner,

@@ -12,9 +12,9 @@
 #include "base/text/quantities.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
-#include "model/observations.h"
+#include "model/maintenance.h"
 #include "server/census/census.h"
-#include "server/census/lost_shards.h"
+#include "server/fitness/table.h"
 #include "server/placement/capacity.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/plan_notes.h"
@@ -22,6 +22,8 @@
 #include "server/placement/recent_rebalances.h"
 #include "server/shards/job_driver.h"
 #include "server/shards/losses/refill_plan.h"
+#include "server/shards/orders/plan_warnings.h"
+#include "server/shards/orders/settled_census.h"
 #include "server/shards/orders/stray_tasks.h"
 #include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
@@ -37,6 +39,24 @@ constexpr std::size_t kQueuedOrdersMax = 16;
 constexpr std::chrono::seconds kTakeoverPatience{15};
 constexpr std::chrono::milliseconds kTakeoverPollInterval{100};
 constexpr std::size_t kDescribedNameBytesMax = 200;
+
+/// Planning takes seconds, in which a node can be cleared to stop. A job that has started keeps a
+/// node from being cleared.
+Status CheckNoNewMark(const PlannedJob& planned, const model::Cluster& cluster, WallTime now) {
+  for (const placement::Node& node : planned.nodes) {
+    const auto involves_node = [&](const model::ShardTask& task) {
+      const model::ShardView shard = model::FindShard(cluster, task.shard);
+      return task.destination == node.id || (shard && shard.owners->Contains(node.id));
+    };
+    if (!node.conditions.Has(fitness::Condition::kMaintenance) &&
+        model::IsInMaintenance(cluster, node.id, now) &&
+        std::ranges::any_of(planned.tasks, involves_node)) {
+      return Fail(ErrorCode::kPrecondition,
+                  node.address + " has just entered maintenance; repeat the command");
+    }
+  }
+  return {};
+}
 
 const model::ShardJob* FindRequested(const model::Cluster& cluster, const ShardOrder& order) {
   if (order.request_id.empty()) return nullptr;
@@ -106,7 +126,7 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
       return Fail(ErrorCode::kPrecondition,
                   "data node " + std::to_string(id.value()) + " has left the cluster");
     }
-    if (order.kind == OrderKind::kHeal && layout->nodes[nodes.back()].is_up) {
+    if (order.kind == OrderKind::kHeal && layout->nodes[nodes.back()].is_up()) {
       return Fail(ErrorCode::kPrecondition,
                   layout->nodes[nodes.back()].address + " is up; to move its shards, run `drain`");
     }
@@ -116,7 +136,7 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
     return nodes.empty() ? placement::PlanHeal(*layout) : placement::PlanHeal(*layout, nodes);
   }
   if (order.kind == OrderKind::kDrain) {
-    layout->nodes[nodes.at(0)].is_draining = true;
+    layout->nodes[nodes.at(0)].conditions.Set(fitness::Condition::kDraining);
     return placement::PlanDrain(*layout, nodes.at(0));
   }
   if (order.kind == OrderKind::kMove) {
@@ -187,7 +207,7 @@ std::vector<NodeId> AbsentNodes(const ShardOrder& order,
                                 const std::vector<placement::Node>& nodes) {
   std::vector<NodeId> down;
   for (const placement::Node& node : nodes) {
-    if (!node.is_up) down.push_back(node.id);
+    if (!node.is_up()) down.push_back(node.id);
   }
   const bool drains_down_node =
       order.kind == OrderKind::kDrain && std::ranges::find(down, order.nodes.at(0)) != down.end();
@@ -216,72 +236,6 @@ std::vector<model::CancelTask> TasksInTheWay(const PlannedJob& planned) {
 bool HasTaskEnded(const model::Cluster& cluster, const model::CancelTask& cancel) {
   const model::ShardJob* job = model::FindJob(cluster, cancel.job);
   return job == nullptr || job->tasks.at(cancel.task)->step == model::TaskStep::kFinished;
-}
-
-/// Warns that the job may bring deleted points back: every task merges the replicas of its shard,
-/// and cannot tell a replica that missed a delete from a complete one.
-void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
-  std::set<ShardId> differing;
-  for (const placement::Shard& shard : shards) {
-    const model::ShardVerdict* verdict =
-        model::ObservationsOf(*planned->cluster).verdicts.Find(shard.id);
-    if ((verdict != nullptr && !verdict->incomplete.empty()) ||
-        std::ranges::any_of(shard.owners, &placement::Replica::is_incomplete)) {
-      differing.insert(shard.id);
-    }
-  }
-  std::vector<ShardId> merged;
-  for (const model::ShardTask& task : planned->tasks) {
-    if (!IsRefillOfLostCopy(task) && differing.erase(task.shard) > 0) merged.push_back(task.shard);
-  }
-  if (merged.empty()) return;
-  std::ranges::sort(merged);
-  planned->plan.warnings.push_back(
-      "the job merges the differing replicas of " + NameShards(merged) +
-      "; if a node missed a DELETE, repeat it first, or its points come back");
-}
-
-/// Whether the shard has had points, and no data node has a copy of it now.
-bool IsGoneEverywhere(const model::Cluster& cluster, const CensusReport& census, ShardId id) {
-  const model::ShardView shard = model::FindShard(cluster, id);
-  if (!shard || !HasHadPoints(cluster, id)) return false;
-  return std::ranges::all_of(census.nodes, [&](const DataNodeReport& node) {
-    if (!shard.owners->Contains(node.node.id))
-      return !node.listing || node.listing->Find(id) == nullptr;
-    return node.is_listed() && node.listing->LacksWritten(node.node.id, id);
-  });
-}
-
-/// A task on a lost shard succeeds, because it cannot tell the shard from one that was never
-/// written. So the plan names the loss.
-void WarnOfLosses(const CensusReport& census, PlannedJob* planned) {
-  const std::vector<ShardId> noted = LostShards(*planned->cluster);
-  std::set<ShardId> lost;
-  for (const model::ShardTask& task : planned->tasks) {
-    if (std::ranges::binary_search(noted, task.shard) ||
-        IsGoneEverywhere(*planned->cluster, census, task.shard)) {
-      lost.insert(task.shard);
-    }
-  }
-  if (lost.empty()) return;
-  planned->plan.warnings.push_back(
-      "the points of " + NameShards({lost.begin(), lost.end()}) +
-      " are lost, except any written since; the job does not bring them back; see `status`");
-}
-
-/// The move would copy nothing, and files that return to the source would no longer be read.
-void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& census,
-                           placement::Plan* plan) {
-  if (plan->moves.empty()) return;
-  const ShardId shard = plan->moves.front().shard;
-  if (!IsGoneEverywhere(cluster, census, shard)) return;
-  plan->moves.clear();
-  plan->after = plan->before;
-  plan->refusals.push_back(
-      {shard,
-       "it is lost: its files are gone from every owner, or fail to open; put them back, or "
-       "accept the loss with `give-up-shards " +
-           std::to_string(shard.value()) + "`"});
 }
 
 void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* planned) {
@@ -407,7 +361,7 @@ Result<PlannedJob> JobStarter::MakeHealPlan(const ShardOrder& order) {
 
 Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::ShardJob* earlier,
                                         bool ignores_stalled_jobs) {
-  const auto census = env_.census.Refresh();
+  const auto census = TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kUnsettled);
   if (!census) return tl::unexpected(census.error());
   auto cluster = env_.store.view()->cluster;
   const WallTime now = env_.clock.WallNow();
@@ -464,6 +418,10 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
 }
 
 Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
+  if (Status same = CheckNoNewMark(*planned, *env_.store.view()->cluster, env_.clock.WallNow());
+      !same) {
+    return same;
+  }
   const model::StartJob start{.kind = JobKindOf(order.kind),
                               .description = DescriptionOf(order),
                               .tasks = planned->tasks,

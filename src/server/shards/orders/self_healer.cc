@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/text/quantities.h"
 #include "server/census/census.h"
+#include "server/fitness/judge.h"
 #include "server/placement/self_heal.h"
 
 namespace almanac::server {
@@ -49,9 +50,14 @@ void SelfHealer::Tick() {
 std::vector<NodeId> SelfHealer::Decide() {
   const auto report = env_.census.report();
   std::vector<placement::WatchedNode> nodes;
+  const fitness::Judge judge(*report);
   for (const DataNodeReport& node : report->nodes) {
-    nodes.push_back({node.node.id, node.node.tcp_address,
-                     node.is_in_maintenance ? std::nullopt : node.down_since});
+    // Here, heal-after says how long a restart may take.
+    const bool is_spared =
+        !IsFit(judge.OfNode(node.node.id).Without({fitness::Condition::kJustDown}),
+               fitness::Purpose::kGiveUp);
+    nodes.push_back(
+        {node.node.id, node.node.tcp_address, is_spared ? std::nullopt : node.down_since});
   }
   const bool leads = env_.member.leadership().is_serving;
   const Instant now = env_.clock.Now();

@@ -11,6 +11,7 @@
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"
 #include "server/shards/orders/holdings.h"
+#include "server/shards/orders/settled_census.h"
 #include "server/shards/removal_window.h"
 #include "store/execute_and_wait.h"
 
@@ -46,6 +47,12 @@ Result<model::ShardView> FindIdleShard(const model::Cluster& cluster, ShardId sh
   return Fail(ErrorCode::kPrecondition, "job " + number + " is working on " + ShardName(shard) +
                                             "; wait for it, or run influxd-ctl jobs cancel " +
                                             number);
+}
+
+/// Assumes that the node has a copy: one that it does not list may only have failed to open.
+Holdings SurveyOneCopy(const CensusReport& report, const model::Node& node, ShardId shard) {
+  const HeldShards listed = {{shard, {}}};
+  return SurveyHoldings(fitness::Judge(report), node, &listed, shard);
 }
 
 /// Errors of this server are passed on; the others are what the command would report.
@@ -91,8 +98,13 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     if (!listed) return tl::unexpected(listed.error());
     if (listed->contains(shard)) *held = listed->at(shard);
   }
+  // Without a copy on the source, the destination can still become an owner with its own points.
+  if (!plan.original && (!plan.existing || plan.existing->size_bytes == 0)) {
+    return NotCopied(plan.pair, std::string(kUnlistedCopy) +
+                                    "; copy it from another owner, or reassign it with move-shard");
+  }
   if (!plan.is_destination_owner) {
-    const auto report = env_.census.Refresh();
+    const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kUnsettled);
     if (!report) return tl::unexpected(report.error());
     // The rules of a move: the reference's way to move a shard begins with this copy.
     const placement::Layout layout =
@@ -101,15 +113,12 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     const placement::Plan checked =
         placement::PlanMove(layout, shard, placement::IndexOf(layout, plan.source),
                             placement::IndexOf(layout, plan.destination));
-    if (!layout.shards.empty() && !checked.refusals.empty()) {
+    // The copy itself fails if the destination has been removed since, and says so.
+    const bool is_member = (*report)->Find(plan.destination) != nullptr;
+    if (is_member && !layout.shards.empty() && !checked.refusals.empty()) {
       return Fail(ErrorCode::kPrecondition,
                   "cannot copy " + ShardName(shard) + ": " + checked.refusals.front().reason);
     }
-  }
-  // Without a copy on the source, the destination can still become an owner with its own points.
-  if (!plan.original && (!plan.existing || plan.existing->size_bytes == 0)) {
-    return NotCopied(plan.pair, std::string(kUnlistedCopy) +
-                                    "; copy it from another owner, or reassign it with move-shard");
   }
   plan.is_job =
       plan.original && found->is_live && view->cluster->feature_level() >= model::StartJob::kLevel;
@@ -235,8 +244,8 @@ Status ShardMoves::CheckCanRetire(const CensusReport& report) const {
     if (node.state != DataNodeState::kDown) continue;
     return Fail(ErrorCode::kPrecondition,
                 "data node " + node.node.tcp_address +
-                    " is down and may hold queued writes; start it, or run heal and remove-data "
-                    "for it first, or skip the merge with -force");
+                    " is down and may hold queued writes; start it, or if it is lost, run heal and "
+                    "remove-data for it first");
   }
   return {};
 }
@@ -249,22 +258,18 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   if (force == Force::kYes || !IsKept(*before->database, *before->group)) {
     return std::optional<model::ShardTask>();
   }
+  const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
+  if (!report) return tl::unexpected(report.error());
   const auto listed = env_.rpc.ListShards(node.tcp_address);
   if (!listed) return tl::unexpected(listed.error());
-  const auto report = env_.census.Refresh();
-  if (!report) return tl::unexpected(report.error());
   const auto found = FindIdleShard(*(*report)->cluster, shard);
   if (!found) return tl::unexpected(found.error());
   const bool is_owner = found->owners->Contains(node.id);
   if (!is_owner && !listed->contains(shard)) {
     return Fail(ErrorCode::kRejected, std::string(datanode::kShardNotFoundText));
   }
-  if (!HasOtherLiveOwner(**report, node, *found->owners)) {
-    return Fail(ErrorCode::kPrecondition,
-                node.tcp_address + " holds the last copy of " + ShardName(shard) +
-                    " (owners that are down do not count); move it with move-shard, or discard it "
-                    "with -force");
-  }
+  const std::string refusal = SurveyOneCopy(**report, node, shard).refusal;
+  if (!refusal.empty()) return Fail(ErrorCode::kPrecondition, refusal);
   if (const Status can = CheckCanRetire(**report); !can) return tl::unexpected(can.error());
   return std::optional(RemovalTask(node, shard, is_owner, *listed));
 }
@@ -337,9 +342,8 @@ Result<Preview> ShardMoves::PreviewRemove(const std::string& from, ShardId shard
   if (!node) return PreviewOf(node.error(), {});
   Preview preview;
   const auto found = model::FindShard(*(*report)->cluster, shard);
-  if (found && IsKept(*found.database, *found.group) && found.owners->Contains(node->id) &&
-      !HasOtherLiveOwner(**report, *node, *found.owners)) {
-    preview.last_copies = {shard};
+  if (found && IsKept(*found.database, *found.group) && found.owners->Contains(node->id)) {
+    preview.last_copies = SurveyOneCopy(**report, *node, shard).last_copies;
   }
   const auto task = PlanRemoval(*node, shard, force);
   if (!task) return PreviewOf(task.error(), std::move(preview));

@@ -13,6 +13,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/apply/retention_rules.h"
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
 #include "server/census/inventory.h"
@@ -176,6 +177,23 @@ TEST_F(ShardMovesTest, TheLastCopyStays) {
   ShareWithB({1, 2});
   nodes.dead = {kB};
   ExpectBothRemovalsRefused("copy of shard 1");
+}
+
+TEST_F(ShardMovesTest, NoCopyIsLeftToAnOwnerThatIsClearedToStop) {
+  ShareWithB({1, 2});
+  Run(model::SetMaintenance{IdOf(kB), played.clock.WallNow().unix_nanos + model::kHour});
+  ExpectBothRemovalsRefused("b:8088 is in maintenance until");
+}
+
+TEST_F(ShardMovesTest, ADeadNodeStaysWhileTheOtherOwnerRunsOnANewDisk) {
+  ShareWithB({3});
+  Run(model::NoteShards{{{.shard = kShard, .bytes = 1000}}});
+  Run(model::RecordDisk{IdOf(kB), 0, 1, model::DiskKind::kNew});
+  nodes.dead = {kA};
+  const auto refused = moves.Evacuate(NodeAt(kA), {});
+  ExpectError(refused, ErrorCode::kPrecondition,
+              "may hold the only copy of shard 1: b:8088 runs on");
+  EXPECT_EQ(refused.error().message.find("-force"), std::string::npos) << "it may be restarting";
 }
 
 TEST_F(ShardMovesTest, TheLastDataNodeStaysWhileItHoldsPoints) {

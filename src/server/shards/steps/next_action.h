@@ -19,6 +19,7 @@
 #include "model/cluster.h"
 #include "model/shard_commands.h"
 #include "model/shard_jobs.h"
+#include "server/census/job_history.h"
 #include "server/shards/copies/shard_copies.h"
 
 namespace almanac::server {
@@ -134,12 +135,6 @@ struct StepMemory {
   /// What remains when the task goes from one step to another.
   [[nodiscard]] StepMemory After(model::TaskStep from, model::TaskStep to) &&;
 };
-
-/// Whether the task restores the copy that its destination has lost. The start of its job has
-/// disowned that node.
-[[nodiscard]] inline bool IsRefillOfLostCopy(const model::ShardTask& task) {
-  return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
-}
 
 /// Forget all but the first `kept` observations, wait, and call NextAction again.
 struct TaskRetry {

@@ -12,6 +12,7 @@
 #include "model/observations.h"
 #include "model/shard_jobs.h"
 #include "server/census/activity.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 namespace {
@@ -34,20 +35,24 @@ struct OwnersView {
   bool is_displaced = false;            ///< Every owner's copy is displaced (model/disks.h).
 };
 
-OwnersView ViewOfOwners(const model::Cluster& cluster, const CensusReport& report,
-                        const model::Shard& shard, const model::ShardNote& note) {
+OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,
+                        const model::ShardNote& note) {
+  using enum fitness::Condition;
+  const model::Cluster& cluster = judge.cluster();
+  const fitness::JudgedShard judged = judge.OfShard(shard);
   OwnersView seen;
   seen.is_displaced = !shard.owners.empty();
-  seen.is_complete = !shard.owners.empty() && report.ListingsOf(shard).has_value();
+  seen.is_complete = !shard.owners.empty() && judge.census().ListingsOf(shard).has_value();
   for (const model::ShardOwner& owner : shard.owners) {
-    const DataNodeReport* node = report.Find(owner.node_id);
+    const fitness::JudgedCopy* held = judged.Find(owner.node_id);
     seen.is_displaced =
         seen.is_displaced && model::DisksOf(cluster).IsDisplaced(shard.id, owner.node_id);
-    if (node == nullptr || !node->listing || node->is_starting ||
-        IsDisplaced(cluster, *node, shard.id)) {
+    if (held == nullptr || !held->node->listing ||
+        held->conditions.HasAny({kStarting, kDisplaced, kOtherDisk})) {
       seen.is_complete = false;
       continue;
     }
+    const DataNodeReport* node = held->node;
     if (const ListedCopy* copy = node->listing->Find(shard.id)) {
       // A copy that had only a log is still listed after the loss of that log.
       seen.is_listed = seen.is_listed || copy->has_points() ||
@@ -129,12 +134,11 @@ std::set<ShardId> ShardsWithUnownedCopies(const CensusReport& report) {
   return shards;
 }
 
-// A shard's dropped handoff stays recorded until verification finds its replicas equal.
-// ForgetVerdicts() removes any such verdict from before the drop.
-bool KeepsDroppedHandoff(const model::Cluster& cluster, const CensusReport& report,
-                         const model::ShardNote& note) {
-  if (!note.has_dropped_handoff && !report.dropped_handoff.contains(note.shard)) return false;
-  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(note.shard);
+// A shard's dropped handoff stays recorded until a repair has finished, or verification finds its
+// replicas equal. ForgetVerdicts() removes any such verdict from before the drop.
+bool KeepsDroppedHandoff(const fitness::Judge& judge, ShardId shard) {
+  if (!judge.HasDroppedHandoff(shard)) return false;
+  const model::ShardVerdict* verdict = model::ObservationsOf(judge.cluster()).verdicts.Find(shard);
   return verdict == nullptr || !verdict->is_clean();
 }
 
@@ -146,9 +150,10 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   const auto busy = model::BusyShards(model::JobsOf(cluster));
   const std::set<ShardId> spare = ShardsWithUnownedCopies(report);
   const auto waited = std::exchange(waiting_since_, {});
+  const fitness::Judge judge(fitness::Evidence{report, cluster, report.taken_at_wall});
   LedgerChanges changes;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
-    const OwnersView seen = ViewOfOwners(cluster, report, shard, note);
+    const OwnersView seen = ViewOfOwners(judge, shard, note);
     if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced)
       return UpdatedShardNote(note, seen, ShardPresence::kWritten);
     const NoteChange change = ChangeOf(note, seen);
@@ -171,7 +176,7 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
     const model::ShardNote before = stored != nullptr ? *stored : model::ShardNote{shard.id};
     model::ShardNote note = busy.contains(shard.id) ? before : review(shard, before);
     note.has_dropped_handoff =
-        verifies_ && shard.owners.size() > 1 && KeepsDroppedHandoff(cluster, report, note);
+        verifies_ && shard.owners.size() > 1 && KeepsDroppedHandoff(judge, shard.id);
     if (note != before) changes.command.notes.push_back(note);
   });
   notes.ForEach([&](ShardId id, const model::ShardNote&) {

@@ -8,7 +8,7 @@
 #include "model/lookups.h"
 #include "model/observations.h"
 #include "model/shard_jobs.h"
-#include "server/census/disk_identity.h"
+#include "server/fitness/judge.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server {
@@ -33,9 +33,12 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   const Instant recently = env_.clock.Now() - tick_ * kTicksBetweenRepairs;
-  const auto is_unfit = [&](const model::ShardOwner& owner) {
-    const DataNodeReport* node = report.Find(owner.node_id);
-    return node != nullptr && (node->state == DataNodeState::kDown || node->is_full);
+  const fitness::Judge judge(fitness::Evidence{report, *cluster, env_.clock.WallNow()});
+  const auto is_unfit = [](const fitness::JudgedCopy& copy) {
+    using fitness::Condition;
+    using fitness::Purpose;
+    return !IsFit(copy.conditions, Purpose::kHeir) || !IsFit(copy.conditions, Purpose::kChange) ||
+           copy.conditions.HasAny({Condition::kFull, Condition::kOtherDisk});
   };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
     const bool has_flaw = !of.incomplete.empty() || !of.unindexed.empty();
@@ -43,8 +46,7 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
     const auto repaired = repaired_at_.find(id);
     const model::ShardView shard = model::FindShard(*cluster, id);
     if ((repaired != repaired_at_.end() && repaired->second > recently) || !shard ||
-        !shard.is_live || std::ranges::any_of(shard.owners->list(), is_unfit) ||
-        HasDisplacedOwner(report, {id, shard.owners->list(), {}})) {
+        !shard.is_live || std::ranges::any_of(judge.OfShard(id).copies, is_unfit)) {
       return;
     }
     model::ShardTask task{

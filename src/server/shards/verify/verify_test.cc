@@ -17,6 +17,7 @@
 #include "model/commands.h"
 #include "model/observations.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/standing.h"
 #include "server/shards/verify/backlog.h"
 #include "server/shards/verify/loss_watch.h"
 #include "server/shards/verify/shard_ledger.h"
@@ -192,7 +193,7 @@ TEST_F(ShardLedgerTest, AShardThatWasNeverWrittenIsNotLost) { EXPECT_EQ(Review()
 
 TEST_F(ShardLedgerTest, ALossEndsWhenTheOldFilesReturn) {
   LoseTheShard();
-  EXPECT_EQ(TallyShards(report_).unavailable, 1U);
+  EXPECT_EQ(fitness::TallyShards(report_).unavailable, 1U);
   const std::int64_t old = started_ - 1;
   Write(100);
   EXPECT_EQ(Review(), "lost");
@@ -255,7 +256,7 @@ TEST_F(ShardLedgerTest, AShardThatWasGivenUpCanBeLostAgain) {
   LoseTheShard();
   Commit(model::GiveUpShards{{kShard}});
   EXPECT_EQ(Review(), "given-up");
-  EXPECT_EQ(TallyShards(report_).unavailable, 0U);
+  EXPECT_EQ(fitness::TallyShards(report_).unavailable, 0U);
   LoseTheShard();
 }
 

@@ -4,7 +4,7 @@
 // The classification of shards, from reports that are written by hand.
 #include <gtest/gtest.h>
 
-#include "server/census/census_report.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -52,15 +52,19 @@ class ClassifyTest : public ::testing::Test {
         ShardListing{std::move(copies), 0, at, ClusterWith(then)});
   }
 
-  CensusReport report;
+  [[nodiscard]] ShardStanding Classified(const model::Shard& shard, std::uint32_t replica_n) const {
+    return Classify(fitness::Judge(report), shard, replica_n);
+  }
+
+  CensusReport report{model::EmptyCluster(), {}, nullptr};
 };
 
 TEST_F(ClassifyTest, ADeadOwnerIsNoReplicaButABusyOneIs) {
   report.nodes[0].state = DataNodeState::kBusy;
-  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 2).health, ShardHealth::kHealthy);
+  EXPECT_EQ(Classified(OwnedBy({1, 2}), 2).health, ShardHealth::kHealthy);
   report.nodes[0].state = DataNodeState::kDown;
-  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 2).health, ShardHealth::kUnderReplicated);
-  EXPECT_EQ(report.Classify(OwnedBy({1}), 1).health, ShardHealth::kUnavailable);
+  EXPECT_EQ(Classified(OwnedBy({1, 2}), 2).health, ShardHealth::kUnderReplicated);
+  EXPECT_EQ(Classified(OwnedBy({1}), 1).health, ShardHealth::kUnavailable);
 }
 
 TEST_F(ClassifyTest, ACopyIsAStrayOnlyIfItsNodeDidNotOwnItWhenItWasListed) {
@@ -88,32 +92,32 @@ TEST_F(ClassifyTest, ACopyIsAStrayOnlyIfItsNodeDidNotOwnItWhenItWasListed) {
 }
 
 TEST_F(ClassifyTest, AFactorAboveTheNumberOfNodesIsNoFault) {
-  EXPECT_EQ(report.Classify(OwnedBy({1, 2, 3}), 5).health, ShardHealth::kHealthy);
-  EXPECT_EQ(report.Classify(OwnedBy({1, 2}), 5).wanted, 3U);
+  EXPECT_EQ(Classified(OwnedBy({1, 2, 3}), 5).health, ShardHealth::kHealthy);
+  EXPECT_EQ(Classified(OwnedBy({1, 2}), 5).wanted, 3U);
 }
 
 TEST_F(ClassifyTest, RepeatedAndUnregisteredOwnersDoNotCount) {
-  EXPECT_EQ(report.Classify(OwnedBy({1, 1}), 2).health, ShardHealth::kUnderReplicated);
-  EXPECT_EQ(report.Classify(OwnedBy({9}), 1).health, ShardHealth::kOwnerless);
-  EXPECT_EQ(report.Classify(OwnedBy({}), 1).health, ShardHealth::kOwnerless);
+  EXPECT_EQ(Classified(OwnedBy({1, 1}), 2).health, ShardHealth::kUnderReplicated);
+  EXPECT_EQ(Classified(OwnedBy({9}), 1).health, ShardHealth::kOwnerless);
+  EXPECT_EQ(Classified(OwnedBy({}), 1).health, ShardHealth::kOwnerless);
 }
 
 TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
   const model::Shard shard = OwnedBy({1, 2});
   List(0, {}, kLate, shard);
   List(1, {}, kLate, shard);
-  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "never written";
+  EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy) << "never written";
   List(0, {{kId, 6, false, kEarly}}, kLate, shard);
-  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "only an empty write";
+  EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy) << "only an empty write";
   List(0, {{kId, 70, false, kEarly}}, kLate, shard);
-  EXPECT_EQ(report.Classify(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
+  EXPECT_EQ(Classified(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
   List(1, {}, kEarly, shard);
-  EXPECT_TRUE(report.Classify(shard, 2).needs_newer_listing) << "listed during the first write";
-  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy);
+  EXPECT_TRUE(Classified(shard, 2).needs_newer_listing) << "listed during the first write";
+  EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy);
   List(1, {}, kLate, OwnedBy({1}));
-  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kHealthy) << "no owner when listed";
+  EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy) << "no owner when listed";
   List(1, {{kId, 0, true, kEarly}}, kLate, shard);
-  EXPECT_EQ(report.Classify(shard, 2).health, ShardHealth::kUnderReplicated) << "unreadable";
+  EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kUnderReplicated) << "unreadable";
 }
 
 TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
@@ -121,16 +125,16 @@ TEST_F(ClassifyTest, AnOwnerIsMissingIfOnlyAnotherNodeHasPoints) {
   report.cluster = ClusterWith(shard);
   List(0, {}, kLate, shard);
   List(1, {{kId, 70, false, kEarly}}, kLate, shard);
-  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "a job works on the copy";
+  EXPECT_EQ(Classified(shard, 1).health, ShardHealth::kHealthy) << "a job works on the copy";
   report.nodes[1].node.tcp_address = "b:8088";
   report.nodes[1].unowned = {{kId, 70, model::CopyOrigin::kFormerOwner}};
-  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kUnavailable);
-  report.shards = std::make_shared<const ShardTally>(TallyShards(report));
+  EXPECT_EQ(Classified(shard, 1).health, ShardHealth::kUnavailable);
+  report.shards = std::make_shared<const ShardTally>(fitness::TallyShards(report));
   EXPECT_EQ(RescueCommands(report), std::vector<std::string>{"influxd-ctl strays merge b:8088 1"});
   report.nodes[1].unowned[0].is_refused = true;
-  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "another shard's copy";
+  EXPECT_EQ(Classified(shard, 1).health, ShardHealth::kHealthy) << "another shard's copy";
   report.nodes[1].unowned = {{kId, 0, std::nullopt}};
-  EXPECT_EQ(report.Classify(shard, 1).health, ShardHealth::kHealthy) << "an empty copy";
+  EXPECT_EQ(Classified(shard, 1).health, ShardHealth::kHealthy) << "an empty copy";
 }
 
 TEST_F(ClassifyTest, UsageCountsEachPointOnceAndIgnoresCopiesThatAreNotOwned) {
@@ -139,7 +143,7 @@ TEST_F(ClassifyTest, UsageCountsEachPointOnceAndIgnoresCopiesThatAreNotOwned) {
   List(0, {{ShardId(1), 100, false, kEarly}, {ShardId(2), 30, false, kEarly}}, kLate, shard);
   List(1, {{ShardId(1), 90, false, kEarly}, {ShardId(2), 40, false, kEarly}}, kLate, shard);
   List(2, {{ShardId(1), 5000, false, kEarly}}, kLate, shard);
-  const NamedSize size = TallyShards(report).databases.at(0).total;
+  const NamedSize size = fitness::TallyShards(report).databases.at(0).total;
   EXPECT_EQ(std::tuple(size.name, size.bytes, size.all_bytes), std::tuple("db", 140U, 260U));
   EXPECT_FALSE(SeriesOfDatabases(report));
   EXPECT_FALSE(RatesOfDatabases(report));
@@ -169,11 +173,11 @@ TEST(StrayCommands, MergeOnlyWhatTheMetadataKnows) {
 
 TEST_F(ClassifyTest, TheTallyCountsEveryFaultAndListsABoundedNumber) {
   report.cluster = ClusterWith(OwnedBy({1}), ShardTally::kFaultsMax + 1);
-  const ShardTally tally = TallyShards(report);
+  const ShardTally tally = fitness::TallyShards(report);
   EXPECT_EQ(tally.under_replicated, ShardTally::kFaultsMax + 1);
   EXPECT_EQ(tally.faults.size(), ShardTally::kFaultsMax);
   report.cluster = ClusterWith(OwnedBy({1}), 1, "_internal");
-  EXPECT_EQ(TallyShards(report).total, 0U);
+  EXPECT_EQ(fitness::TallyShards(report).total, 0U);
 }
 
 TEST_F(ClassifyTest, AnOwnerlessShardBelongsToTheLiveNodeWithTheLargestCopy) {
@@ -181,7 +185,7 @@ TEST_F(ClassifyTest, AnOwnerlessShardBelongsToTheLiveNodeWithTheLargestCopy) {
   report.cluster = ClusterWith(shard);
   for (std::size_t i = 0; i < 3; ++i) List(i, {{kId, 10 + i, false, kEarly}}, kLate, shard);
   report.nodes[2].state = DataNodeState::kDown;
-  EXPECT_EQ(TallyShards(report).ownerless_files.at(kId), NodeId(2));
+  EXPECT_EQ(fitness::TallyShards(report).ownerless_files.at(kId), NodeId(2));
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 //
 // The shards of one retention policy as a grid of bounded size: time across, data nodes down.
 //
-// Layer: server/census. Pure. Each function passes over the policy's groups: for worker threads.
+// Layer: server/health. Pure. Each function passes over the policy's groups: for worker threads.
 #pragma once
 
 #include <array>
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "model/shard_jobs.h"
-#include "server/census/census_report.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -43,7 +43,7 @@ inline constexpr std::array kCopyActivities = {CopyActivity::kQueued, CopyActivi
 [[nodiscard]] std::string_view Name(CopyActivity activity);
 
 struct ShardMapSource {
-  const CensusReport& census;
+  const fitness::Judge& judge;
   const std::map<ShardId, BusyTask>& moving;
   /// The live groups that are shown, by rising start time.
   std::vector<const model::ShardGroup*> groups;

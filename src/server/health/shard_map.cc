@@ -1,17 +1,19 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/census/shard_map.h"
+#include "server/health/shard_map.h"
 
 #include <algorithm>
 #include <tuple>
 #include <utility>
+
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
 
 MappedShard MapShard(const ShardMapSource& source, const model::ShardGroup& group,
                      const model::Shard& shard) {
-  MappedShard mapped{&group, &shard, source.census.Classify(shard, source.replica_n)};
+  MappedShard mapped{&group, &shard, Classify(source.judge, shard, source.replica_n)};
   if (const auto busy = source.moving.find(shard.id); busy != source.moving.end()) {
     mapped.busy = busy->second;
     mapped.activities = ActivitiesOf(*busy->second.task, shard);
@@ -42,7 +44,7 @@ void AddToColumn(const ShardMapSource& source, const model::ShardGroup& group,
       continue;
     }
     for (const model::ShardOwner owner : shard.owners) {
-      const auto bytes = source.census.BytesOf(owner.node_id, shard.id);
+      const auto bytes = source.judge.census().BytesOf(owner.node_id, shard.id);
       CountInCell(mapped, bytes.value_or(0), column.cells[owner.node_id]);
     }
   }

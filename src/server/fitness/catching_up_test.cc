@@ -1,10 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/census/catch_up_watch.h"
-
 #include <gtest/gtest.h>
 
 #include "model/apply/apply.h"
+#include "server/census/catch_up_watch.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -34,6 +34,8 @@ class CatchingUp : public ::testing::Test {
     report.nodes[0].activity = std::make_shared<const NodeActivity>(activity);
     report.nodes[1].node.id = NodeId(2);
     report.nodes[1].returned_at = returned_at_;
+    if (has_new_node_) report.nodes.emplace_back().node.id = NodeId(3);
+    report.leads_since = leads_since_;
     watch_.Fill(&report);
     return report;
   }
@@ -41,6 +43,8 @@ class CatchingUp : public ::testing::Test {
   const Instant returned_at_ = Instant() + std::chrono::hours(1);
   std::shared_ptr<const model::Cluster> cluster_ = model::EmptyCluster();
   std::uint64_t failures_ = 1;
+  bool has_new_node_ = false;
+  Instant leads_since_;
   CatchUpWatch watch_;
 };
 
@@ -48,16 +52,28 @@ TEST_F(CatchingUp, LastsUntilTheBytesThatWereQueuedAtTheReturnAreDelivered) {
   const std::chrono::seconds second(1);
   EXPECT_TRUE(Report(returned_at_ - second, 0, false).nodes[1].is_catching_up) << "an old reading";
   const CensusReport behind = Report(returned_at_, 0);
-  EXPECT_EQ(TallyShards(behind).fewest_replicas, 1U);
-  EXPECT_EQ(TallyShards(behind).under_replicated, 1U);
+  EXPECT_EQ(fitness::TallyShards(behind).fewest_replicas, 1U);
+  EXPECT_EQ(fitness::TallyShards(behind).under_replicated, 1U);
   EXPECT_TRUE(Report(returned_at_ + second, 999).nodes[1].is_catching_up);
   const CensusReport complete = Report(returned_at_ + 2 * second, 1000);
   EXPECT_FALSE(complete.nodes[1].is_catching_up);
-  EXPECT_EQ(TallyShards(complete).fewest_replicas, 2U);
+  EXPECT_EQ(fitness::TallyShards(complete).fewest_replicas, 2U);
 }
 
 TEST_F(CatchingUp, EndsAtOnceIfNothingIsQueued) {
   EXPECT_FALSE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
+}
+
+TEST_F(CatchingUp, DoesNotBeginAgainForTheUnreadQueuesOfANewNode) {
+  EXPECT_FALSE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
+  has_new_node_ = true;
+  EXPECT_FALSE(Report(returned_at_ + std::chrono::minutes(1), 0, false).nodes[1].is_catching_up);
+}
+
+TEST_F(CatchingUp, UnderANewLeaderBeginsOnlyWithAQueueThatItHasRead) {
+  leads_since_ = returned_at_ + std::chrono::minutes(1);
+  EXPECT_FALSE(Report(returned_at_ - std::chrono::seconds(1), 0).nodes[1].is_catching_up);
+  EXPECT_TRUE(Report(leads_since_, 0).nodes[1].is_catching_up);
 }
 
 TEST_F(CatchingUp, EndsIfAQueueThatWasOpenedAgainIsNeverTried) {

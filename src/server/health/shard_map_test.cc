@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/census/shard_map.h"
+#include "server/health/shard_map.h"
 
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -33,9 +34,10 @@ class ShardMapTest : public ::testing::Test {
     }
     return text;
   }
-  [[nodiscard]] ShardMapSource Source() const { return {census, moving, {&group}, 2}; }
+  [[nodiscard]] ShardMapSource Source() { return {judge.emplace(census), moving, {&group}, 2}; }
 
-  CensusReport census;
+  CensusReport census{model::EmptyCluster(), {}, nullptr};
+  std::optional<fitness::Judge> judge;
   model::ShardGroup group;
   model::ShardTask task{.shard = ShardId(7), .source = NodeId(1), .destination = NodeId(3)};
   std::map<ShardId, BusyTask> moving = {{task.shard, {model::JobId(1), &task}}};

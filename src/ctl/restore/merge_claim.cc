@@ -1,0 +1,80 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "ctl/restore/merge_claim.h"
+
+#include <utility>
+
+#include "base/go/go_duration.h"
+#include "base/random.h"
+
+namespace almanac::ctl {
+namespace {
+
+/// Outlasts an election, and is the time for which a killed merge delays other commands.
+constexpr std::chrono::seconds kClaimHold{15};
+constexpr std::chrono::seconds kClaimRenewalInterval{2};
+constexpr std::chrono::seconds kClaimRequestPatience{4};
+
+RetryRule ClaimRetryRule() {
+  return {.patience = kClaimHold,
+          .is_transient =
+              [](const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; },
+          .is_transient_if_alone = [](const Refusal&) { return true; }};
+}
+
+}  // namespace
+
+MergeClaim::MergeClaim(Invocation& invocation, std::string database)
+    : invocation_(invocation),
+      own_invocation_(invocation.Fork()),
+      leader_(own_invocation_, ClaimRetryRule()),
+      database_(std::move(database)),
+      runner_(SystemRandom().Next() >> 32U) {}
+
+MergeClaim::~MergeClaim() {
+  if (!renewer_) return;
+  {
+    const std::lock_guard lock(mutex_);
+    has_ended_ = true;
+  }
+  ended_.NotifyAll();
+  renewer_.reset();
+  // A failure is ignored, because the claim expires.
+  static_cast<void>(leader_.Attempt(Request(Duration::zero())));
+}
+
+void MergeClaim::Take() {
+  const Answer answer = LeaderClient(invocation_, ClaimRetryRule()).Ask(Request(kClaimHold));
+  // Servers of version 0.4.0 and earlier have no claims.
+  if (!answer && answer.error().status == 404) return;
+  if (!answer) {
+    invocation_.Warn("other commands may disturb the merge: " + answer.error().message);
+  }
+  renewer_.emplace("merge-claim", [this] { Renew(); });
+}
+
+Question MergeClaim::Request(Duration hold) const {
+  return {.method = "POST",
+          .address = "",
+          .path = "/merges/claim",
+          .form = {{"database", database_},
+                   {"runner", std::to_string(runner_)},
+                   {"hold", FormatGoDuration(hold)}},
+          .expected = 204,
+          .patience = kClaimRequestPatience,
+          .is_probe = true};
+}
+
+void MergeClaim::Renew() {
+  const Clock& clock = own_invocation_.environment().clock;
+  std::unique_lock lock(mutex_);
+  while (
+      !ended_.WaitUntil(lock, clock.Now() + kClaimRenewalInterval, [this] { return has_ended_; })) {
+    lock.unlock();
+    // After a failure, the next attempt goes to another server.
+    static_cast<void>(leader_.Attempt(Request(kClaimHold)));
+    lock.lock();
+  }
+}
+
+}  // namespace almanac::ctl

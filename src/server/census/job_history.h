@@ -1,0 +1,37 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the jobs in the replicated state say about the copies: which are being refilled, and which
+// have been repaired.
+//
+// Layer: server/census. Pure. Each function visits the tasks of jobs.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "model/cluster.h"
+#include "model/shard_task.h"
+
+namespace almanac::server {
+
+/// Whether the task restores the copy that its destination has lost. The start of its job has
+/// disowned that node.
+[[nodiscard]] inline bool IsRefillOfLostCopy(const model::ShardTask& task) {
+  return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
+}
+
+/// The copies whose last refill ended because a node failed, and which their shard still lacks.
+[[nodiscard]] std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster);
+
+/// Counts, for each node, the refills that have not ended or that will be retried.
+[[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
+
+/// For each shard whose replicas a job has made or found equal, when the newest such job started,
+/// in Unix nanoseconds.
+[[nodiscard]] std::map<ShardId, std::int64_t> LastRepairs(const model::Cluster& cluster);
+
+}  // namespace almanac::server

@@ -1,0 +1,36 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What running tools depend on. A `restore -merge` *claims* its database, so that no owner stops or
+// changes under it. A claim is a lease, which expires unless the tool renews it.
+//
+// Layer: server/fitness. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "model/cluster.h"
+
+namespace almanac::server::fitness {
+
+/// The most merges that can claim one database at a time. Each has a *slot* below this number.
+inline constexpr std::size_t kClaimSlots = 16;
+
+/// A printable text that stands for the database, and is short enough for a lease's name.
+[[nodiscard]] std::string ClaimKey(std::string_view database);
+/// As in "merge/0/telegraf".
+[[nodiscard]] std::string ClaimLeaseName(std::string_view database, std::size_t slot);
+/// The ClaimKey() of each database that is claimed at `now`.
+[[nodiscard]] std::set<std::string> HeldClaims(const model::Cluster& cluster, WallTime now);
+
+/// The ids of the restores that are running at `now`, and that load shards onto the node.
+[[nodiscard]] std::vector<std::uint64_t> RestoresOnto(const model::Cluster& cluster, NodeId node,
+                                                      WallTime now);
+
+}  // namespace almanac::server::fitness

@@ -1,0 +1,243 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/fitness/judge.h"
+
+#include <algorithm>
+
+#include "model/lookups.h"
+#include "model/maintenance.h"
+#include "model/observations.h"
+#include "model/placement.h"
+#include "server/census/catch_up_watch.h"
+#include "server/census/job_history.h"
+#include "server/census/lost_shards.h"
+#include "server/fitness/claims.h"
+
+namespace almanac::server::fitness {
+namespace {
+
+using enum Condition;
+
+/// A node that has been down for less than this may only be rebooting.
+constexpr std::chrono::minutes kRebootTimeMax{10};
+
+/// The earliest time at which a node was seen to hold points of the shard. Nodes that do not own it
+/// count only if no owner has points.
+std::optional<Instant> FirstSeen(const CensusReport& census, const JudgedShard& shard) {
+  std::optional<Instant> first;
+  const auto see = [&](const DataNodeReport& node) {
+    const ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
+    if (copy == nullptr || !copy->has_points()) return;
+    first = std::min(first.value_or(Instant::max()), copy->seen_since);
+  };
+  for (const JudgedCopy& copy : shard.copies) see(*copy.node);
+  if (first) return first;
+  for (const DataNodeReport& node : census.nodes) {
+    const auto copy = std::ranges::lower_bound(node.unowned, shard.id, {}, &UnownedCopy::shard);
+    if (copy != node.unowned.end() && copy->shard == shard.id &&
+        copy->bytes > datanode::kBytesWithoutAPointMax && copy->can_be_merged()) {
+      see(node);
+    }
+  }
+  return first;
+}
+
+/// Whether a listing that omits the shard proves it missing: the node should have had it by then.
+bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Instant written_by) {
+  if (listing.asked_at < written_by + kFirstWriteSpread) return false;
+  const auto then = model::FindShard(*listing.cluster, shard);
+  return then && then.owners->Contains(node);
+}
+
+bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
+  return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
+}
+
+}  // namespace
+
+const JudgedCopy* JudgedShard::Find(NodeId node) const {
+  const auto found = std::ranges::find(copies, node, &JudgedCopy::id);
+  return found == copies.end() ? nullptr : &*found;
+}
+
+Judge::Judge(const Evidence& evidence)
+    : evidence_(evidence), claims_(HeldClaims(evidence.cluster, evidence.now)) {
+  nodes_.reserve(census().nodes.size());
+  for (const DataNodeReport& node : census().nodes) {
+    nodes_.push_back(Examine(node));
+    // A node that is down or hung cannot be asked, so its last known queues count.
+    if (node.activity) queued_.insert(node.activity->pending.begin(), node.activity->pending.end());
+  }
+}
+
+Conditions Judge::MarksOf(NodeId id) const {
+  Conditions is;
+  is.Set(kMaintenance, model::IsInMaintenance(cluster(), id, now()));
+  is.Set(kDraining, model::PlacementOf(cluster()).MarksOf(id).is_draining);
+  is.Set(kFull, model::ObservationsOf(cluster()).Has(id, model::NodeCondition::kFull));
+  return is;
+}
+
+Conditions Judge::Examine(const DataNodeReport& node) const {
+  const Instant instant = census().taken_at;
+  Conditions is = MarksOf(node.node.id);
+  is.Set(kRefused, node.is_refused);
+  if (node.state == DataNodeState::kDown) {
+    is.Set(kJustDown, instant - node.down_since.value_or(instant) < kRebootTimeMax);
+    return is.With({kDown});
+  }
+  is.Set(kDetached, node.is_detached);
+  if (node.is_hung) return is.With({kHung});
+  is.Set(kStarting, node.is_starting || node.node.id == evidence_.restarted);
+  if (node.is_catching_up) is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
+  if (const WriteFault* fault = node.write_fault()) {
+    // kTimeout and the causes after it are failures to reach another owner.
+    is.Set(fault->cause < WriteFailure::kTimeout ? kWritesFailing : kWritesBlocked);
+  }
+  const std::optional<Instant>& since = evidence_.since;
+  is.Set(kUnlisted, !node.listing || !node.problem.empty() ||
+                        (since && (!node.is_listed() || node.listing->asked_at < *since)));
+  is.Set(kDiskUnknown, HasUnrecordedDisk(cluster(), node));
+  if (!node.activity_problem.empty()) {
+    is.Set(node.hides_statistics ? kQueuesHidden : kQueuesUnknown);
+  } else if (since && (!node.activity || node.activity->asked_at < *since)) {
+    is.Set(kQueuesUnknown);
+  }
+  return is;
+}
+
+std::size_t Judge::CountLacking(NodeId id) const {
+  if (!lacking_) {
+    lacking_ = CountOpenRefills(cluster());
+    if (census().shards) {
+      for (const auto& [node, count] : census().shards->displaced) (*lacking_)[node] += count;
+    }
+  }
+  const auto found = lacking_->find(id);
+  return found == lacking_->end() ? 0 : found->second;
+}
+
+Conditions Judge::OfNode(NodeId id) const {
+  const DataNodeReport* node = census().Find(id);
+  Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
+                                  : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
+  is.Set(kRefilling, CountLacking(id) > 0);
+  return is;
+}
+
+JudgedShard Judge::OfShard(const model::Shard& shard) const {
+  JudgedShard judged{shard.id};
+  judged.copies.reserve(shard.owners.size());
+  const model::ShardView view =
+      claims_.empty() ? model::ShardView() : model::FindShard(cluster(), shard.id);
+  const bool is_claimed = view && claims_.contains(ClaimKey(view.database->name));
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = census().Find(owner.node_id);
+    // SetData can name an owner twice.
+    if (node == nullptr || judged.Find(owner.node_id) != nullptr) continue;
+    judged.copies.push_back({node, nodes_[static_cast<std::size_t>(node - census().nodes.data())]});
+    judged.copies.back().conditions.Set(kClaimed, is_claimed);
+  }
+  AddListings(shard, &judged);
+  AddDisks(&judged);
+  if (judged.copies.size() > 1) {
+    AddComparisons(shard, &judged);
+    AddMissedWrites(&judged);
+  }
+  return judged;
+}
+
+JudgedShard Judge::OfShard(ShardId id) const {
+  const model::ShardView shard = model::FindShard(cluster(), id);
+  if (!shard) return {id};
+  return OfShard(*std::ranges::find(shard.group->shards, id, &model::Shard::id));
+}
+
+void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
+  const std::optional<Instant> written_by = FirstSeen(census(), *judged);
+  judged->is_written = written_by.has_value();
+  for (JudgedCopy& copy : judged->copies) {
+    const ShardListing* listing = copy.node->listing.get();
+    if (listing == nullptr || copy.conditions.Has(kDown)) continue;
+    if (const ListedCopy* listed = listing->Find(shard.id)) {
+      copy.conditions.Set(kUnreadable, listed->has_error);
+    } else if (!IsGivenUp(cluster(), shard.id) &&
+               (std::ranges::binary_search(listing->lost, shard.id) ||
+                (!written_by && listing->LacksWritten(copy.id(), shard.id)))) {
+      copy.conditions.Set(kMissing);
+    } else if (written_by) {
+      const bool is_absent = ProvesAbsence(*listing, copy.id(), shard.id, *written_by);
+      copy.conditions.Set(is_absent ? kMissing : kUnconfirmed);
+    }
+  }
+}
+
+// A copy on another disk is the best that there is, unless another owner may have the points.
+void Judge::AddDisks(JudgedShard* judged) const {
+  bool is_any_displaced = false;
+  for (JudgedCopy& copy : judged->copies) {
+    if (!IsDisplaced(cluster(), *copy.node, judged->id)) continue;
+    copy.conditions.Set(kOtherDisk);
+    is_any_displaced = true;
+  }
+  const auto may_have_points = [&](const JudgedCopy& copy) {
+    return !copy.conditions.Has(kOtherDisk) &&
+           (HasHadPoints(cluster(), judged->id) ||
+            census().BytesOf(copy.id(), judged->id) > datanode::kBytesWithoutAPointMax);
+  };
+  if (!is_any_displaced || std::ranges::none_of(judged->copies, may_have_points)) return;
+  for (JudgedCopy& copy : judged->copies) {
+    if (!copy.conditions.Has(kOtherDisk)) continue;
+    copy.conditions = copy.conditions.Without({kOtherDisk}).With({kDisplaced});
+  }
+}
+
+void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const {
+  const model::ShardVerdict* verdict = model::ObservationsOf(cluster()).verdicts.Find(shard.id);
+  const bool is_clean = verdict != nullptr && verdict->is_clean();
+  for (JudgedCopy& copy : judged->copies) {
+    if (verdict != nullptr) {
+      copy.conditions.Set(kIncomplete, NamesNode(verdict->incomplete, copy.id()));
+      copy.conditions.Set(kUnindexed, NamesNode(verdict->unindexed, copy.id()));
+      copy.conditions.Set(kIncomparable, !verdict->problem.empty());
+    }
+    // A copy whose listing is as it was compared had nothing in its log.
+    copy.conditions.Set(
+        kLogLost,
+        judged->is_written &&
+            HasLostLogSince(cluster(), copy.id(), shard.id, is_clean ? verdict->compared_at : 0) &&
+            !(is_clean && census().ListingsOf(shard) == verdict->listings) &&
+            !WasRepairedSince(shard.id, model::DisksOf(cluster()).Find(copy.id())->log_lost_at));
+  }
+}
+
+void Judge::AddMissedWrites(JudgedShard* judged) const {
+  const bool has_dropped = HasDroppedHandoff(judged->id);
+  const auto targets = census().dropped_for.find(judged->id);
+  for (JudgedCopy& copy : judged->copies) {
+    copy.conditions.Set(kBehind,
+                        copy.node->awaits_queues || copy.node->behind.contains(judged->id));
+    copy.conditions.Set(kWritesMissed, copy.node->missed_writes.contains(judged->id));
+    copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
+    copy.conditions.Set(kHandoffDropped, has_dropped && (targets == census().dropped_for.end() ||
+                                                         targets->second.contains(copy.id())));
+  }
+}
+
+// The replicated note has no time. If this leader does not have the drop in its memory, then either
+// an earlier leader has seen it, or it has been repaired. So a repair under this leader ends it.
+bool Judge::HasDroppedHandoff(ShardId shard) const {
+  if (census().dropped_handoff.contains(shard)) return true;
+  const model::ShardNote* note = model::ObservationsOf(cluster()).notes.Find(shard);
+  if (note == nullptr || !note->has_dropped_handoff) return false;
+  const Duration led = census().taken_at - census().leads_since;
+  return !WasRepairedSince(shard, census().taken_at_wall.unix_nanos - led.count());
+}
+
+bool Judge::WasRepairedSince(ShardId shard, std::int64_t unix_nanos) const {
+  if (!repairs_) repairs_ = LastRepairs(cluster());
+  const auto found = repairs_->find(shard);
+  return found != repairs_->end() && found->second > unix_nanos;
+}
+
+}  // namespace almanac::server::fitness

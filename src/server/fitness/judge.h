@@ -1,0 +1,99 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Derives the conditions of data nodes and of their copies (table.h) from the census and the
+// replicated state.
+//
+// Layer: server/fitness. Pure.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/census/census_report.h"
+#include "server/fitness/table.h"
+
+namespace almanac::server::fitness {
+
+/// The referenced objects must outlive the judge.
+struct Evidence {
+  const CensusReport& census;
+  const model::Cluster& cluster;  ///< At least as new as the census's own metadata.
+  WallTime now{};
+  /// Listings and statistics from before this time count as unknown. By default, any age will do.
+  std::optional<Instant> since{};
+  NodeId restarted{};  ///< A node that is known to have restarted since the census, or 0.
+};
+
+struct JudgedCopy {
+  const DataNodeReport* node = nullptr;
+  Conditions conditions{};  ///< Includes those of the node.
+
+  [[nodiscard]] NodeId id() const { return node->node.id; }
+  [[nodiscard]] const std::string& address() const { return node->node.tcp_address; }
+};
+
+struct JudgedShard {
+  ShardId id;
+  std::vector<JudgedCopy> copies{};  ///< One for each owner that the census knows.
+  bool is_written = false;           ///< A node lists points of it.
+
+  /// Null if the node has no entry in `copies`.
+  [[nodiscard]] const JudgedCopy* Find(NodeId node) const;
+  /// Leaves out the copies at the node's address. UpdateDataNode can give two nodes one address,
+  /// and with it one disk.
+  void LeaveOut(const model::Node& node) {
+    std::erase_if(copies,
+                  [&](const JudgedCopy& copy) { return copy.address() == node.tcp_address; });
+  }
+};
+
+/// Thread-compatible. Its construction visits every data node, so use one for a whole decision.
+class Judge {
+ public:
+  explicit Judge(const Evidence& evidence);
+  /// Judges by the census alone, as of its time.
+  explicit Judge(const CensusReport& census)
+      : Judge(Evidence{census, *census.cluster, census.taken_at_wall}) {}
+
+  [[nodiscard]] const CensusReport& census() const { return evidence_.census; }
+  [[nodiscard]] const model::Cluster& cluster() const { return evidence_.cluster; }
+  [[nodiscard]] WallTime now() const { return evidence_.now; }
+
+  /// The census need not know the node yet.
+  [[nodiscard]] Conditions OfNode(NodeId id) const;
+  /// `shard` may come from newer metadata.
+  [[nodiscard]] JudgedShard OfShard(const model::Shard& shard) const;
+  /// The result has no copies if the metadata lacks the shard.
+  [[nodiscard]] JudgedShard OfShard(ShardId id) const;
+
+  /// The number of shards that the node lacks until they are refilled.
+  [[nodiscard]] std::size_t CountLacking(NodeId id) const;
+  /// Whether handoff for the shard was dropped, and its replicas were not made or found equal
+  /// since.
+  [[nodiscard]] bool HasDroppedHandoff(ShardId shard) const;
+
+ private:
+  [[nodiscard]] Conditions MarksOf(NodeId id) const;
+  [[nodiscard]] Conditions Examine(const DataNodeReport& node) const;
+  void AddListings(const model::Shard& shard, JudgedShard* judged) const;
+  void AddDisks(JudgedShard* judged) const;
+  void AddComparisons(const model::Shard& shard, JudgedShard* judged) const;
+  void AddMissedWrites(JudgedShard* judged) const;
+  [[nodiscard]] bool WasRepairedSince(ShardId shard, std::int64_t unix_nanos) const;
+
+  const Evidence evidence_;
+  std::vector<Conditions> nodes_;  ///< In the order of the census's nodes; without kRefilling.
+  std::set<std::pair<NodeId, ShardId>> queued_;
+  std::set<std::string> claims_;
+  // These two visit the tasks of jobs, so they are computed on first use.
+  mutable std::optional<std::map<NodeId, std::size_t>> lacking_;
+  mutable std::optional<std::map<ShardId, std::int64_t>> repairs_;
+};
+
+}  // namespace almanac::server::fitness

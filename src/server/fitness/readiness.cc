@@ -1,0 +1,64 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/fitness/readiness.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace almanac::server::fitness {
+
+std::string_view Name(Readiness readiness) {
+  using enum Readiness::Kind;
+  if (readiness.kind != kBarred) {
+    return readiness.kind == kOk ? "ok" : readiness.kind == kLast ? "last" : "undecided";
+  }
+  // The route has its own names for these two.
+  if (readiness.bar == Condition::kDetached) return "unknown";
+  return readiness.bar == Condition::kRefilling ? "incomplete" : Name(readiness.bar);
+}
+
+Readiness ParseReadiness(std::string_view name) {
+  using enum Readiness::Kind;
+  for (const Readiness::Kind kind : {kOk, kLast}) {
+    if (Name(Readiness{kind}) == name) return {kind};
+  }
+  for (const Row& row : Table()) {
+    const Readiness barred{kBarred, row.condition};
+    if (row.bars.Has(Purpose::kClients) && Name(barred) == name) return barred;
+  }
+  return {};
+}
+
+Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
+  using enum Readiness::Kind;
+  // If several nodes, and at least half, fail writes, ignore those failures. They probably have a
+  // common cause, and the remaining nodes could not serve all clients.
+  const auto failing = static_cast<std::size_t>(std::ranges::count_if(
+      nodes, [](const auto& node) { return node.conditions.Has(Condition::kWritesFailing); }));
+  if (failing > 1 && 2 * failing >= nodes.size()) {
+    for (ReadinessFacts& node : nodes) node.conditions.Set(Condition::kWritesFailing, false);
+  }
+  const auto best = std::ranges::min_element(nodes, {}, [](const ReadinessFacts& node) {
+    const Condition bar = FindBar(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
+    return std::tuple(-static_cast<int>(bar), node.lacking, node.node);
+  });
+  // Keep every node ready if all seem down, because the leader's own network may be at fault, and
+  // also if the cluster has no data node yet.
+  if (best == nodes.end() || best->conditions.Has(Condition::kDown)) return {kLast};
+  const auto found = std::ranges::find(nodes, asked, &ReadinessFacts::node);
+  if (found == nodes.end()) return {kBarred, Condition::kDetached};
+  const std::optional<Condition> bar = FindBar(found->conditions, Purpose::kClients);
+  if (!bar) return {kOk};
+  return found == best ? Readiness{kLast} : Readiness{kBarred, *bar};
+}
+
+Readiness ReadinessOf(const Judge& judge, NodeId asked) {
+  std::vector<ReadinessFacts> nodes;
+  for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
+    nodes.push_back({node.id, judge.OfNode(node.id), judge.CountLacking(node.id)});
+  }
+  return DecideReadiness(std::move(nodes), asked);
+}
+
+}  // namespace almanac::server::fitness

@@ -1,0 +1,57 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/fitness/readiness.h"
+
+#include <gtest/gtest.h>
+
+namespace almanac::server::fitness {
+namespace {
+
+constexpr NodeId kFirst{1};
+constexpr NodeId kSecond{2};
+constexpr NodeId kThird{3};
+
+TEST(Readiness, NamesWhyANodeIsOut) {
+  using enum Condition;
+  const std::vector<std::pair<Conditions, std::string_view>> cases = {
+      {{}, "ok"},
+      {{kUnlisted, kQueuesUnknown, kOverdue, kFull}, "ok"},
+      {{kDraining}, "draining"},
+      {{kStarting, kDraining}, "starting"},
+      {{kRefilling}, "incomplete"},
+      {{kCatchingUp}, "catching-up"},
+      {{kMaintenance}, "maintenance"},
+      {{kWritesFailing}, "writes-failing"},
+      {{kHung}, "hung"},
+      {{kDown, kMaintenance}, "down"},
+      {{kDetached}, "unknown"}};
+  for (const auto& [conditions, reason] : cases) {
+    const Readiness readiness = DecideReadiness({{kFirst}, {kSecond, conditions}}, kSecond);
+    EXPECT_EQ(Name(readiness), reason);
+    EXPECT_EQ(readiness.gets_clients(), reason == "ok");
+    EXPECT_EQ(Name(ParseReadiness(reason)), reason);
+  }
+  EXPECT_EQ(Name(DecideReadiness({{kFirst}, {kThird}}, kSecond)), "unknown");
+  EXPECT_EQ(Name(ParseReadiness("of a later release")), "undecided");
+}
+
+TEST(Readiness, FailingWritesOnSeveralNodesAndAtLeastHalfTakeNoneOut) {
+  const Conditions failing = {Condition::kWritesFailing};
+  std::vector<ReadinessFacts> nodes{{kFirst, failing}, {kSecond, failing}, {kThird}, {NodeId(4)}};
+  EXPECT_EQ(Name(DecideReadiness(nodes, kFirst)), "ok");
+  nodes.push_back({NodeId(5)});
+  EXPECT_EQ(Name(DecideReadiness(nodes, kFirst)), "writes-failing");
+}
+
+TEST(Readiness, KeepsTheBestRunningNodeIn) {
+  const std::vector<ReadinessFacts> nodes{{kFirst, {Condition::kRefilling}, 2},
+                                          {kSecond, {Condition::kRefilling}, 1},
+                                          {kThird, {Condition::kDown}}};
+  EXPECT_EQ(Name(DecideReadiness(nodes, kFirst)), "incomplete");
+  EXPECT_EQ(Name(DecideReadiness(nodes, kSecond)), "last");
+  EXPECT_EQ(Name(DecideReadiness({nodes[2]}, kThird)), "last");
+  EXPECT_EQ(Name(DecideReadiness({}, kFirst)), "last");
+}
+
+}  // namespace
+}  // namespace almanac::server::fitness

@@ -1,0 +1,142 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The table of conditions: what can be wrong with a data node or with its copy of a shard, and for
+// which purposes each condition makes it unfit. docs/conditions.md prints it. judge.h derives the
+// conditions.
+//
+// Layer: server/fitness. Pure.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/strong_id.h"
+
+namespace almanac::server::fitness {
+
+enum class Purpose : std::uint8_t {
+  kReplica,      ///< The copy counts towards the replication factor.
+  kStandIn,      ///< The copy may be the only one, while another owner stops or is removed unread.
+  kHeir,         ///< Other copies may be merged into it, in a repair or before their deletion.
+  kSource,       ///< A job may fill another node from it.
+  kChange,       ///< A new job may work on the shard that the copy belongs to.
+  kDestination,  ///< The node may receive shards that it does not own.
+  kClients,      ///< The node gets clients.
+  kStop,         ///< The node may stop for maintenance.
+  kGiveUp,       ///< The node may be treated as lost, while it is down.
+};
+
+/// The conditions of a node come first, and also hold for each of its copies. Those that bar
+/// clients are in the order of the harm that clients would suffer, the worst first.
+enum class Condition : std::uint8_t {
+  kDown,
+  kDetached,
+  kHung,
+  kRefilling,
+  kWritesFailing,
+  kMaintenance,
+  kStarting,
+  kCatchingUp,
+  kDraining,
+  kJustDown,
+  kRefused,
+  kOverdue,
+  kWritesBlocked,
+  kFull,
+  kUnlisted,
+  kDiskUnknown,
+  kQueuesUnknown,
+  kQueuesHidden,
+  // Of one copy.
+  kUnreadable,
+  kDisplaced,
+  kMissing,
+  kOtherDisk,
+  kIncomplete,
+  kBehind,
+  kUnindexed,
+  kQueued,
+  kHandoffDropped,
+  kWritesMissed,
+  kLogLost,
+  kUnconfirmed,
+  kIncomparable,
+  kClaimed,
+};
+inline constexpr Condition kFirstCopyCondition = Condition::kUnreadable;
+
+/// A set of at most 32 enumerators.
+template <typename Enum>
+class EnumSet {
+ public:
+  constexpr EnumSet() = default;
+  constexpr EnumSet(std::initializer_list<Enum> members) {
+    for (const Enum member : members) Set(member);
+  }
+
+  constexpr void Set(Enum member, bool is_in = true) {
+    bits_ = is_in ? bits_ | BitOf(member) : bits_ & ~BitOf(member);
+  }
+  [[nodiscard]] constexpr bool Has(Enum member) const { return (bits_ & BitOf(member)) != 0; }
+  [[nodiscard]] constexpr bool HasAny(EnumSet others) const { return (bits_ & others.bits_) != 0; }
+  [[nodiscard]] constexpr EnumSet With(EnumSet others) const { return Of(bits_ | others.bits_); }
+  [[nodiscard]] constexpr EnumSet Among(EnumSet others) const { return Of(bits_ & others.bits_); }
+  [[nodiscard]] constexpr EnumSet Without(EnumSet others) const {
+    return Of(bits_ & ~others.bits_);
+  }
+  friend bool operator==(const EnumSet&, const EnumSet&) = default;
+
+ private:
+  static constexpr std::uint32_t BitOf(Enum member) { return 1U << static_cast<unsigned>(member); }
+  static constexpr EnumSet Of(std::uint32_t bits) {
+    EnumSet set;
+    set.bits_ = bits;
+    return set;
+  }
+
+  std::uint32_t bits_ = 0;
+};
+using Conditions = EnumSet<Condition>;
+
+/// While a node has one of these, it is unknown what its disk holds. The leader ends them by
+/// itself.
+inline constexpr Conditions kUnsettled = {Condition::kStarting, Condition::kDiskUnknown};
+/// Only a repair or a comparison shows whether a copy with one of these lacks points.
+inline constexpr Conditions kSuspect = {Condition::kHandoffDropped, Condition::kWritesMissed,
+                                        Condition::kLogLost};
+
+struct Row {
+  Condition condition;
+  std::string_view name;    ///< As the API and the manual spell it.
+  std::string_view phrase;  ///< Follows the node's address in a message.
+  /// What ends the condition. NODE and SHARD stand for the address and the shard's id.
+  std::string_view remedy;
+  EnumSet<Purpose> bars;
+};
+
+/// One row for each condition, in their order.
+[[nodiscard]] std::span<const Row> Table();
+[[nodiscard]] std::string_view Name(Condition condition);
+[[nodiscard]] std::string_view Name(Purpose purpose);
+/// The names of the conditions, in the order of the table.
+[[nodiscard]] std::vector<std::string> NamesOf(Conditions conditions);
+
+[[nodiscard]] bool IsFit(Conditions conditions, Purpose purpose);
+/// Returns the first of the conditions that bars the purpose, if any does.
+[[nodiscard]] std::optional<Condition> FindBar(Conditions conditions, Purpose purpose);
+
+/// As in "data2:8088 is down". The text always contains the condition's name.
+[[nodiscard]] std::string Describe(Condition condition, std::string_view address);
+/// As in "start it". No remedy gives up points.
+[[nodiscard]] std::string Remedy(Condition condition, std::string_view address, ShardId shard);
+/// Both of the above for the condition that bars the purpose. Empty if none does.
+[[nodiscard]] std::string WhyUnfit(Conditions conditions, Purpose purpose, std::string_view address,
+                                   ShardId shard = {});
+
+}  // namespace almanac::server::fitness

@@ -1,0 +1,203 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/maintenance/maintenance_step.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "model/maintenance.h"
+#include "server/census/census.h"
+#include "server/fitness/readiness.h"
+#include "server/fitness/standing.h"
+#include "server/membership/cluster_members.h"
+#include "server/membership/leadership_transfer.h"
+#include "store/execute_and_wait.h"
+
+namespace almanac::server {
+namespace {
+
+class MaintenanceStep {
+ public:
+  MaintenanceStep(const MaintenanceEnvironment& env, const MaintenanceRequest& request)
+      : env_(env), clock_(env.health.clock), request_(request) {}
+
+  Result<MaintenanceOutcome> Run() && {
+    const Status done =
+        env_.store.CheckFeature(model::SetMaintenance::kLevel)
+            .and_then([this] { return store::AwaitBarrier(env_.store, clock_); })
+            .and_then([this] {
+              return request_.action == MaintenanceAction::kEnd ? End() : StartOrConfirm();
+            });
+    if (!done) return tl::unexpected(done.error());
+    ReadMetadata();
+    for (const auto& mark : model::MaintenanceOf(*cluster_).marks) {
+      if (mark.node == request_.node && IsMarked(mark.node)) outcome_.until = WallTime{mark.until};
+    }
+    return std::move(outcome_);
+  }
+
+ private:
+  Status StartOrConfirm() {
+    if (Status checked = request_.is_server ? CheckServer() : CheckDataNode(); !checked) {
+      return checked;
+    }
+    const bool is_confirming = request_.action == MaintenanceAction::kConfirm;
+    if (is_confirming && !IsMarked(request_.node)) {
+      return Fail(ErrorCode::kPrecondition,
+                  request_.address + " is not in maintenance: its mark has expired or was removed");
+    }
+    if (request_.is_dry_run || !outcome_.obstacles.empty()) return {};
+    return is_confirming ? MoveLeadership() : Mark();
+  }
+
+  Status End() {
+    ReadMetadata();
+    if (IsMarked(request_.node) && !request_.is_dry_run) {
+      if (Status ended = Propose(0); !ended) return ended;
+    }
+    if (request_.is_server) {
+      ReadVoters();
+      const auto voter = std::ranges::find(voters_, request_.node, &VoterFact::node);
+      if (voter == voters_.end() || !voter->is_current) AddNotReady("it is down or behind");
+      return {};
+    }
+    if (Status read = ReadCensus(); !read) return read;
+    using enum fitness::Condition;
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    // A draining node never gets clients again, and a dry run leaves the mark in place.
+    fitness::Conditions conditions = judge.OfNode(request_.node).Without({kDraining, kMaintenance});
+    // Failing writes take no node out of service if most nodes have them.
+    if (ReadinessOf(judge, request_.node).kind == fitness::Readiness::Kind::kOk) {
+      conditions.Set(kWritesFailing, false);
+    }
+    const auto bar = FindBar(conditions, fitness::Purpose::kClients);
+    if (bar || conditions.Has(kOverdue)) AddNotReady(Describe(bar.value_or(kOverdue), "it"));
+    return {};
+  }
+
+  void AddNotReady(const std::string& cause) {
+    Add({{ObstacleKind::kNotReady, request_.address + " is not ready: " + cause}});
+  }
+
+  void Add(StopObstacles found) {
+    for (StopObstacle& obstacle : found) {
+      const bool is_accepted = request_.is_forced && obstacle.is_outage();
+      (is_accepted ? outcome_.outages : outcome_.obstacles).push_back(std::move(obstacle));
+    }
+  }
+
+  /// Reads the statistics first and lists the shards afterwards, so that the listings include what
+  /// a drained handoff queue has delivered. The metadata comes last.
+  Status ReadCensus() {
+    auto report = env_.census.RefreshActivity(began_).and_then(
+        [this](const auto& /*earlier*/) { return env_.census.Refresh(); });
+    if (!report) return tl::unexpected(report.error());
+    census_ = std::move(*report);
+    ReadMetadata();
+    if (census_->Find(request_.node) != nullptr) return {};
+    return Fail(ErrorCode::kUnavailable, request_.address + " has just been added or removed");
+  }
+
+  void ReadMetadata() {
+    cluster_ = env_.store.view()->cluster;
+    now_ = clock_.WallNow();
+  }
+
+  [[nodiscard]] bool IsMarked(NodeId node) const {
+    return model::IsInMaintenance(*cluster_, node, now_);
+  }
+
+  /// A voter counts as current if it responds, and has every entry that was committed before the
+  /// request to it.
+  void ReadVoters() {
+    HealthFacts facts = GatherHealth(env_.health);
+    const LogIndex committed = facts.raft ? facts.raft->commit : LogIndex();
+    AskMembers(env_.health, &facts);
+    const auto replica = env_.store.consensus();
+    const consensus::MemberStatus raft = replica ? replica->status() : consensus::MemberStatus();
+    for (const model::Member& member : MembersOf(*cluster_)) {
+      if (!raft.configuration.HasVoter(member.raft_id)) continue;
+      const auto asked = std::ranges::find(facts.members, member.raft_id, &MemberFact::id);
+      const auto peer = std::ranges::find(raft.peers, member.raft_id, &consensus::PeerProgress::id);
+      const bool is_current =
+          member.raft_id == raft.self ||
+          (asked != facts.members.end() && asked->is_up.value_or(false) &&
+           peer != raft.peers.end() && peer->is_active && peer->matched >= committed);
+      const NodeId node = MetaNodeIdOf(*cluster_, member);
+      voters_.push_back(
+          {node, member.http_address, is_current,
+           IsMarked(node) ? fitness::DescribeMark(*cluster_, node, member.http_address) : ""});
+    }
+  }
+
+  Status CheckDataNode() {
+    if (Status read = ReadCensus(); !read) return read;
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_, began_});
+    Add(CheckDataNodeStop(judge, request_.node));
+    if (request_.action == MaintenanceAction::kConfirm) Add(CheckOwnQueues(judge, request_.node));
+    return {};
+  }
+
+  Status CheckServer() {
+    ReadMetadata();
+    ReadVoters();
+    // Confirm that this server still leads. If it had stepped down, all voters would appear down.
+    if (Status leads = store::AwaitBarrier(env_.store, clock_); !leads) return leads;
+    Add(CheckServerStop(voters_, request_.node));
+    if (env_.health.member.configuration().is_joint() ||
+        std::ranges::any_of(RemovalsOf(*cluster_), IsUnderWay)) {
+      Add({{ObstacleKind::kJob, "a meta server is being added or removed"}});
+    }
+    return {};
+  }
+
+  Status Propose(std::int64_t until) {
+    model::SetMaintenance command{request_.node, until};
+    for (const auto& mark : model::MaintenanceOf(*cluster_).marks) {
+      if (mark.node != request_.node && IsMarked(mark.node)) command.others.push_back(mark.node);
+    }
+    return store::ExecuteAndWait(env_.store, clock_, command, request_.origin)
+        .map([](const store::Executed& /*executed*/) {});
+  }
+
+  /// The state machine rejects the mark if a node was marked after the check had read the marks.
+  Status Mark() {
+    Status marked = Propose(clock_.WallNow().unix_nanos + request_.lifetime.count());
+    if (marked || marked.error().code != ErrorCode::kRejected) return marked;
+    Add({{ObstacleKind::kConcurrent, marked.error().message}});
+    return {};
+  }
+
+  /// Transfers leadership if this server is the one to stop. Does nothing if no other voter can
+  /// lead, which the operator has then accepted with -force.
+  Status MoveLeadership() {
+    const Member& member = env_.health.member;
+    const auto successor = std::ranges::find_if(voters_, &VoterFact::is_dependable);
+    if (successor == voters_.end() || request_.address != member.options().http_address) return {};
+    const auto leader = TransferLeadership({member, env_.store, env_.health.peers, clock_},
+                                           successor->http_address);
+    if (leader) return {};
+    return Fail(ErrorCode::kUnavailable, "cannot move leadership: " + leader.error().message);
+  }
+
+  const MaintenanceEnvironment& env_;
+  const Clock& clock_;
+  const MaintenanceRequest& request_;
+  const Instant began_ = clock_.Now();
+  std::shared_ptr<const CensusReport> census_;
+  std::shared_ptr<const model::Cluster> cluster_;
+  WallTime now_;  ///< When `cluster_` was read.
+  std::vector<VoterFact> voters_;
+  MaintenanceOutcome outcome_;
+};
+
+}  // namespace
+
+Result<MaintenanceOutcome> RunMaintenanceStep(const MaintenanceEnvironment& env,
+                                              const MaintenanceRequest& request) {
+  return MaintenanceStep(env, request).Run();
+}
+
+}  // namespace almanac::server

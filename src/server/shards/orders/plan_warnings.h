@@ -1,0 +1,29 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a plan must say about points that are lost, or that its job could bring back.
+//
+// Layer: server/shards. Pure.
+#pragma once
+
+#include <vector>
+
+#include "server/census/census_report.h"
+#include "server/shards/orders/job_starter.h"
+
+namespace almanac::server {
+
+/// Warns that the job may bring deleted points back: every task merges the replicas of its shard,
+/// and cannot tell a replica that missed a delete from a complete one.
+void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned);
+
+/// A task on a lost shard succeeds, because it cannot tell the shard from one that was never
+/// written. So the plan names the loss.
+void WarnOfLosses(const CensusReport& census, PlannedJob* planned);
+
+/// Turns the move of a lost shard into a refusal.
+/// The move would copy nothing, and files that return to the source would no longer be read.
+void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& census,
+                           placement::Plan* plan);
+
+}  // namespace almanac::server
