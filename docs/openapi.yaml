@@ -793,7 +793,7 @@ paths:
     get:
       operationId: restores
       summary: The open restores of points; with `id`, one restore and its shards.
-      description: 409 for an influxd-ctl before 0.4.0 once a disk is marked, because it takes the marker for a foreign shard.
+      description: 409 for an influxd-ctl before 0.4.0 if a data node holds a shard that the cluster has not assigned.
       x-right: admin
       parameters:
         - {name: id, in: query, schema: {type: integer}}

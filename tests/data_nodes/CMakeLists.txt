@@ -103,6 +103,7 @@ foreach(name answers_test reboot_test)
   set_tests_properties(real_nodes_${name} PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 77 LABELS "real-nodes;long")
 endforeach()
 almanac_data_node_test(telegraf_test 400 long)
+almanac_data_node_test(old_tools_test 600 long)
 almanac_data_node_test(upgrade_test 900 long)
 # The faults are injected into a real node's system calls.
 add_test(NAME real_nodes_fault_sweep_test

@@ -1,7 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """influxd-ctl restore brings back the points of a backup, and refuses what would harm the cluster."""
+import contextlib
 import glob
+import http.client
 import json
 import os
 import pathlib
@@ -15,7 +17,7 @@ from unittest import mock
 
 import restore_kit as kit
 import scenario
-from scenario import START, data_node, pc
+from scenario import START, data_node, harness, pc
 from secure_test import SECRET, self_signed
 
 
@@ -27,18 +29,35 @@ class Restore(unittest.TestCase):
         self.assertIn(text, done.stderr)
         self.assertEqual(cluster.metadata(), before)
 
-    def test_a_tool_that_would_mistake_the_markers_is_told_to_upgrade(self) -> None:
+    def test_only_the_read_after_an_old_tools_listing_has_a_max_shard_id_above_the_markers(self) -> None:
+        old_tool = {"User-Agent": "InfluxDB Cluster Client"}
         with scenario.Cluster(size=1).form() as cluster:
-            def listed(headers: dict[str, str]) -> tuple[int, bytes]:
-                status, _, body = pc.request(cluster.nodes[0].http, "GET", "/restores", headers=headers)
-                return status, body
-            old_tool = {"User-Agent": "InfluxDB Cluster Client"}
-            self.assertEqual(listed(old_tool)[0], 200)
-            cluster.join_data(1)
-            pc.wait_for("the disk is marked", lambda: listed(old_tool)[0] == 409, 30, 0.2)
-            self.assertIn(b"needs influxd-ctl 0.4.0", listed(old_tool)[1])
-            self.assertEqual([listed(headers)[0] for headers in ({}, {**old_tool, "Almanac-Feature-Level": "7"})],
-                             [200, 200])
+            (node,) = cluster.join_data(1)
+            kit.fill(cluster, "db", copies=1)
+            assigned = cluster.metadata()["MaxShardID"]
+
+            def connect() -> http.client.HTTPConnection:
+                return self.enterContext(contextlib.closing(http.client.HTTPConnection(cluster.nodes[0].http, timeout=30)))
+
+            def get(connection: http.client.HTTPConnection, path: str, headers: dict[str, str]) -> tuple[int, bytes]:
+                connection.request("GET", path, headers=headers)
+                response = connection.getresponse()
+                return response.status, response.read()
+
+            def max_id(connection: http.client.HTTPConnection, headers: dict[str, str], query: str = "&consistent=true") -> int:
+                return int(harness.wire.decode_state(get(connection, f"/?index=0{query}", headers)[1])["MaxShardID"])
+
+            tool, other = connect(), connect()
+            self.assertEqual(get(tool, "/restores", old_tool)[0], 200)
+            self.assertEqual([max_id(other, old_tool), max_id(tool, {}), max_id(tool, old_tool, "")], [assigned] * 3)
+            self.assertEqual([max_id(tool, old_tool), max_id(tool, old_tool)], [2**63 - 1, assigned])
+            current_tool = {**old_tool, "Almanac-Feature-Level": "7"}
+            self.assertEqual((get(tool, "/restores", current_tool)[0], max_id(tool, old_tool)), (200, assigned))
+
+            node.write_shard("foreign", assigned + 5, [f"m v=1 {START}"])
+            status, body = get(tool, "/restores", old_tool)
+            self.assertEqual((status, max_id(tool, old_tool)), (409, assigned))
+            self.assertIn(f"{node.tcp} holds shard {assigned + 5}", body.decode())
 
     def test_a_dropped_database_returns(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:

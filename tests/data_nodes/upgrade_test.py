@@ -225,15 +225,6 @@ class Restores(UpgradeCase):
 class RestoresOfLevel6(Restores):
     release, level = released.LEVEL_6, 6
 
-    def test_the_old_tool_backs_up_marked_disks_and_the_new_one_restores(self):
-        self.upgrade_all()
-        self.cluster.let_the_leader_see()
-        self.directory = restore_kit.back_up(self.cluster, name="after_the_upgrade")
-        self.assertIn("needs influxd-ctl 0.4.0", self.cluster.ctl(*self.restore_as("copy")).stderr)
-        self.cluster.bin_dir = harness.BIN
-        self.cluster.must(*self.restore_as("copy"))
-        self.assert_restored("copy")
-
 
 class LostShards(UpgradeCase):
     def test_a_shard_that_the_older_release_noted_is_missed_after_the_upgrade(self):

@@ -5,7 +5,7 @@ almanac_library(server_api
     api.cc call.cc caught_up.cc request_id.cc stall_guard.cc streamed_reply.cc
     access/access_json.cc access/access_table.cc access/admin_removals.cc access/command_guards.cc
     access/routes_user.cc access/user_operation.cc
-    metadata/routes_backup.cc metadata/routes_browse.cc metadata/routes_events.cc metadata/routes_execute.cc
+    metadata/old_tools.cc metadata/routes_backup.cc metadata/routes_browse.cc metadata/routes_events.cc metadata/routes_execute.cc
     metadata/routes_claims.cc metadata/routes_lease.cc metadata/routes_read.cc metadata/routes_restores.cc metadata/routes_snapshot.cc
     servers/routes_announce.cc servers/routes_leadership.cc servers/routes_membership.cc servers/routes_meta_nodes.cc
     servers/routes_operate.cc servers/routes_removal.cc servers/routes_status.cc

@@ -11,11 +11,10 @@
 
 #include "base/go/go_time.h"
 #include "base/limits.h"
-#include "model/disks.h"
 #include "model/restores.h"
+#include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/membership/peer/peer_api.h"
 #include "wire/command_codec.h"
 
 namespace almanac::server::routes {
@@ -45,20 +44,10 @@ boost::json::array RestoredShardsJson(const model::RestorePlan& plan) {
   return shards;
 }
 
-/// The tool of 0.2.0 and 0.3.0 lists the restores before it begins one. It would then take each
-/// disk's marker for a foreign shard, and advise the operator to move the node's files away.
-bool WouldMistakeMarkers(const http::Request& request, const model::Cluster& cluster) {
-  return request.headers.Get("User-Agent") == "InfluxDB Cluster Client" &&
-         !request.headers.Get(kFeatureLevelHeader) && !model::DisksOf(cluster).nodes.empty();
-}
-
 void AnswerRestores(const CallPtr& call, std::optional<std::uint64_t> id) {
   const auto cluster = call->context().store.view()->cluster;
   const model::Restores& restores = model::RestoresOf(*cluster);
   const std::int64_t now = call->context().store.ClusterTimeNow();
-  if (!id && WouldMistakeMarkers(call->request(), *cluster)) {
-    return call->Fail(409, "restoring points into this cluster needs influxd-ctl 0.4.0 or later");
-  }
   if (!id) {
     boost::json::array all;
     for (const model::OpenRestore& each : restores.open) all.push_back(RestoreJson(each, now));
@@ -106,7 +95,9 @@ void ShowRestores(const CallPtr& call) {
   if (!parameters.Accept()) return;
   call->context().store.ReadBarrier([call, id](const Status& is_current) {
     if (!is_current) return call->Fail(is_current.error());
-    OnBulkWorker(call, [call, id] { AnswerRestores(call, id); });
+    const auto answer = [call, id] { AnswerRestores(call, id); };
+    if (!id && IsFromOldTool(call->request())) return PrepareOldRestore(call, answer);
+    OnBulkWorker(call, answer);
   });
 }
 
