@@ -17,7 +17,7 @@ namespace almanac::ctl {
 namespace {
 
 std::string UnderstoodTime(std::string_view text) {
-  const auto time = ParseFlagTime(text, ParseGoTime("2026-12-30T12:00:00Z").value().value());
+  const auto time = ParseFlagTime(text, ParseGoTime("2026-12-30T12:00:00Z")->value_or(WallTime{}));
   return time ? FormatGoTime(*time) : "refused";
 }
 
