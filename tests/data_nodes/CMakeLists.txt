@@ -115,3 +115,17 @@ add_test(NAME fault_injector_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_S
 set_tests_properties(fault_injector_test PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77 LABELS unit)
 almanac_data_node_test(backup_witness_test 400)
 almanac_data_node_test(restore_partial_test 400)
+almanac_data_node_test(conditions_test 900 long)
+# The matrix of commands and conditions: a sample for the quick tier, every cell on fakes, and a sample on real nodes.
+function(almanac_matrix_test name timeout labels)
+  add_test(NAME ${name}
+           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_test.py ${ARGN}
+                   --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
+                   $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77 LABELS "${labels}")
+endfunction()
+almanac_matrix_test(fake_nodes_matrix_sample_test 600 cluster --quick 6 --seed 1)
+almanac_matrix_test(fake_nodes_matrix_test 7200 "cluster;long")
+almanac_matrix_test(real_nodes_matrix_test 1800 "real-nodes;long" --nodes real --minutes 14)
+set_tests_properties(fake_nodes_matrix_test PROPERTIES PROCESSORS 2)
+set_tests_properties(real_nodes_matrix_test PROPERTIES PROCESSORS 1)
