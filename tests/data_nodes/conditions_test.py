@@ -12,7 +12,7 @@ import scenario
 from job_kit import DATABASE, bulk, lines, numbers_on
 from scenario import data_node, pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount, write_to_all
+from volume_kit import REFILLING, VolumeCase, mount
 
 
 class Conditions(VolumeCase):
@@ -107,7 +107,8 @@ class Conditions(VolumeCase):
         self.cluster.must("backup", directory)
 
         def begin_merge():
-            first.query("DROP MEASUREMENT m", DATABASE)
+            # The first statement after the other node's restart meets a dead connection.
+            pc.wait_for("the drop", lambda: first.query("DROP MEASUREMENT m", DATABASE) == [])
             tool = self.launch("restore", "-merge", "-y", "-db", DATABASE, "-rate", "1KB", directory)
             pc.wait_for("the merge has begun", lambda: first.count(DATABASE), 30, 0.1)
             return tool
@@ -123,7 +124,6 @@ class Conditions(VolumeCase):
         self.assertEqual((tool.returncode, first.count(DATABASE)), (0, 1000), output)
         second.start()
         self.succeeds(self.maintenance("end", second))
-        write_to_all(first, [0])
 
         begin_merge().kill()
         self.succeeds(self.maintenance("start", second))
