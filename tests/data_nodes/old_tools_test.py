@@ -47,7 +47,7 @@ class ToolOfLevel5(unittest.TestCase):
         leaving = next(iter(self.cluster.shards("db").values()))[0]
         for command in ("show", "show-shards", "jobs", "events"):
             self.cluster.must(command)
-        self.cluster.must("drain", "-y", leaving.tcp)
+        self.cluster.must("drain", "-y", "-wait", "1m", leaving.tcp)
         self.cluster.must("remove-data", leaving.tcp)
         self.assertEqual(len(self.cluster.metadata()["DataNodes"]), 2)
         self.assertEqual(restore_kit.values_of(self.cluster, "db"), self.expected)
