@@ -179,6 +179,19 @@ class Conditions(VolumeCase):
         self.assert_ends(job)
         self.assert_only_on([destination])
 
+    def test_no_advice_gives_up_an_only_owner_that_has_just_stopped(self):
+        (owner,) = self.begin(1)
+        owner.stop()
+        wait_status(self.cluster, "the outage", lambda found: "shards-unavailable" in codes(found))
+        self.assertNotRegex(self.ctl("status")[1], "-force|give-up")
+
+    def test_heal_warns_before_it_replaces_a_node_in_maintenance(self):
+        _, marked = self.begin(2)
+        self.add()
+        self.succeeds(self.maintenance("start", marked))
+        marked.stop()
+        self.assertRegex(self.ctl("heal", "-dry-run")[1], f"{marked.tcp} is in maintenance until .* rebooting")
+
     def test_a_second_operator_is_told_to_wait_for_a_marked_server(self):
         self.cluster = self.enterContext(kit.Cluster(3)).form()
         first, second = self.cluster.nodes[1:]

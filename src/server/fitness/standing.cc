@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/go/go_time.h"
@@ -224,8 +225,9 @@ std::vector<std::string> Exposure::Explain(const std::string& before,
   std::vector<std::string> texts;
   for (const auto& [cause, group] : by_cause_) {
     if (texts.size() == kExposureItemsMax) break;
-    texts.push_back(before + NameList("shard", group.shards, kExposureItemsMax) + after + ": " +
-                    cause + "; " + group.remedy +
+    const std::set<ShardId> shards(group.shards.begin(), group.shards.end());
+    texts.push_back(before + NameList("shard", shards, kExposureItemsMax) + after + ": " + cause +
+                    "; " + group.remedy +
                     (group.is_remedy_per_shard ? ", and the same for each other shard" : ""));
   }
   return texts;

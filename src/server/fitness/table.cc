@@ -64,7 +64,7 @@ constexpr auto kRows = std::to_array<Row>({
     {kUnreadable, "unreadable", "cannot read its copy", "check its log, and restart it",
      {kReplica, kStandIn, kSource}},
     {kDisplaced, "displaced", "runs on a new or old disk",
-     "start the other owners if they are down, and run `heal`",
+     "start each owner that is down, and run `heal`",
      {kReplica, kStandIn, kHeir, kSource}},
     {kMissing, "missing", "has no copy", kRunHeal,
      {kReplica, kStandIn, kSource}},

@@ -162,6 +162,16 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   }
 }
 
+/// Whether an owner is down, and it is too early to give up its points.
+bool MayOwnerReturn(const CensusReport& report) {
+  if (!report.cluster) return false;
+  const fitness::Judge judge(report);
+  return std::ranges::any_of(report.nodes, [&](const DataNodeReport& node) {
+    return node.state == DataNodeState::kDown && node.shard_count > 0 &&
+           !IsFit(judge.OfNode(node.node.id), fitness::Purpose::kGiveUp);
+  });
+}
+
 }  // namespace
 
 std::vector<HealthReason> ShardReasons(const CensusReport& report) {
@@ -184,9 +194,11 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   add(tally.unavailable, "shards-unavailable",
       "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
       !refused.empty() ? fix_tokens
-                       : "start the owners, or check their logs for shards that failed to open; if "
-                         "the files are lost, restore the points from a backup, or accept the loss "
-                         "with give-up-shards or remove-shard -force");
+      : tally.unavailable > 0 && MayOwnerReturn(report)
+          ? "start the owners, or check their logs for shards that failed to open"
+          : "start the owners, or check their logs for shards that failed to open; if "
+            "the files are lost, restore the points from a backup, or accept the loss "
+            "with give-up-shards or remove-shard -force");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));

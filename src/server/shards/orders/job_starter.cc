@@ -414,6 +414,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
   WarnOfMerges(layout.shards, &planned);
   WarnOfLosses(**census, &planned);
+  WarnOfMarkedNodes(&planned);
   return planned;
 }
 

@@ -10,6 +10,7 @@
 #include "model/observations.h"
 #include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -61,6 +62,18 @@ void WarnOfLosses(const CensusReport& census, PlannedJob* planned) {
   planned->plan.warnings.push_back(
       "the points of " + NameShards({lost.begin(), lost.end()}) +
       " are lost, except any written since; the job does not bring them back; see `status`");
+}
+
+void WarnOfMarkedNodes(PlannedJob* planned) {
+  for (const placement::Node& node : planned->nodes) {
+    if (!node.conditions.Has(fitness::Condition::kMaintenance) ||
+        std::ranges::count(planned->tasks, node.id, &model::ShardTask::replaced) == 0) {
+      continue;
+    }
+    planned->plan.warnings.push_back(
+        fitness::DescribeMark(*planned->cluster, node.id, node.address) +
+        "; it may only be rebooting, and the job replaces its copies");
+  }
 }
 
 void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& census,

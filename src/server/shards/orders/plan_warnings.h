@@ -21,6 +21,9 @@ void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* plann
 /// written. So the plan names the loss.
 void WarnOfLosses(const CensusReport& census, PlannedJob* planned);
 
+/// Warns if the job replaces the copies of a node in maintenance, which is probably only rebooting.
+void WarnOfMarkedNodes(PlannedJob* planned);
+
 /// Turns the move of a lost shard into a refusal.
 /// The move would copy nothing, and files that return to the source would no longer be read.
 void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& census,
