@@ -36,6 +36,12 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
   }
   disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
   if (previous == nullptr) return;
+  // The leader creates a marker before it records it. Meanwhile, the changed disk looks like one
+  // whose metadata was rolled back.
+  if (disk.kind == model::DiskKind::kSame && disk.shown == 0 &&
+      previous->disk.kind >= model::DiskKind::kNew && previous->disk.recorded == disk.recorded) {
+    disk.kind = model::DiskKind::kOld;
+  }
   const auto check = [&](ShardId shard) {
     if (listed.contains(shard)) return;
     const auto owns = [&](const model::Cluster& version) {

@@ -49,6 +49,13 @@ bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Inst
   return then && then.owners->Contains(node);
 }
 
+/// Whether the node's listing lacks the marker that is recorded, whatever other marker it has.
+bool LacksMarker(const model::Cluster& cluster, const DataNodeReport& node) {
+  if (!node.listing) return false;
+  const DiskFinding& disk = node.listing->disk;
+  return disk.shown != disk.recorded && disk.recorded == RecordedEpoch(cluster, node.node.id);
+}
+
 bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
   return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
 }
@@ -97,7 +104,7 @@ Conditions Judge::Examine(const DataNodeReport& node) const {
   const std::optional<Instant>& since = evidence_.since;
   is.Set(kUnlisted, !node.listing || !node.problem.empty() ||
                         (since && (!node.is_listed() || node.listing->asked_at < *since)));
-  is.Set(kDiskUnknown, HasUnrecordedDisk(cluster(), node));
+  is.Set(kDiskUnknown, HasUnrecordedDisk(cluster(), node) || LacksMarker(cluster(), node));
   if (!node.activity_problem.empty()) {
     is.Set(node.hides_statistics ? kQueuesHidden : kQueuesUnknown);
   } else if (since && (!node.activity || node.activity->asked_at < *since)) {

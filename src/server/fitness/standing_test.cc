@@ -4,6 +4,7 @@
 // The classification of shards, from reports that are written by hand.
 #include <gtest/gtest.h>
 
+#include "datanode/marker.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server {
@@ -65,6 +66,28 @@ TEST_F(ClassifyTest, ADeadOwnerIsNoReplicaButABusyOneIs) {
   report.nodes[0].state = DataNodeState::kDown;
   EXPECT_EQ(Classified(OwnedBy({1, 2}), 2).health, ShardHealth::kUnderReplicated);
   EXPECT_EQ(Classified(OwnedBy({1}), 1).health, ShardHealth::kUnavailable);
+}
+
+TEST_F(ClassifyTest, AnEmptiedDiskStaysUnknownUntilItsNewMarkerIsRecorded) {
+  const NodeId node(1);
+  const std::uint64_t recorded = NextEpoch(0, std::uint64_t{7} << 40U);
+  model::PrivateState state = model::EmptyCluster()->private_state();
+  state.disks = std::make_shared<const model::Disks>(model::Disks{{{node, recorded}}});
+  report.cluster = std::make_shared<const model::Cluster>(
+      ClusterWith(OwnedBy({1, 2}))->public_state(), std::move(state));
+  const auto list = [&](const ShardListing* previous, bool has_marker) {
+    std::map<ShardId, datanode::HeldShard> held;
+    held[kId].size_bytes = 1000;
+    if (has_marker) held[datanode::MarkerOf(NextEpoch(recorded, 1))].size_bytes = 1;
+    auto listing = std::make_shared<ShardListing>();
+    listing->cluster = report.cluster;
+    listing->Fill(node, held, previous, kLate);
+    return report.nodes[0].listing = listing;
+  };
+  list(nullptr, true);
+  EXPECT_TRUE(fitness::Judge(report).OfNode(node).Has(fitness::Condition::kDiskUnknown));
+  list(list(nullptr, false).get(), true);
+  EXPECT_TRUE(IsDisplaced(*report.cluster, report.nodes[0], kId));
 }
 
 TEST_F(ClassifyTest, ACopyIsAStrayOnlyIfItsNodeDidNotOwnItWhenItWasListed) {
