@@ -190,7 +190,7 @@ class Conditions(VolumeCase):
         self.add()
         self.succeeds(self.maintenance("start", marked))
         marked.stop()
-        self.assertRegex(self.ctl("heal", "-dry-run")[1], f"{marked.tcp} is in maintenance until .* rebooting")
+        self.assertRegex(self.ctl("heal", "-dry-run")[1], f"(?s){marked.tcp} is in maintenance until.*rebooting")
 
     def test_a_second_operator_is_told_to_wait_for_a_marked_server(self):
         self.cluster = self.enterContext(kit.Cluster(3)).form()
