@@ -193,7 +193,8 @@ def lose_index(world: World, node: Node) -> None:
     node.flush_shard(shard)
     world.harm(node, misleads=True)
     world.restart(node, lambda: [os.truncate(path, 0) for path in disk_kit.files_of(node, name, shard, ".tsl")])
-    world.run("entropy show")
+    # The check compares only numbers, so a series that a client has just begun can conceal a missing one.
+    pc.wait_for("the comparison finds it", lambda: "the index lacks" in world.run("entropy show")[1], PATIENCE, 3)
     world.wait_reason("index-incomplete")
 
 
