@@ -107,9 +107,13 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
     const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kUnsettled);
     if (!report) return tl::unexpected(report.error());
     // The rules of a move: the reference's way to move a shard begins with this copy.
-    const placement::Layout layout =
+    placement::Layout layout =
         placement::LayoutOf(*view->cluster, **report, env_.clock.WallNow(),
                             {.only_shard = shard, .capacity_percent = env_.capacity_percent});
+    // Without files to copy, the destination only becomes the owner of those that it has.
+    for (placement::Node& node : layout.nodes) {
+      if (!plan.original) node.conditions.Set(fitness::Condition::kDetached, false);
+    }
     const placement::Plan checked =
         placement::PlanMove(layout, shard, placement::IndexOf(layout, plan.source),
                             placement::IndexOf(layout, plan.destination));
