@@ -37,14 +37,16 @@ class Restore(unittest.TestCase):
             assigned = cluster.metadata()["MaxShardID"]
 
             def connect() -> http.client.HTTPConnection:
-                return self.enterContext(contextlib.closing(http.client.HTTPConnection(cluster.nodes[0].http, timeout=30)))
+                connection = http.client.HTTPConnection(cluster.nodes[0].http, timeout=30)
+                return self.enterContext(contextlib.closing(connection))
 
             def get(connection: http.client.HTTPConnection, path: str, headers: dict[str, str]) -> tuple[int, bytes]:
                 connection.request("GET", path, headers=headers)
                 response = connection.getresponse()
                 return response.status, response.read()
 
-            def max_id(connection: http.client.HTTPConnection, headers: dict[str, str], query: str = "&consistent=true") -> int:
+            def max_id(connection: http.client.HTTPConnection, headers: dict[str, str],
+                       query: str = "&consistent=true") -> int:
                 return int(harness.wire.decode_state(get(connection, f"/?index=0{query}", headers)[1])["MaxShardID"])
 
             tool, other = connect(), connect()

@@ -121,7 +121,9 @@ struct DataNodeReport {
   }
   /// Null unless its newest statistics show failed writes.
   [[nodiscard]] const WriteFault* write_fault() const {
-    return activity && activity->write_fault ? &*activity->write_fault : nullptr;
+    if (!activity) return nullptr;
+    const std::optional<WriteFault>& fault = activity->write_fault;
+    return fault ? &*fault : nullptr;
   }
   [[nodiscard]] std::uint64_t bytes() const { return listing ? listing->bytes : 0; }
   /// "refused", "down", "hung", "full", "busy", "draining" or "up": the first that applies.

@@ -12,6 +12,7 @@
 
 #include "base/text/quantities.h"
 #include "model/observations.h"
+#include "model/shard_jobs.h"
 #include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/judge.h"
