@@ -17,9 +17,11 @@
 
 #include "base/strong_id.h"
 #include "model/access_commands.h"
+#include "model/database_moves.h"
 #include "model/disks.h"
 #include "model/feature_level.h"
 #include "model/homes.h"
+#include "model/lease_commands.h"
 #include "model/maintenance.h"
 #include "model/observation_commands.h"
 #include "model/restore_commands.h"
@@ -406,7 +408,7 @@ using CommandVariant = std::variant<
     SetZoneLabel, SetBarrier, ChangeAccess, RestoreAccess, ForgetCopies, RefillReplica,
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
-    SetMaintenance, RecordDisk, SettleCopies>;
+    SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, NoteFiles>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

@@ -32,6 +32,11 @@ Digest StateDigest(const Disks& disks) {
     builder.Add(disk.displaced.size());
     for (const DisplacedCopy& copy : disk.displaced)
       builder.Add(copy.shard.value()).Add(copy.epoch);
+    if (disk.started == 0) continue;
+    builder.Add(static_cast<std::uint64_t>(disk.started)).Add(disk.flushed.size());
+    for (const ShardId shard : disk.flushed) builder.Add(shard.value());
+    builder.Add(disk.unloaded.size());
+    for (const ShardId shard : disk.unloaded) builder.Add(shard.value());
   }
   return builder.Finish();
 }

@@ -45,6 +45,11 @@ struct NodeDisk {
   std::vector<DisplacedCopy> displaced{};  ///< Sorted by shard id.
   std::int64_t log_lost_at = 0;            ///< When kLostLog was last recorded; Unix nanoseconds.
   ShardId log_lost_shard{};                ///< The newest shard at that time.
+  // From level kDatabaseMoves on. A node can open a copy without its files, and then reports it
+  // like one that was never flushed. Only these tell the two apart.
+  std::int64_t started = 0;  ///< When the process that they describe started, by the node's clock.
+  std::vector<ShardId> flushed{};   ///< The copies that have files; sorted.
+  std::vector<ShardId> unloaded{};  ///< Those that this process has opened without them; sorted.
 
   /// Null unless the node's copy of that shard is displaced.
   [[nodiscard]] const DisplacedCopy* Find(ShardId shard) const;
@@ -80,6 +85,19 @@ struct RecordDisk {
   std::uint64_t epoch = 0;
   DiskKind kind = DiskKind::kSame;
   std::uint64_t shown = 0;  ///< The epoch that was found on the disk, or 0 if it had none.
+};
+
+/// Updates which of a node's copies have files. Rejected unless `epoch` is that of the node's disk.
+struct NoteFiles {
+  static constexpr int kType = 1087;
+  static constexpr std::string_view kName = "NoteFiles";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDatabaseMoves;
+  NodeId node{};
+  std::uint64_t epoch = 0;
+  std::int64_t started = 0;
+  std::vector<ShardId> added{};     ///< To NodeDisk::flushed.
+  std::vector<ShardId> removed{};   ///< From it.
+  std::vector<ShardId> unloaded{};  ///< Replaces NodeDisk::unloaded.
 };
 
 struct NamedCopy {

@@ -22,6 +22,7 @@ enum class FeatureLevel : std::uint32_t {
   kShardFiles,     ///< Records of copies, refills, deletions by a job, restores, observations.
   kShardNotes,     ///< Notes on written and lost shards; new groups avoid full nodes.
   kDiskEpochs,     ///< Epochs of disks, placement rules, maintenance, index findings, RecordMerge.
+  kDatabaseMoves,  ///< Moves of whole databases, records of flushed copies, PassLease.
   kEnd,
 };
 

@@ -29,6 +29,7 @@ struct StartJob {
   std::int64_t grace = 0;        ///< Nanoseconds; 0 stands for the leader's move-grace.
   std::vector<NodeId> absent{};  ///< Dead nodes, which adding a replica does not wait for.
   std::string request{};         ///< If a listed job has this name, its id is the outcome instead.
+  std::vector<DatabaseMove> moves{};  ///< From level kDatabaseMoves on.
 };
 
 /// Pauses (kPaused), resumes (kRunning) or cancels (kCancelling) a job that has not ended.

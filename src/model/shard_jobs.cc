@@ -26,9 +26,13 @@ std::string_view EnumName(Enum value, std::initializer_list<std::string_view> na
 
 Digest StateDigest(const ShardTask& task) {
   DigestBuilder builder;
-  builder.Add(task.shard.value()).Add(EnumNumber(task.kind)).Add(task.source.value());
+  builder.Add(task.shard.value()).Add(EnumNumber(StoredKind(task.kind))).Add(task.source.value());
   builder.Add(task.destination.value()).Add(task.replaced.value()).Add(task.bytes).Add(task.reason);
   builder.Add(EnumNumber(task.step)).Add(EnumNumber(task.result)).Add(task.detail);
+  if (task.move != 0) {
+    builder.Add(std::uint64_t{task.move}).Add(EnumNumber(task.wait));
+    builder.Add(EnumNumber(task.outcome)).Add(std::uint64_t{task.is_late});
+  }
   return builder.Add(task.missing_values).Add(task.differing_values).Finish();
 }
 
@@ -40,6 +44,13 @@ Digest StateDigest(const ShardJob& job) {
   for (const NodeId node : job.absent) builder.Add(node.value());
   builder.Add(static_cast<std::uint64_t>(job.started_at));
   builder.Add(static_cast<std::uint64_t>(job.advanced_at));
+  for (const DatabaseMove& move : job.moves) {
+    builder.Add(move.database).Add(EnumNumber(move.phase)).Add(std::uint64_t{move.is_refill});
+    for (const std::vector<NodeId>* homes : {&move.homes, &move.former_homes}) {
+      builder.Add(homes->size());
+      for (const NodeId home : *homes) builder.Add(home.value());
+    }
+  }
   return builder.Add(job.progress().digest.Finish()).Finish();
 }
 
@@ -111,7 +122,8 @@ std::string_view Name(JobState state) {
 }
 
 std::string_view Name(TaskKind kind) {
-  return EnumName(kind, {"move", "add", "drop", "repair", "compare", "retire", "erase"});
+  return EnumName(StoredKind(kind),
+                  {"move", "add", "drop", "repair", "compare", "retire", "erase"});
 }
 
 std::string_view Name(TaskStep step) {

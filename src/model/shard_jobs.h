@@ -67,6 +67,7 @@ struct ShardJob {
   std::int64_t started_at = 0;   ///< The leader's wall clock, in Unix nanoseconds.
   std::int64_t advanced_at = 0;  ///< When a task or the state last changed; finally, the end.
   ShardTasks tasks{};
+  std::vector<DatabaseMove> moves{};
 
   [[nodiscard]] const JobProgress& progress() const { return tasks.summary(); }
 

@@ -47,7 +47,15 @@ enum class TaskKind : std::uint32_t {
   kCompare,   ///< Counts the differences between the owners; writes nothing.
   kRetire,    ///< Merges the copy on `source`, which is no owner, into the owners and deletes it.
   kErase,  ///< Deletes the copy on `source`, which is no owner, without a merge. Level kShardFiles.
+  /// Restores the copy that `destination` has lost, from `source`. The start of the job has
+  /// disowned that node. This number is never stored; see StoredKind().
+  kRefill,
 };
+
+/// A refill is stored, digested and named as a repair whose `replaced` is set.
+[[nodiscard]] constexpr TaskKind StoredKind(TaskKind kind) {
+  return kind == TaskKind::kRefill ? TaskKind::kRepair : kind;
+}
 
 enum class TaskStep : std::uint32_t {
   kQueued = 1,
@@ -79,6 +87,14 @@ enum class TaskResult : std::uint32_t {
   kNodeFailed,     ///< A node did not respond, or kept rejecting the copy.
 };
 
+/// Where a task of a DatabaseMove waits for the move's other tasks.
+enum class TaskWait : std::uint32_t {
+  kNone = 0,
+  kCopied,    ///< At kCopy: the destination holds a finished copy.
+  kReady,     ///< At kCopy: that copy was merged once more, so the destination can join.
+  kCaughtUp,  ///< At kCatchUp, or at kMerge for kDrop: the source can leave.
+};
+
 /// The work on one shard. A planner sets the fields up to `reason`.
 struct ShardTask {
   ShardId shard{};
@@ -94,7 +110,39 @@ struct ShardTask {
   std::string detail{};                   ///< Explains the result.
   std::uint64_t missing_values = 0;       ///< Written by merges; for kCompare, found missing.
   std::uint64_t differing_values = 0;     ///< On two owners with different values.
+  // From level kDatabaseMoves on.
+  std::uint32_t move = 0;  ///< Its DatabaseMove in the job, counted from 1; 0: none. From the plan.
+  TaskWait wait = TaskWait::kNone;
+  /// With kCaughtUp: the task's result once the sources have left. With kNone, kRetire follows.
+  TaskResult outcome = TaskResult::kNone;
+  bool is_late = false;  ///< It was appended for a shard group that began during the job.
+
   friend bool operator==(const ShardTask&, const ShardTask&) = default;
+};
+
+/// The kind of a task that was read from the log or a snapshot.
+[[nodiscard]] inline TaskKind KindOf(const ShardTask& stored) {
+  const bool is_refill = stored.kind == TaskKind::kRepair && stored.replaced != NodeId();
+  return is_refill ? TaskKind::kRefill : stored.kind;
+}
+
+enum class MovePhase : std::uint32_t {
+  kCopying = 1,
+  kJoined,     ///< The destinations own the shards, and so do the sources.
+  kEnded,      ///< The sources have left.
+  kAbandoned,  ///< The owners and the homes are as before.
+};
+
+/// The tasks of one job that change the owners of one database together.
+struct DatabaseMove {
+  std::string database{};
+  std::vector<NodeId> homes{};         ///< Stored when the destinations join.
+  std::vector<NodeId> former_homes{};  ///< Stored again if the move is abandoned.
+  MovePhase phase = MovePhase::kCopying;
+  /// The tasks refill one node. They join one at a time, from the newest group to the oldest.
+  bool is_refill = false;
+
+  friend bool operator==(const DatabaseMove&, const DatabaseMove&) = default;
 };
 
 /// Why a node may hold a copy of a shard that it does not own.

@@ -104,6 +104,9 @@ class MaintenanceRun {
     for (const std::string& outage : outages) {
       invocation_.out() << "OUTAGE: " << PrintableText(outage) << "\n";
     }
+    for (const std::string& warning : TextsIn(*step, "warnings")) {
+      invocation_.Warn(warning);
+    }
     const std::string until = http::JsonText(*step, "until");
     invocation_.Report("You may stop " + MaintainedName(*step) + "; it is in maintenance until " +
                            until.substr(0, until.find_first_of(".Z")) + "Z",

@@ -102,12 +102,13 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry)
     };
     return address_in(draft.state) != address_in(*command.state);
   });
-  draft.state = *command.state;  // Index and term are put right by Apply().
-  draft.shard_index = ShardIndex::Build(draft.state.databases);
+  // Index and term are put right by Apply().
+  const PublicState before = std::exchange(draft.state, *command.state);
+  const ShardIndex index_before =
+      std::exchange(draft.shard_index, ShardIndex::Build(draft.state.databases));
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
-  draft.internal.disks = nullptr;
   draft.internal.maintenance = nullptr;
-  DropShardNotes(draft);
+  KeepDisks(draft, before, index_before);
   KeepRules(draft);
   if (Outcome kept = KeepRestores(draft); !kept.ok()) return kept;
   KeepMetaNodeOrder(draft);

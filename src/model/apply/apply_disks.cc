@@ -7,7 +7,10 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -61,12 +64,78 @@ void ReplaceDisk(Draft& draft, const RecordDisk& command, const EntryContext& en
   }
   disk.displaced = std::move(displaced);
   disk.kind = command.kind;
+  disk.flushed.clear();
+  disk.unloaded.clear();
   // The node's copy records describe the previous disk, so they no longer apply.
   DropCopyRecords(draft, disk.node);
   if (!found.notes.empty()) ApplyTo(draft, found, entry);
 }
 
+/// Two clusters can give one id to different shards, so an id alone does not identify a shard.
+std::optional<std::tuple<std::string, std::string, UnixNanos, UnixNanos>> DescribeLiveShard(
+    const PublicState& state, const ShardIndex& index, ShardId id) {
+  const ShardPlace place = index.Find(state.databases, id);
+  if (!place || !place.group->is_live()) return std::nullopt;
+  const Database& database = *state.databases.Get(place.database);
+  return std::tuple(database.name, database.retention_policies.Get(place.policy)->name,
+                    place.group->start_time, place.group->end_time);
+}
+
+std::string TcpAddressIn(const PublicState& state, NodeId node) {
+  const auto found = std::ranges::find(state.data_nodes->nodes, node, &Node::id);
+  return found == state.data_nodes->nodes.end() ? "" : found->tcp_address;
+}
+
 }  // namespace
+
+void KeepDisks(Draft& draft, const PublicState& before, const ShardIndex& index_before) {
+  // Below this level nothing is kept, so that earlier entries replay unchanged.
+  const bool keeps = draft.internal.feature_level >= FeatureLevel::kDatabaseMoves;
+  DropShardNotes(draft, [&](ShardId id) {
+    const auto was = keeps ? DescribeLiveShard(before, index_before, id) : std::nullopt;
+    return !was || was != DescribeLiveShard(draft.state, draft.shard_index, id);
+  });
+  Disks disks = DisksOf(draft.internal);
+  std::erase_if(disks.nodes, [&](const NodeDisk& disk) {
+    return !keeps || TcpAddressIn(before, disk.node) != TcpAddressIn(draft.state, disk.node);
+  });
+  for (NodeDisk& disk : disks.nodes) {
+    const std::set<ShardId> owned = LiveUserShardsOwnedBy(draft, disk.node);
+    std::vector<DisplacedCopy> displaced;
+    for (const ShardId id : owned) {
+      const ShardPlace was = index_before.Find(before.databases, id);
+      const bool has_owned =
+          was && std::ranges::find(was.group->shards, id, &Shard::id)->owners.Contains(disk.node);
+      if (const DisplacedCopy* copy = disk.Find(id)) {
+        displaced.push_back(*copy);
+      } else if (was && !has_owned && disk.may_hold_deleted_points()) {
+        // A refill may have disowned this copy, whose files are still those of the old disk.
+        displaced.push_back({id, 0});
+      }
+    }
+    disk.displaced = std::move(displaced);
+  }
+  StoreDisks(draft, std::move(disks));
+}
+
+Outcome ApplyTo(Draft& draft, const NoteFiles& command, const EntryContext&) {
+  const NodeDisk* recorded = DisksOf(draft.internal).Find(command.node);
+  if (recorded == nullptr || recorded->epoch != command.epoch) {
+    return Rejected("the node's disk has another epoch");
+  }
+  if (command.started == 0) return Rejected("the record of the disk is malformed");
+  std::set<ShardId> flushed(recorded->flushed.begin(), recorded->flushed.end());
+  flushed.insert(command.added.begin(), command.added.end());
+  for (const ShardId shard : command.removed) flushed.erase(shard);
+  const std::set<ShardId> unloaded(command.unloaded.begin(), command.unloaded.end());
+  Disks disks = DisksOf(draft.internal);
+  NodeDisk& disk = EditableDisk(disks, command.node);
+  disk.started = command.started;
+  disk.flushed.assign(flushed.begin(), flushed.end());
+  disk.unloaded.assign(unloaded.begin(), unloaded.end());
+  StoreDisks(draft, std::move(disks));
+  return {};
+}
 
 void DropDisk(Draft& draft, NodeId node) {
   Disks disks = DisksOf(draft.internal);

@@ -83,6 +83,7 @@ bool IsWellFormedTask(const ShardTask& task, FeatureLevel level) {
     case TaskKind::kErase:
       return task.source != NodeId() && level >= FeatureLevel::kShardFiles;
     case TaskKind::kRepair:
+    case TaskKind::kRefill:
     case TaskKind::kCompare:
       return true;
   }

@@ -5,6 +5,7 @@
 //
 // Layer: model.
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/limits.h"
@@ -83,6 +84,19 @@ Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& e
   outcome.value = lease->token.value();
   draft.internal.leases = Ref<Leases>(std::move(next));
   return outcome;
+}
+
+Outcome ApplyTo(Draft& draft, const PassLease& command, const EntryContext& entry) {
+  Leases next = *draft.internal.leases;
+  const auto lease = PlaceOf(next.leases, kContinuousQuerier);
+  if (lease == next.leases.end() || lease->name != kContinuousQuerier ||
+      lease->owner != command.from) {
+    return Rejected(text::kLeaseHeld);
+  }
+  lease->expires_at = std::numeric_limits<std::int64_t>::min();
+  draft.internal.leases = Ref<Leases>(std::move(next));
+  return ApplyTo(draft, AcquireLease{std::string(kContinuousQuerier), command.to, command.duration},
+                 entry);
 }
 
 }  // namespace almanac::model

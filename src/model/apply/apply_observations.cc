@@ -130,10 +130,10 @@ void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards) {
   StoreObservations(draft, std::move(observations));
 }
 
-void DropShardNotes(Draft& draft) {
+void DropShardNotes(Draft& draft, const std::function<bool(ShardId)>& is_dropped) {
   if (ObservationsOf(draft.internal).notes.empty()) return;
   Observations observations = ObservationsOf(draft.internal);
-  observations.notes = {};
+  observations.notes.EraseIf([&](const auto& entry) { return is_dropped(entry.value.shard); });
   StoreObservations(draft, std::move(observations));
 }
 

@@ -45,6 +45,10 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
 Outcome ApplyTo(Draft& draft, const RefillReplica& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const CancelTask& command, const EntryContext& entry);
 
+// apply_database_moves.cc
+Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& entry);
+
 // apply_placement.cc
 Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetNodeLabels& command, const EntryContext& entry);
@@ -70,7 +74,7 @@ Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext& ent
 Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext& entry);
 /// For shards whose last owner the operator removes.
 void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards);
-void DropShardNotes(Draft& draft);
+void DropShardNotes(Draft& draft, const std::function<bool(ShardId)>& is_dropped);
 void DropVerdict(Draft& draft, ShardId shard);
 void DropConditions(Draft& draft, NodeId node);
 void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&)>& is_dropped);
@@ -78,6 +82,9 @@ void DropConditions(Draft& draft, const std::function<bool(const NotedCondition&
 // apply_disks.cc
 Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteFiles& command, const EntryContext& entry);
+/// After SetData, which has replaced `before`: keeps what is still true of the disks and the notes.
+void KeepDisks(Draft& draft, const PublicState& before, const ShardIndex& index_before);
 void DropDisk(Draft& draft, NodeId node);
 /// The node's copies of these shards are no longer displaced. Node 0 stands for every node.
 void DropDisplaced(Draft& draft, const std::vector<ShardId>& shards, NodeId node);
@@ -159,5 +166,6 @@ Outcome ApplyTo(Draft& draft, const AbandonRemoval& command, const EntryContext&
 
 // apply_lease.cc
 Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const PassLease& command, const EntryContext& entry);
 
 }  // namespace almanac::model

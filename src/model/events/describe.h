@@ -65,7 +65,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts>;
+               HoldRestore, RecordVerdicts, HoldTask, NoteFiles>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -116,6 +116,7 @@ void Describe(EventScope& scope, const StartJob& command);
 void Describe(EventScope& scope, const SetJobState& command);
 void Describe(EventScope& scope, const CancelTask& command);
 void Describe(EventScope& scope, const AdvanceTask& command);
+void Describe(EventScope& scope, const MoveDatabase& command);
 void Describe(EventScope& scope, const SetNodeLabels& command);
 void Describe(EventScope& scope, const RestoreNodeLabels& command);
 void Describe(EventScope& scope, const SetNodeDraining& command);
@@ -136,6 +137,7 @@ void Describe(EventScope& scope, const GiveUpShards& command);
 void Describe(EventScope& scope, const RecordDisk& command);
 void Describe(EventScope& scope, const SettleCopies& command);
 void Describe(EventScope& scope, const SetMaintenance& command);
+void Describe(EventScope& scope, const PassLease& command);
 
 // describe_homes.cc
 void Describe(EventScope& scope, const SetPlacementRule& command);

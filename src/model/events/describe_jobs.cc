@@ -98,6 +98,9 @@ void Describe(EventScope& scope, const CancelTask& command) {
 }
 
 void Describe(EventScope& scope, const AdvanceTask& command) { DescribeJobEnd(scope, command.job); }
+void Describe(EventScope& scope, const MoveDatabase& command) {
+  DescribeJobEnd(scope, command.job);
+}
 
 void Describe(EventScope& scope, const SetNodeLabels&) { DescribeMarks(scope); }
 void Describe(EventScope& scope, const RestoreNodeLabels&) { DescribeMarks(scope); }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/go/go_time.h"
 #include "model/events/describe.h"
 #include "model/lookups.h"
 #include "model/observations.h"
@@ -74,6 +75,13 @@ void Describe(EventScope& scope, const RecordDisk& command) {
 }
 
 void Describe(EventScope& scope, const SettleCopies& command) { Describe(scope, command.job); }
+
+void Describe(EventScope& scope, const PassLease& command) {
+  if (command.idle_since == 0) return;
+  scope.Add("continuous-query.gap", "", "",
+            "no data node has run continuous queries since " +
+                FormatGoTime(WallTime{command.idle_since}));
+}
 
 void Describe(EventScope& scope, const SetMaintenance& command) {
   const std::vector<MaintenanceMark>& before = MaintenanceOf(scope.before).marks;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/health/gather.h"
 #include "server/maintenance/stop_check.h"
@@ -34,9 +35,10 @@ struct MaintenanceRequest {
 };
 
 struct MaintenanceOutcome {
-  StopObstacles obstacles{};        ///< Empty if the step has succeeded.
-  StopObstacles outages{};          ///< The obstacles that the request's force has accepted.
-  std::optional<WallTime> until{};  ///< Set while the node is marked.
+  StopObstacles obstacles{};            ///< Empty if the step has succeeded.
+  StopObstacles outages{};              ///< The obstacles that the request's force has accepted.
+  std::optional<WallTime> until{};      ///< Set while the node is marked.
+  std::vector<std::string> warnings{};  ///< What the step could not do, although it succeeded.
 };
 
 /// Borrowed for the call.

@@ -165,6 +165,15 @@ void Read(Line& l, AdvanceTask& c) {
        ParseEnum<TaskResult>(l.MaybeText("result").value_or("none"))};
   if (l.Flag("owners")) Read(l, c.owners.emplace());
 }
+void Read(Line& l, HoldTask& c) {
+  c = {JobId(l.Number("job")), l.Number("task"), static_cast<TaskWait>(l.Number("from")),
+       static_cast<TaskWait>(l.Number("to")),
+       ParseEnum<TaskResult>(l.MaybeText("outcome").value_or("none"))};
+}
+void Read(Line& l, MoveDatabase& c) {
+  c = {JobId(l.Number("job")), static_cast<std::uint32_t>(l.Number("move")),
+       static_cast<MovePhase>(l.Number("phase"))};
+}
 void Read(Line& l, CancelTask& c) { c = {JobId(l.Number("job")), l.Number("task")}; }
 void Read(Line& l, SetNodeLabels& c) {
   c = {NodeId(l.Number("node")), ReadLabels(l), l.Texts("remove")};
@@ -280,6 +289,18 @@ void Read(Line& l, SetMaintenance& c) {
 void Read(Line& l, RecordDisk& c) {
   c = {NodeId(l.Number("node")), l.NumberOr("previous", 0), l.Number("epoch"),
        ParseEnum<DiskKind>(l.Text("kind")), l.NumberOr("shown", 0)};
+}
+void Read(Line& l, NoteFiles& c) {
+  c = {NodeId(l.Number("node")), l.Number("epoch"), static_cast<std::int64_t>(l.Number("started"))};
+  for (const auto& [key, shards] :
+       {std::pair("added", &c.added), {"removed", &c.removed}, {"unloaded", &c.unloaded}}) {
+    for (const std::string& id : l.Texts(key)) shards->emplace_back(ParseNumber(id));
+  }
+}
+void Read(Line& l, PassLease& c) {
+  c = {NodeId(l.Number("from")), NodeId(l.Number("to")),
+       static_cast<std::int64_t>(l.Number("duration")),
+       static_cast<std::int64_t>(l.NumberOr("idle_since", 0))};
 }
 /// Each sound=ID and outdated=ID is a shard on the node. With kind=, the line describes a job too.
 void Read(Line& l, SettleCopies& c) {

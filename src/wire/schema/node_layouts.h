@@ -10,6 +10,7 @@
 
 #include "model/disks.h"
 #include "model/homes.h"
+#include "model/lease_commands.h"
 #include "model/maintenance.h"
 #include "wire/schema/shard_job_layouts.h"
 
@@ -91,7 +92,27 @@ struct Layout<model::NodeDisk> {
                                            Required(3, "kind", &T::kind),
                                            Repeated(4, "displaced", &T::displaced),
                                            Required(5, "log_lost_at", &T::log_lost_at),
-                                           Required(6, "log_lost_shard", &T::log_lost_shard)};
+                                           Required(6, "log_lost_shard", &T::log_lost_shard),
+                                           Defaulted(7, "started", &T::started),
+                                           Repeated(8, "flushed", &T::flushed),
+                                           Repeated(9, "unloaded", &T::unloaded)};
+};
+
+template <>
+struct Layout<model::NoteFiles> {
+  using T = model::NoteFiles;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node),       Required(2, "epoch", &T::epoch),
+                 Required(3, "started", &T::started), Repeated(4, "added", &T::added),
+                 Repeated(5, "removed", &T::removed), Repeated(6, "unloaded", &T::unloaded)};
+};
+
+template <>
+struct Layout<model::PassLease> {
+  using T = model::PassLease;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "from_node", &T::from), Required(2, "to_node", &T::to),
+                 Required(3, "duration", &T::duration), Required(4, "idle_since", &T::idle_since)};
 };
 
 template <>

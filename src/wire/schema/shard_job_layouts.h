@@ -8,6 +8,7 @@
 
 #include <tuple>
 
+#include "model/database_moves.h"
 #include "model/placement.h"
 #include "model/shard_commands.h"
 #include "model/shard_jobs.h"
@@ -20,7 +21,15 @@ struct Value<model::JobKind> : Varint<model::JobKind> {};
 template <>
 struct Value<model::JobState> : Varint<model::JobState> {};
 template <>
-struct Value<model::TaskKind> : Varint<model::TaskKind> {};
+struct Value<model::TaskKind> : Varint<model::TaskKind> {
+  static void Encode(std::uint32_t number, model::TaskKind kind, BackwardWriter& out) {
+    Varint::Encode(number, model::StoredKind(kind), out);
+  }
+};
+template <>
+struct Value<model::TaskWait> : Varint<model::TaskWait> {};
+template <>
+struct Value<model::MovePhase> : Varint<model::MovePhase> {};
 template <>
 struct Value<model::TaskStep> : Varint<model::TaskStep> {};
 template <>
@@ -42,7 +51,40 @@ struct Layout<model::ShardTask> {
                                            Required(9, "result", &T::result),
                                            Required(10, "detail", &T::detail),
                                            Required(11, "missing_values", &T::missing_values),
-                                           Required(12, "differing_values", &T::differing_values)};
+                                           Required(12, "differing_values", &T::differing_values),
+                                           Defaulted(13, "move", &T::move),
+                                           Defaulted(14, "wait", &T::wait),
+                                           Defaulted(15, "outcome", &T::outcome),
+                                           Defaulted(16, "is_late", &T::is_late)};
+};
+
+template <>
+struct Layout<model::DatabaseMove> {
+  using T = model::DatabaseMove;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "database", &T::database), Repeated(2, "homes", &T::homes),
+                 Repeated(3, "former_homes", &T::former_homes), Required(4, "phase", &T::phase),
+                 Required(5, "is_refill", &T::is_refill)};
+};
+
+template <>
+struct Layout<model::HoldTask> {
+  using T = model::HoldTask;
+  static constexpr auto kRows = std::tuple{Required(1, "job", &T::job),
+                                           Required(2, "task", &T::task),
+                                           Required(3, "from_wait", &T::from),
+                                           Required(4, "to_wait", &T::to),
+                                           Required(5, "outcome", &T::outcome),
+                                           Required(6, "detail", &T::detail),
+                                           Required(7, "missing_values", &T::missing_values),
+                                           Required(8, "is_unknown_copy", &T::is_unknown_copy)};
+};
+
+template <>
+struct Layout<model::MoveDatabase> {
+  using T = model::MoveDatabase;
+  static constexpr auto kRows = std::tuple{
+      Required(1, "job", &T::job), Required(2, "move", &T::move), Required(3, "phase", &T::phase)};
 };
 
 template <>
@@ -67,7 +109,8 @@ struct Layout<model::StartJob> {
   static constexpr auto kRows =
       std::tuple{Required(1, "kind", &T::kind),     Required(2, "description", &T::description),
                  Repeated(3, "tasks", &T::tasks),   Required(4, "grace", &T::grace),
-                 Repeated(5, "absent", &T::absent), Required(6, "request", &T::request)};
+                 Repeated(5, "absent", &T::absent), Required(6, "request", &T::request),
+                 Repeated(7, "moves", &T::moves)};
 };
 
 template <>
@@ -177,7 +220,8 @@ struct Layout<model::ShardJob> {
                                            Required(6, "grace", &T::grace),
                                            Repeated(7, "absent", &T::absent),
                                            Required(8, "started_at", &T::started_at),
-                                           Required(9, "advanced_at", &T::advanced_at)};
+                                           Required(9, "advanced_at", &T::advanced_at),
+                                           Repeated(10, "moves", &T::moves)};
 };
 
 template <>

@@ -47,6 +47,10 @@ void AnswerMaintenance(const CallPtr& call, const MaintenanceRequest& request) {
                           {"obstacles", ObstaclesJson(outcome->obstacles)},
                           {"outages", ObstaclesJson(outcome->outages)}};
   if (const std::optional<WallTime> until = outcome->until) out["until"] = FormatGoTime(*until);
+  for (const std::string& text : outcome->warnings) {
+    if (!out.contains("warnings")) out["warnings"] = boost::json::array();
+    out["warnings"].as_array().push_back(boost::json::object{{"text", text}});
+  }
   call->Json(boost::json::serialize(out));
 }
 
