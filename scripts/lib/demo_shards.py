@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The demo's act with shard jobs: under writes, a rebalance fills a new fake data node, and a heal replaces one.
-Then a backup brings back the dropped database."""
+Then a backup brings back a dropped database. Each database is kept together, as the manual recommends."""
 import json
 import os
 import time
@@ -12,9 +12,11 @@ import process_cluster as pc
 import shard_load
 
 DATABASE = "metrics"
+#: A rebalance moves whole databases, so it needs several.
+OTHER_DATABASES = ("events", "traces")
 DAYS = 3
 #: The default grace of a minute is made for real write timeouts.
-SERVER_ENVIRONMENT = {"INFLUXDB_SHARDS_MOVE_GRACE": "300ms"}
+SERVER_ENVIRONMENT = {"INFLUXDB_SHARDS_MOVE_GRACE": "300ms", "INFLUXDB_SHARDS_AUTO_REFILL": "true"}
 
 
 class Story(Protocol):
@@ -41,27 +43,37 @@ class Act:
         self.operate("add-data", node.start().tcp)
         return node
 
+    def shards(self) -> set[int]:
+        """The ids of the shards of DATABASE."""
+        return {int(shard["id"]) for shard in self.cluster.leader().get_json("/show-shards")
+                if shard["database"] == DATABASE}
+
     def check_points(self, load: shard_load.Load) -> None:
         """Reads each running node's own copies, so a replica that lacks a point cannot hide behind another."""
+        shards = self.shards()
+
         def is_complete() -> bool:
             copies = [shard_load.versions_in(node.read_shard(DATABASE, shard))
-                      for node in self.nodes if node.alive() for shard in node.shards()]
+                      for node in self.nodes if node.alive() for shard in shards & set(node.shards())]
             return all(sum(number in copy for copy in copies) == 2 for number in load.acknowledged)
         # One replica acknowledges a write, so the other may still be receiving the last ones.
         pc.wait_for("every acknowledged point has two replicas", is_complete, 10, 0.2)
         self.story.check(bool(load.acknowledged), f"all {len(load.acknowledged)} acknowledged points have 2 replicas")
 
     def play(self) -> None:
-        self.story.step("two fake data nodes, two replicas, and a writer of late and current points")
+        self.story.step("two fake data nodes, three databases with two replicas, and a writer of old and new points")
         first, second = self.add_node(), self.add_node()
-        first.query(f'CREATE DATABASE "{DATABASE}" WITH DURATION INF REPLICATION 2 SHARD DURATION 1d NAME "rp"')
-        pc.wait_for("both know the database", lambda: DATABASE in second.databases())
+        self.operate("placement", "together")
         today = time.time_ns() // shard_load.DAY * shard_load.DAY
         history = [f"m v={n}i {today - n % DAYS * shard_load.DAY + n}" for n in range(3000)]
-        first.write(DATABASE, history, consistency="all")
+        for name in (DATABASE, *OTHER_DATABASES):
+            first.query(f'CREATE DATABASE "{name}" WITH DURATION INF REPLICATION 2 SHARD DURATION 1d NAME "rp"')
+            pc.wait_for("both know the database", lambda name=name: name in second.databases())
+            first.write(name, history[:1500] if name == DATABASE else history, consistency="all")
         with shard_load.Load([first], DATABASE, late=(DAYS - 1) * shard_load.DAY) as load:
             self.add_node()
             self.operate("rebalance", "-y", "-wait", "1m")
+            self.operate("placement")
             self.story.step(f"kill -9 of the data node {second.tcp}")
             second.kill()
             pc.wait_for("the leader finds it down",
@@ -70,17 +82,21 @@ class Act:
             self.operate("remove-data", "-force", second.tcp)
         self.check_points(load)
         self.operate("show", "-v")
+        placement = json.loads(self.cluster.ctl("placement", "-o", "json").stdout)["databases"]
+        self.story.check(not any(one["split"] for one in placement), "each database is still together on two nodes")
         self.drop_and_restore(first, load)
 
     def drop_and_restore(self, node: data_node.DataNode, load: shard_load.Load) -> None:
         self.story.step(f"a backup, DROP DATABASE {DATABASE}, and a restore")
         directory = os.path.join(self.cluster.root, "backup")
         self.operate("backup", directory)
+        shards = self.shards()
         # The statement fails until the node has learned that its peer was removed.
         pc.wait_for("the node drops the database", lambda: not node.query(f'DROP DATABASE "{DATABASE}"'))
         pc.wait_for("the database and its shards are gone",
-                    lambda: not any(one.shards() or DATABASE in one.databases() for one in self.nodes if one.alive()))
-        self.operate("restore", "-y", directory)
+                    lambda: not any(shards & set(one.shards()) or DATABASE in one.databases()
+                                    for one in self.nodes if one.alive()))
+        self.operate("restore", "-y", "-db", DATABASE, directory)
         self.check_points(load)
 
 

@@ -22,6 +22,8 @@ class DemoTest(unittest.TestCase):
         self.assertIn("All of it held", done.stdout)
         self.assertIn("same digest on all three", done.stdout)
         self.assertRegex(done.stdout, r"(?s)ok  influxd-ctl rebalance.*Job 1: .*; done.*ok  influxd-ctl heal.*Job 2: .*; done")
+        self.assertIn("ok  each database is still together", done.stdout)
+        self.assertNotIn("at random", done.stdout)
         self.assertRegex(done.stdout, r"(?s)DROP DATABASE metrics.*Restored 1 database.*ok  all \d+ acknowledged points")
 
     def test_fails_with_one_replica_held_back(self):
