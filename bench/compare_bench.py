@@ -188,7 +188,7 @@ def main() -> None:
     if options.reference:
         contenders.append(Contender("the reference", Meta, options.reference))
     if options.earlier:
-        contenders.append(Contender(f"Almanac {version(options.earlier, 'version')}", Meta, options.earlier, goal=1))
+        contenders.append(Contender(f"Almanac {version(options.earlier, 'version')}", Meta, options.earlier))
 
     def writes(connections: int, milliseconds: int) -> Callable[[System], float]:
         return functools.partial(write_rate, os.path.join(options.bin, "almanac-bench"), connections, milliseconds)
