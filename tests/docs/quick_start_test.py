@@ -42,8 +42,10 @@ class QuickStart(unittest.TestCase):
     def test_runs_as_written(self):
         blocks = shell_blocks.extract((shell_blocks.ROOT / "README.md").read_text(), "Quick start")
         with shell_blocks.shell(PROGRAMS) as shell:
-            # `wait` returns only if the last step has stopped every process.
-            outputs = shell.run([*blocks, Block("wait")], timeout=90)
+            # This ends only if the last step has stopped every process.
+            stopped = Block("for address in 127.0.0.{1,2,3}:8091 127.0.0.1:8086; do\n"
+                            "  while curl -s -o /dev/null $address/ping; do sleep 0.1; done\ndone")
+            outputs = shell.run([*blocks, stopped], timeout=90)
         self.assertRegex("".join(outputs), r"demo\s+month\s.*127\.0\.0\.1:8088")
 
 
@@ -64,6 +66,10 @@ class Runner(unittest.TestCase):
     def test_a_failing_command_fails(self):
         with self.assertRaisesRegex(AssertionError, "exited with 1"):
             self.run_blocks([Block("false | cat\necho reached")])
+
+    def test_a_failing_chain_fails(self):
+        with self.assertRaisesRegex(AssertionError, "exited with 1"):
+            self.run_blocks([Block("false && true")])
 
     def test_missing_output_fails(self):
         with self.assertRaisesRegex(AssertionError, "did not print"):

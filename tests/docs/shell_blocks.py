@@ -78,7 +78,8 @@ class Shell:
         `prefix` comes before bash on the command line, for example to enter another host.
         Raises AssertionError if a command fails, an expected line is missing or the timeout expires.
         """
-        script = "".join(f"{block.commands}\necho; echo '{_SEPARATOR}'\n" for block in blocks)
+        # `set -e` ignores a failure within a chain such as `a && b`, so `(exit $?)` repeats the block's status.
+        script = "".join(f"{block.commands}\n(exit $?); echo; echo '{_SEPARATOR}'\n" for block in blocks)
         environment = {"PATH": f"{self._root / 'bin'}:{os.defpath}", "HOME": str(self.directory), **(variables or {})}
         # A file, because background processes would keep a pipe open.
         with tempfile.NamedTemporaryFile(dir=self._root) as output:
