@@ -28,10 +28,7 @@ constexpr std::chrono::minutes kUploadPatience{5};
 /// costs a node with 2,000 shards 0.3 s and 6 MB.
 constexpr std::chrono::seconds kFirstQueuePause{1};
 constexpr std::chrono::seconds kQueuePauseMax{15};
-/// The most pauses for running deletes in a whole backup. The limit is shared, so that one long
-/// delete does not cause a full wait for each empty copy.
-constexpr int kDeletePausesMax = 300;
-constexpr std::chrono::milliseconds kDeletePause{100};
+constexpr std::chrono::milliseconds kUploadPause{100};
 
 }  // namespace
 
@@ -52,10 +49,11 @@ void RunTasksByNode(const TasksByNode& tasks_by_node) {
 }
 
 Nodes::Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
-             const std::vector<model::Node>& nodes)
+             const std::vector<model::Node>& nodes, datanode::Witness::Histories histories)
     : client_(std::move(client)),
-      probe_(probe),
-      witness_(probe, [addresses = AddressesOf(nodes)] { return addresses; }) {
+      calls_(client_, probe),
+      observer_(client_.clock(), calls_, [addresses = AddressesOf(nodes)] { return addresses; }),
+      witness_(observer_, std::move(histories)) {
   for (const model::Node& node : nodes) nodes_[node.id] = node;
 }
 
@@ -63,9 +61,9 @@ Listing Nodes::ListingOf(const std::string& address) {
   Listing listing;
   listing.address = address;
   const Deadline deadline = client_.clock().Now() + kListingPatience;
-  auto held = witness_.reports().List(client_, address, listed_since_);
+  auto held = witness_.List(client_, address, listed_since_);
   while (!held && held.error().code == ErrorCode::kTimeout && client_.clock().Now() < deadline) {
-    held = witness_.reports().List(client_, address, listed_since_);
+    held = witness_.List(client_, address, listed_since_);
   }
   if (!held) {
     listing.failure = held.error().message;
@@ -105,12 +103,13 @@ Listings Nodes::List() {
   return listings;
 }
 
-std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeId>& asked) const {
+std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeId>& asked) {
   std::map<NodeId, datanode::HandoffQueues> found;
   TasksByNode tasks_by_node;
   for (const NodeId id : asked) {
     tasks_by_node[id].emplace_back([this, id, queues = &found[id]] {
-      *queues = probe_.ListQueues(nodes_.at(id).http_address, client_.stop());
+      const auto read = observer_.Read(AddressOf(id), datanode::kNow, client_.stop());
+      if (read) *queues = read->value->handoff;
     });
   }
   RunTasksByNode(tasks_by_node);
@@ -186,14 +185,11 @@ bool Nodes::Responds(const std::string& address) const {
 template <typename Ask>
 auto Nodes::RetryWhileNodeIsBusy(const std::string& address, const Ask& ask) {
   const Deadline deadline = client_.clock().Now() + kUploadPatience;
-  for (;; SleepFor(client_.clock(), kDeletePause)) {
+  for (;; SleepFor(client_.clock(), kUploadPause)) {
     auto result = ask();
     if (result) return result;
     const bool is_silent = result.error().code == ErrorCode::kTimeout;
-    const bool may_wait = is_silent ? client_.clock().Now() < deadline
-                                    : result.error().code == ErrorCode::kUnavailable;
-    if (may_wait && Responds(address) && (is_silent || delete_pauses_++ < kDeletePausesMax))
-      continue;
+    if (is_silent && client_.clock().Now() < deadline && Responds(address)) continue;
     const std::lock_guard lock(mutex_);
     for (const auto& [id, node] : nodes_) {
       if (is_silent && node.tcp_address == address) down_.emplace(id, result.error());
@@ -224,7 +220,7 @@ Result<std::unique_ptr<datanode::ShardStream>> Nodes::Open(const std::string& ad
 
 std::optional<datanode::ShardCounters> Nodes::ReadCounters(const std::string& address,
                                                            ShardId shard) {
-  const auto listing = witness_.reports().List(client_, address, listed_since_);
+  const auto listing = witness_.List(client_, address, listed_since_);
   if (listing && (*listing)->contains(shard) && (*listing)->at(shard).state == "cold")
     return std::nullopt;
   return witness_.ReadCounters(client_, address, shard);

@@ -25,7 +25,7 @@
 
 namespace almanac::backup {
 
-/// Returns the nodes' addresses in the form that a datanode::Witness needs.
+/// Returns the nodes' addresses in the form that a datanode::NodeObserver needs.
 [[nodiscard]] std::vector<datanode::NodeAddresses> AddressesOf(
     const std::vector<model::Node>& nodes);
 
@@ -45,7 +45,7 @@ class Nodes {
  public:
   /// `probe` must outlive this object.
   Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
-        const std::vector<model::Node>& nodes);
+        const std::vector<model::Node>& nodes, datanode::Witness::Histories histories);
 
   [[nodiscard]] const datanode::Client& client() const { return client_; }
   [[nodiscard]] const std::string& AddressOf(NodeId node) const {
@@ -87,23 +87,21 @@ class Nodes {
 
  private:
   [[nodiscard]] Listing ListingOf(const std::string& address);
-  [[nodiscard]] std::map<NodeId, datanode::HandoffQueues> ListQueues(
-      const std::set<NodeId>& asked) const;
+  [[nodiscard]] std::map<NodeId, datanode::HandoffQueues> ListQueues(const std::set<NodeId>& asked);
   [[nodiscard]] bool Responds(const std::string& address) const;
-  /// Calls `ask`, which uses the witness, and retries it while the node is busy: a running delete
-  /// prevents the reopening of a copy, and an upload delays listings. A node that still times out
-  /// at the end is marked as down.
+  /// Calls `ask`, which uses the witness, and retries it while an upload delays the node's
+  /// listings. A node that still times out at the end is marked as down.
   template <typename Ask>
   [[nodiscard]] auto RetryWhileNodeIsBusy(const std::string& address, const Ask& ask);
   [[nodiscard]] Status EnsureSafeToFlush(const std::string& address, ShardId shard);
 
   const datanode::Client client_;
-  const datanode::HandoffProbe& probe_;
+  datanode::NetworkNodeCalls calls_;
+  datanode::NodeObserver observer_;
   std::map<NodeId, model::Node> nodes_;
   datanode::Witness witness_;
-  Instant listed_since_ = datanode::NodeReportCache::kNow;  ///< When the last List began.
-  std::atomic<int> delete_pauses_ = 0;
-  Listings failed_;  ///< Only List and AwaitQueues use it.
+  Instant listed_since_ = datanode::kNow;  ///< When the last List began.
+  Listings failed_;                        ///< Only List and AwaitQueues use it.
   std::mutex mutex_;
   std::map<NodeId, Error> down_;  ///< Guarded by mutex_.
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/os/socket.h"
+#include "model/lookups.h"
 #include "server/fitness/standing.h"
 #include "tls/context.h"
 
@@ -48,13 +49,12 @@ server::CensusRole CensusRoleOf(const server::Member& member) {
                                                      : server::CensusRole::kFollower;
 }
 
-std::vector<datanode::NodeAddresses> DataNodesOf(const store::Store& store) {
-  const auto view = store.view();
-  std::vector<datanode::NodeAddresses> addresses;
-  for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
-    addresses.push_back({node.tcp_address, node.http_address});
-  }
-  return addresses;
+datanode::FileHistory HistoryAt(const store::Store& store, const std::string& address,
+                                ShardId shard) {
+  const auto cluster = store.view()->cluster;
+  const model::Node* node = model::FindDataNode(*cluster, address);
+  return node == nullptr ? datanode::FileHistory()
+                         : server::HistoryOfFiles(*cluster, node->id, shard);
 }
 
 bool WatchesActivity(const server::ShardsConfig& shards) {
@@ -97,41 +97,44 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       rpc_(env.clock, dialer_, stop_.get_token()),
       handoff_(env.clock, client_,
                {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
-      witness_(handoff_, [&store = env.store] { return DataNodesOf(store); }),
-      files_(rpc_, handoff_, witness_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
+      node_calls_(rpc_, handoff_),
+      observer_(
+          env.clock, node_calls_,
+          [&store = env.store] { return server::AddressesOfDataNodes(*store.view()->cluster); }),
+      witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
+      files_(rpc_, witness_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
       job_store_(env.store, env.clock),
-      jobs_(env.shards,
-            {job_store_, files_, env.clock, env.random, [this] { return census_.report(); },
-             [this](NodeId node) { return losses_.WhyUnconfirmed(node); }}),
+      jobs_(env.shards, {job_store_, files_, observer_, env.clock, env.random,
+                         [this] { return census_.report(); },
+                         [this](NodeId node) { return losses_.WhyUnconfirmed(node); }}),
       probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
-      links_(rpc_),
-      adopter_({env.store, files_, env.clock, stop_.get_token()}),
-      census_({env.store, env.announcements, rpc_,
+      adopter_({env.store, files_, observer_, env.clock, stop_.get_token()}),
+      census_({env.store, env.announcements, observer_,
                [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
                server::fitness::UpdateTally,
                [this](const server::CensusReport& report) { adopter_.Observe(report); },
                [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
                [&member = env.member] { return CensusRoleOf(member); },
                [this](NodeId node) { return jobs_.IsUploadingTo(node); },
-               [this](const std::string& address) {
-                 return handoff_.ReadStatistics(address, stop_.get_token());
-               },
-               WatchesActivity(env.shards), &links_}),
-      verified_files_(rpc_, handoff_, witness_, {env.shards.verify_rate, 0},
+               WatchesActivity(env.shards)}),
+      verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
-      verifier_(env.shards,
-                {job_store_, verified_files_, files_, env.clock,
-                 [this] { return census_.report(); }, [this] { census_.Hurry(); },
-                 [this](Instant not_before) { return census_.RefreshActivity(not_before); }}),
-      losses_(env.shards.auto_refill, {job_store_, census_, rpc_, env.random}),
-      shards_({env.store, rpc_, census_, files_, env.clock, stop_.get_token(),
+      verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
+                             [this] { return census_.report(); }, [this] { census_.Hurry(); },
+                             [this](Instant not_before, bool is_urgent) {
+                               return census_.RefreshActivity(
+                                   not_before, is_urgent ? server::Urgency::kAtOnce
+                                                         : server::Urgency::kSparing);
+                             }}),
+      losses_(env.shards.auto_refill, {job_store_, census_, observer_, rpc_, env.random}),
+      shards_({env.store, rpc_, observer_, census_, files_, env.clock, stop_.get_token(),
                std::min<Duration>(server::kCommandGrace, env.shards.move_grace),
                env.shards.capacity_percent}),
       nodes_({env.store, env.member, rpc_, probe_, shards_, calls_, env.clock}),
       held_(
           [this, &store = env.store, &clock = env.clock] {
             return std::make_shared<const Result<server::Inventory>>(
-                server::TakeInventory(store, rpc_, calls_, clock));
+                server::TakeInventory(store, observer_, calls_, clock, stop_.get_token()));
           },
           pool_),
       departed_(

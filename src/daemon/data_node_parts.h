@@ -83,12 +83,13 @@ class DataNodeParts {
   datanode::TcpDialer dialer_;
   datanode::Client rpc_;
   datanode::HandoffProbe handoff_;
+  datanode::NetworkNodeCalls node_calls_;
+  datanode::NodeObserver observer_;
   datanode::Witness witness_;
   server::copies::FileCopies files_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;
-  datanode::RestartWatch links_;
   server::Adopter adopter_;
   server::Census census_;
   server::copies::FileCopies verified_files_;

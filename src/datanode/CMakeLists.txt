@@ -1,8 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(datanode
-  SOURCES backup_response.cc flush_proof.cc restart_watch.cc
-          client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc node_report_cache.cc
+  SOURCES backup_response.cc flush_proof.cc node_observer.cc upload_gate.cc copy_signs.cc marker.cc
+          client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc
           node_statistics.cc point_encoder.cc shard_stream.cc throttle.cc upload.cc witness.cc
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json)
@@ -11,4 +11,4 @@ almanac_test(datanode_test PROGRAM tool_tests
   SOURCES client_test.cc handoff_test.cc point_encoder_test.cc
              DEPS almanac_kit_sockets almanac_test_data_node almanac_datanode LABELS concurrent)
 almanac_test(slow_nodes_test PROGRAM tool_tests
-  SOURCES slow_nodes_test.cc DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)
+  SOURCES node_observer_test.cc slow_nodes_test.cc DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)

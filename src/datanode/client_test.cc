@@ -125,7 +125,7 @@ TEST_F(DataNodeRpcTest, EndsWhenTheServerStops) {
   EXPECT_EQ(left.error().code, ErrorCode::kClosed);
 }
 
-TEST(HeldShards, RefusesWhatIsNoList) {
+TEST(ParseHeldShards, RefusesWhatIsNoList) {
   EXPECT_TRUE(ParseHeldShards("null")->empty());
   for (const std::string_view text : {"", "[]", R"({"x":{}})", R"({"-1":{}})", R"({"1":2})"}) {
     EXPECT_FALSE(ParseHeldShards(text)) << text;

@@ -7,7 +7,6 @@
 #include <mutex>
 #include <optional>
 
-#include "base/limits.h"
 #include "base/os/waiting.h"
 #include "base/text/base64.h"
 #include "datanode/diagnosis.h"
@@ -16,7 +15,6 @@
 namespace almanac::datanode {
 namespace {
 
-constexpr std::chrono::seconds kDebugVarsPatience{10};
 /// The status with which a TLS port answers plain HTTP.
 constexpr int kPlainHttpRefused = 400;
 
@@ -44,91 +42,86 @@ Result<http::ClientResponse> FetchUnlessStopped(http::Sender& sender, http::Clie
   return std::move(*outcome);
 }
 
-tl::unexpected<HandoffQueues> UnknownQueues(HandoffQueues::State state, const std::string& address,
-                                            const std::string& why) {
-  return tl::unexpected(
-      HandoffQueues{state, {}, "cannot read /debug/vars of " + address + ": " + why});
-}
-
-tl::expected<std::string, HandoffQueues> BodyOf(const http::ClientResponse& response,
-                                                const std::string& address) {
-  using enum HandoffQueues::State;
-  if (response.status == 401 || response.status == 403) {
-    return UnknownQueues(kHidden, address,
-                         "the node requires an admin; set [shards] debug-user and debug-password");
-  }
-  if (response.status != 200) {
-    return UnknownQueues(response.status >= 500 ? kUnreachable : kHidden, address,
-                         "HTTP " + std::to_string(response.status));
-  }
-  return response.body;
-}
-
-HandoffQueues UnparsedQueues(const std::string& address, const Error& error) {
-  return UnknownQueues(HandoffQueues::State::kHidden, address, error.message).value();
+NodeStatistics Unread(HandoffQueues::State state, const std::string& address,
+                      const std::string& why) {
+  return {{state, {}, "cannot read /debug/vars of " + address + ": " + why}};
 }
 
 }  // namespace
 
-HandoffQueues HandoffProbe::ListQueues(const std::string& http_address,
-                                       const std::stop_token& stop) const {
-  const auto body = ReadDebugVars(http_address, stop);
-  if (!body) return body.error();
-  auto queues = ParseHandoffQueues(*body);
-  if (!queues) return UnparsedQueues(http_address, queues.error());
-  return {HandoffQueues::State::kListed, std::move(*queues), ""};
-}
+/// The outcome of one request. The request can outlive its caller, so it shares the parser.
+struct HandoffProbe::Page {
+  Result<http::ClientResponse> response;
+  std::shared_ptr<StatisticsParser> parser;
+
+  [[nodiscard]] bool HasStatus(int status) const { return response && response->status == status; }
+  [[nodiscard]] bool is_unreachable() const {
+    return !response && response.error().code == ErrorCode::kUnavailable && !parser->is_too_large();
+  }
+
+  [[nodiscard]] NodeStatistics Statistics(const std::string& address) const {
+    using enum HandoffQueues::State;
+    if (!response && !parser->is_too_large()) {
+      return Unread(kUnreachable, address, response.error().message);
+    }
+    if (HasStatus(401) || HasStatus(403)) {
+      return Unread(kHidden, address,
+                    "the node requires an admin; set [shards] debug-user and debug-password");
+    }
+    if (response && response->status != 200) {
+      return Unread(response->status >= 500 ? kUnreachable : kHidden, address,
+                    "HTTP " + std::to_string(response->status));
+    }
+    Result<NodeStatistics> parsed = parser->Finish();
+    if (parsed) return std::move(*parsed);
+    NodeStatistics unparsed = Unread(kHidden, address, parsed.error().message);
+    unparsed.handoff.is_too_large = parser->is_too_large();
+    return unparsed;
+  }
+};
 
 NodeStatistics HandoffProbe::ReadStatistics(const std::string& http_address,
-                                            const std::stop_token& stop) const {
-  const auto body = ReadDebugVars(http_address, stop);
-  if (!body) return {body.error()};
-  auto statistics = ParseNodeStatistics(*body);
-  if (!statistics) return {UnparsedQueues(http_address, statistics.error())};
-  return std::move(*statistics);
-}
-
-tl::expected<std::string, HandoffQueues> HandoffProbe::ReadDebugVars(
-    const std::string& http_address, const std::stop_token& stop) const {
+                                            const std::stop_token& stop, Duration patience) const {
   using enum HandoffQueues::State;
   if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
-    return UnknownQueues(kHidden, http_address, valid.error().message);
+    return Unread(kHidden, http_address, valid.error().message);
   }
   const bool use_tls = access_.use_tls;
-  const auto first = GetDebugVars(http_address, use_tls, stop);
-  const bool may_be_wrong_scheme = use_tls ? !first && first.error().code == ErrorCode::kUnavailable
-                                           : first && first->status == kPlainHttpRefused;
-  if (!may_be_wrong_scheme) {
-    if (first) return BodyOf(*first, http_address);
-    const bool is_too_large = first.error().code == ErrorCode::kExhausted;
-    return UnknownQueues(is_too_large ? kHidden : kUnreachable, http_address,
-                         first.error().message);
+  const Page first = GetDebugVars(http_address, use_tls, patience, stop);
+  const bool may_be_wrong_scheme =
+      use_tls ? first.is_unreachable() : first.HasStatus(kPlainHttpRefused);
+  if (!may_be_wrong_scheme) return first.Statistics(http_address);
+
+  const Page second = GetDebugVars(http_address, !use_tls, patience, stop);
+  if ((second.response && !second.HasStatus(kPlainHttpRefused)) || second.parser->is_too_large()) {
+    return second.Statistics(http_address);
   }
-  const auto second = GetDebugVars(http_address, !use_tls, stop);
-  if (second && second->status != kPlainHttpRefused) return BodyOf(*second, http_address);
-  const auto& with_tls = use_tls ? first : second;
-  const auto& without_tls = use_tls ? second : first;
-  if (with_tls) return BodyOf(*with_tls, http_address);
+  const Page& with_tls = use_tls ? first : second;
+  const Page& without_tls = use_tls ? second : first;
   // A port that refuses plain HTTP is up, so its certificate is the problem.
-  const bool is_untrusted = without_tls && with_tls.error().code == ErrorCode::kUnavailable;
-  return UnknownQueues(is_untrusted ? kHidden : kUnreachable, http_address,
-                       with_tls.error().message);
+  if (without_tls.response && with_tls.is_unreachable()) {
+    return Unread(kHidden, http_address, with_tls.response.error().message);
+  }
+  return with_tls.Statistics(http_address);
 }
 
-Result<http::ClientResponse> HandoffProbe::GetDebugVars(const std::string& address, bool use_tls,
-                                                        const std::stop_token& stop) const {
+HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool use_tls,
+                                              Duration patience,
+                                              const std::stop_token& stop) const {
+  const auto parser = std::make_shared<StatisticsParser>();
   http::ClientRequest request;
   request.url = std::string(use_tls ? "https://" : "http://") +
                 (address.starts_with(':') ? "localhost" : "") + address + "/debug/vars";
-  request.deadline = clock_.Now() + kDebugVarsPatience;
-  request.max_response_bytes = limits::kDataNodeAnswerBytesMax;
+  request.deadline = clock_.Now() + patience;
+  request.on_body = [parser](std::string_view piece) { return parser->Add(piece); };
   auto response = FetchUnlessStopped(sender_, request, stop);
   const bool may_send_password = !access_.user.empty() && (use_tls || !access_.use_tls);
-  if (!response || response->status != 401 || !may_send_password) return response;
+  if (!response || response->status != 401 || !may_send_password) return {response, parser};
+
   request.headers.Set(
       "Authorization",
       "Basic " + Base64Encode(access_.user + ":" + access_.password, Base64::kStandard));
-  return FetchUnlessStopped(sender_, std::move(request), stop);
+  return {FetchUnlessStopped(sender_, std::move(request), stop), parser};
 }
 
 }  // namespace almanac::datanode

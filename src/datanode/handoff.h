@@ -6,6 +6,7 @@
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -46,6 +47,12 @@ struct HandoffQueues {
   QueueList queues;
   /// Why the state is not kListed.
   std::string reason;
+  bool is_too_large = false;  ///< kHidden: the statistics exceed a limit, and no setting helps.
+
+  /// Whether the node may hold points for that copy. Only the end of a queue proves its delivery.
+  [[nodiscard]] bool HasQueueFor(NodeId target, ShardId shard) const {
+    return queues.contains({target, shard});
+  }
 };
 
 /// Of one copy, since the node opened it.
@@ -59,11 +66,14 @@ struct ShardCounters {
   std::uint64_t points = 0;       ///< Stored.
   std::uint64_t cache_bytes = 0;  ///< Not flushed yet.
   std::uint64_t file_bytes = 0;   ///< Of its TSM files.
-  bool is_internal = false;       ///< It belongs to `_internal`.
+  bool is_internal = false;       ///< It belongs to `_internal`, or is a marker.
   std::uint64_t files = 0;        ///< The number of its TSM files.
   std::uint64_t log_writes = 0;   ///< Like `stored`, but since the copy was last reopened.
   std::optional<std::uint64_t> indexed_series{};  ///< The series that its index has now.
   bool is_index_shared = false;                   ///< It has the inmem index of its database.
+  /// Since the copy was last opened, including the entries that it then read from its log.
+  std::uint64_t cache_writes = 0;
+  std::uint64_t log_bytes = 0;
 };
 
 /// The counters start when the node starts, or leaves a cluster.
@@ -81,7 +91,21 @@ struct NodeStatistics {
   std::uint64_t queries = 0;             ///< Finished.
   std::uint64_t query_nanos = 0;
   std::map<std::string, std::uint64_t> database_series{};  ///< With `_internal`.
+
+  [[nodiscard]] bool is_listed() const { return handoff.state == HandoffQueues::State::kListed; }
+  /// Null if the node has no such copy.
+  [[nodiscard]] const ShardCounters* Find(ShardId shard) const {
+    const auto found = shards.find(shard);
+    return found == shards.end() ? nullptr : &found->second;
+  }
 };
+
+/// When the node's process started, in Unix nanoseconds by its clock; 0 if that is unknown.
+[[nodiscard]] inline std::int64_t StartOf(const NodeStatistics& statistics) {
+  return statistics.started.value_or(WallTime()).unix_nanos;
+}
+
+inline constexpr std::chrono::seconds kStatisticsPatience{10};
 
 struct HandoffAccess {
   bool use_tls = false;  ///< Of the TCP port.
@@ -97,21 +121,17 @@ class HandoffProbe {
   HandoffProbe(const Clock& clock, http::Sender& sender, HandoffAccess access)
       : clock_(clock), sender_(sender), access_(std::move(access)) {}
 
-  /// Call it at most about once a second: the node lists its queues without a lock. The HTTP port
-  /// has TLS settings of its own, so this tries the scheme of the TCP port and then the other. If
-  /// the TCP port uses TLS, the password is never sent without it.
-  [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,
-                                         const std::stop_token& stop) const;
-  /// The same request, but all of the response is parsed.
+  /// The HTTP port has TLS settings of its own, so this tries the scheme of the TCP port and then
+  /// the other. If the TCP port uses TLS, the password is never sent without it.
   [[nodiscard]] NodeStatistics ReadStatistics(const std::string& http_address,
-                                              const std::stop_token& stop) const;
+                                              const std::stop_token& stop,
+                                              Duration patience = kStatisticsPatience) const;
 
  private:
-  /// The body, or the state and the reason of the failure.
-  [[nodiscard]] tl::expected<std::string, HandoffQueues> ReadDebugVars(
-      const std::string& http_address, const std::stop_token& stop) const;
-  [[nodiscard]] Result<http::ClientResponse> GetDebugVars(const std::string& address, bool use_tls,
-                                                          const std::stop_token& stop) const;
+  struct Page;
+
+  [[nodiscard]] Page GetDebugVars(const std::string& address, bool use_tls, Duration patience,
+                                  const std::stop_token& stop) const;
 
   const Clock& clock_;
   http::Sender& sender_;

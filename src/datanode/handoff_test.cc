@@ -11,6 +11,7 @@
 
 #include "base/os/waiting.h"
 #include "datanode/fan_out.h"
+#include "datanode/node_statistics.h"
 #include "datanode/throttle.h"
 
 namespace almanac::datanode {
@@ -47,12 +48,20 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
     }
     const bool is_let_in = !needs_admin_ || credentials == "Basic YWRtaW46cHc=";
     const int status = is_let_in ? 200 : 401;
-    done(http::ClientResponse{is_tls == has_tls_ ? status : 400, {}, body_});
+    const std::string_view body = status == 200 && is_tls == has_tls_ ? body_ : std::string_view();
+    for (std::size_t at = 0; at < body.size(); at += piece_bytes_) {
+      if (!request.on_body(body.substr(at, piece_bytes_))) {
+        return done(Fail(ErrorCode::kUnavailable, "the receiver has stopped"));
+      }
+    }
+    done(http::ClientResponse{is_tls == has_tls_ ? status : 400, {}, ""});
   }
   void Stop() override {}
 
   HandoffQueues List() {
-    return HandoffProbe(clock_, *this, options_).ListQueues("d:8086", stop_.get_token());
+    return HandoffProbe(clock_, *this, options_)
+        .ReadStatistics("d:8086", stop_.get_token())
+        .handoff;
   }
 
   SystemClock clock_;
@@ -60,6 +69,7 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
   std::stop_source stop_;
   std::string body_{kDebugVars};
   std::function<void()> on_request_;
+  std::size_t piece_bytes_ = 7;
   bool is_down_ = false;
   bool has_tls_ = false;
   bool is_trusted_ = true;
@@ -105,6 +115,25 @@ TEST_F(ListQueuesTest, NeverTakesAnotherOrAnIncompleteDocumentForNoQueues) {
   }
   body_ = "{\n}\n";
   EXPECT_EQ(List().state, State::kHidden);
+}
+
+TEST_F(ListQueuesTest, ReadsAPageBeyond64MiBAndFindsWhatFollowsALongLine) {
+  piece_bytes_ = 16384;
+  body_.insert(2, R"("memstats": ")" + std::string(70 << 20, 'x') + "\",\n");
+  EXPECT_EQ(List().queues.size(), 1U);
+}
+
+TEST_F(ListQueuesTest, NamesTheLimitThatAPageExceeds) {
+  piece_bytes_ = 16384;
+  std::string shards;
+  for (std::size_t id = 1; id <= kStatisticsObjectsMax; ++id) {
+    shards += R"("": {"name":"tsm1_wal","tags":{"id":")" + std::to_string(id) + "\"}},\n";
+  }
+  body_.insert(2, shards);
+  const HandoffQueues queues = List();
+  EXPECT_EQ(queues.state, State::kHidden);
+  EXPECT_TRUE(queues.is_too_large);
+  EXPECT_NE(queues.reason.find("300000 shards"), std::string::npos) << queues.reason;
 }
 
 TEST_F(ListQueuesTest, FindsTheSchemeAndTellsABadCertificateFromADeadNode) {

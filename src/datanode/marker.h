@@ -1,16 +1,18 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A marker is an empty shard that the leader creates on a data node in order to recognize its disk
+// A marker is a tiny shard that the leader creates on a data node in order to recognize its disk
 // later. The marker's id encodes the disk's epoch, the number by which the leader knows the disk.
 // Its database is not in the metadata, so no query reads it and retention does not delete it.
 //
-// Layer: datanode. Pure.
+// Layer: datanode. The functions with a client block.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "base/error.h"
 #include "base/strong_id.h"
 
 namespace almanac::datanode {
@@ -27,5 +29,17 @@ inline constexpr std::uint64_t kFirstMarkerId = std::uint64_t{1} << 62U;
 [[nodiscard]] constexpr std::uint64_t EpochOf(ShardId marker) {
   return marker.value() - kFirstMarkerId;
 }
+
+class Client;
+
+/// Creates the marker with a few bytes in its write-ahead log. With `has_file`, the marker also
+/// gets a flushed point, because some tools do not copy a directory that is empty. Repeatable.
+[[nodiscard]] Status CreateMarker(const Client& client, const std::string& address,
+                                  std::uint64_t epoch, bool has_file);
+
+/// The size of the marker's files. If the node lists no more than that, it has lost its logs.
+[[nodiscard]] Result<std::uint64_t> MeasureMarkerFiles(const Client& client,
+                                                       const std::string& address,
+                                                       std::uint64_t epoch);
 
 }  // namespace almanac::datanode

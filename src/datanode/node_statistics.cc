@@ -9,6 +9,7 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "datanode/fixed_texts.h"
+#include "datanode/marker.h"
 #include "http/json.h"
 
 namespace almanac::datanode {
@@ -17,17 +18,13 @@ namespace {
 /// Bounds the text parsed for one entry, which takes about 500 bytes plus its file paths.
 constexpr std::size_t kStatisticBytesMax = 16384;
 constexpr std::string_view kStatisticStart = R"({"name":")";
-/// This text marks the start of the next entry, because only top-level keys have a space after
-/// their colon.
-constexpr std::string_view kNextStatistic = R"(": {"name":")";
+constexpr std::string_view kSystemStart = "\n\"system\": ";
 
 /// One entry of the document. Empty if it is malformed.
 class Statistic {
  public:
   explicit Statistic(std::string_view text) {
-    text = text.substr(0, kStatisticBytesMax);
-    // The parser first validates all the text that it gets, so leave out the next entries.
-    auto entry = http::ReadFirstJson(text.substr(0, text.find(kNextStatistic)), {});
+    auto entry = http::ReadFirstJson(text.substr(0, kStatisticBytesMax), {});
     if (entry && entry->is_object()) entry_ = std::move(entry->as_object());
   }
   [[nodiscard]] std::string Tag(std::string_view key) const {
@@ -51,33 +48,12 @@ class Statistic {
   boost::json::object entry_;
 };
 
-// The document is not parsed as a whole. It has several entries for each shard, and it is invalid
-// JSON if a database name has a control character, because the top-level keys use Go escapes.
-template <typename Visit>
-void ForEachStatistic(std::string_view text, std::string_view name, const Visit& visit) {
-  const std::string start = std::string(kStatisticStart).append(name).append("\"");
-  for (std::size_t at = text.find(start); at != std::string_view::npos;
-       at = text.find(start, at + 1)) {
-    visit(Statistic(text.substr(at)));
-  }
+bool IsOwnDatabase(const std::string& database) {
+  return database == kMonitorDatabaseName || database == kMarkerDatabase;
 }
 
-/// Returns whether the text is a data node's complete /debug/vars. Either an `hh` or an `httpd`
-/// entry identifies a data node; one that has left a cluster omits `httpd` until it restarts.
-bool IsWholeDocument(std::string_view debug_vars) {
-  const std::string_view text = debug_vars.substr(0, debug_vars.find_last_not_of("\r\n ") + 1);
-  return text.starts_with('{') && text.ends_with("\n}") &&
-         (text.find(R"({"name":"hh")") != std::string_view::npos ||
-          text.find(R"({"name":"httpd")") != std::string_view::npos);
-}
-
-void ReadShardCounters(std::string_view text, NodeStatistics* out) {
-  const auto read = [&](std::string_view name, const auto& set) {
-    ForEachStatistic(text, name, [&](const Statistic& entry) {
-      if (const auto id = ParseUnsigned(entry.Tag("id"))) set(entry, out->shards[ShardId(*id)]);
-    });
-  };
-  read("shard", [](const Statistic& entry, ShardCounters& shard) {
+void ReadShardCounters(std::string_view name, const Statistic& entry, ShardCounters& shard) {
+  if (name == "shard") {
     shard.requests = entry.Value("writeReq");
     shard.stored = entry.Value("writeReqOk");
     shard.engine_errors = entry.Value("writeReqErr");
@@ -85,89 +61,137 @@ void ReadShardCounters(std::string_view text, NodeStatistics* out) {
     shard.points = entry.Value("writePointsOk");
     shard.indexed_series = entry.Value("seriesCreate");
     shard.is_index_shared = entry.Tag("indexType") == "inmem";
-    shard.is_internal = entry.Tag("database") == kMonitorDatabaseName;
-  });
-  read("tsm1_wal", [](const Statistic& entry, ShardCounters& shard) {
+    shard.is_internal = IsOwnDatabase(entry.Tag("database"));
+  } else if (name == "tsm1_wal") {
     shard.log_errors = entry.Value("writeErr");
     shard.log_writes = entry.Value("writeOk");
-  });
-  read("tsm1_filestore", [](const Statistic& entry, ShardCounters& shard) {
+    shard.log_bytes = entry.Value("oldSegmentsDiskBytes") + entry.Value("currentSegmentDiskBytes");
+  } else if (name == "tsm1_filestore") {
     shard.file_bytes = entry.Value("diskBytes");
     shard.files = entry.Value("numFiles");
-  });
-  read("tsm1_cache", [](const Statistic& entry, ShardCounters& shard) {
+  } else {
     shard.cache_bytes = entry.Value("memBytes");
+    shard.cache_writes = entry.Value("writeOk");
     // A type conflict raises both writeErr and writeDropped, and is not a fault of the cache.
     const std::uint64_t errors = entry.Value("writeErr");
     shard.cache_errors = errors - std::min(errors, entry.Value("writeDropped"));
-  });
+  }
 }
 
-void ReadNodeCounters(std::string_view text, NodeStatistics* out) {
-  ForEachStatistic(text, "database", [&](const Statistic& entry) {
+void ReadNodeCounters(std::string_view name, std::string_view text, NodeStatistics* out) {
+  if (name == "database") {
+    const Statistic entry(text);
     const std::string database = entry.Tag("database");
     const std::uint64_t series = entry.Value("numSeries");
     out->database_series[database] = series;
-    if (database != kMonitorDatabaseName) out->series += series;
-  });
-  ForEachStatistic(text, "write", [&](const Statistic& entry) {
+    if (!IsOwnDatabase(database)) out->series += series;
+  } else if (name == "write") {
+    const Statistic entry(text);
     out->points_offered += entry.Value("pointReqLocal");
     out->points_undelivered += entry.Value("pointReqHH");
     out->write_errors += entry.Value("writeError");
     out->write_timeouts += entry.Value("writeTimeout");
-  });
-  ForEachStatistic(text, "coordinator", [&](const Statistic& entry) {
+  } else if (name == "coordinator") {
+    const Statistic entry(text);
     out->points_offered += entry.Value("writeShardPointsReq");
     out->write_errors += entry.Value("writeShardFail");
-  });
-  ForEachStatistic(text, "hh", [&](const Statistic& entry) {
-    out->handoff_writes += entry.Value("writeShardReq");
-  });
-  ForEachStatistic(text, "queryExecutor", [&](const Statistic& entry) {
+  } else if (name == "hh") {
+    out->handoff_writes += Statistic(text).Value("writeShardReq");
+  } else if (name == "queryExecutor") {
+    const Statistic entry(text);
     out->queries += entry.Value("queriesFinished");
     out->query_nanos += entry.Value("queryDurationNs");
-  });
-  constexpr std::string_view kSystem = "\n\"system\": ";
-  if (const std::size_t at = text.find(kSystem); at != std::string_view::npos) {
-    const Statistic system(text.substr(at + kSystem.size()));
-    out->clock = system.Time("currentTime");
-    out->started = system.Time("started");
   }
+}
+
+/// Returns whether the entry names its node and its shard.
+bool ReadQueue(const Statistic& entry, QueueList* queues) {
+  const auto node = ParseUnsigned(entry.Tag("node"));
+  const auto shard = ParseUnsigned(entry.Tag("shardID"));
+  (*queues)[{NodeId(node.value_or(0)), ShardId(shard.value_or(0))}] = {
+      .succeeded = entry.Value("writeNodeReq"),
+      .failed = entry.Value("writeNodeReqFail"),
+      .dropped = entry.Value("writeDropped") + entry.Value("writeBlocked"),
+      .bytes_written = entry.Value("bytesWritten"),
+      .bytes_read = entry.Value("bytesRead"),
+      .disk_bytes = entry.Value("queueBytes")};
+  return node && shard;
 }
 
 }  // namespace
 
-Result<QueueList> ParseHandoffQueues(std::string_view debug_vars) {
-  if (!IsWholeDocument(debug_vars)) {
+// The document is not parsed as a whole. It is invalid JSON if a database name has a control
+// character, because the top-level keys use Go escapes.
+void StatisticsParser::Take(std::string_view text) {
+  if (const std::size_t at = text.find(kSystemStart); at != std::string_view::npos) {
+    const std::string_view rest = text.substr(at + kSystemStart.size());
+    const Statistic system(rest.substr(0, rest.find('\n')));
+    statistics_.clock = system.Time("currentTime");
+    statistics_.started = system.Time("started");
+  }
+  if (!text.starts_with(kStatisticStart)) return;
+  std::string_view name = text.substr(kStatisticStart.size());
+  name = name.substr(0, name.find('"'));
+  // Either entry identifies a data node. One that has left a cluster omits `httpd` until it
+  // restarts.
+  is_data_node_ = is_data_node_ || name == "hh" || name == "httpd";
+  if (name == "hh_processor") {
+    are_queues_named_ =
+        ReadQueue(Statistic(text), &statistics_.handoff.queues) && are_queues_named_;
+  } else if (name == "shard" || name == "tsm1_wal" || name == "tsm1_filestore" ||
+             name == "tsm1_cache") {
+    const Statistic entry(text);
+    if (const auto id = ParseUnsigned(entry.Tag("id"))) {
+      ReadShardCounters(name, entry, statistics_.shards[ShardId(*id)]);
+    }
+  } else {
+    ReadNodeCounters(name, text, &statistics_);
+  }
+}
+
+bool StatisticsParser::Add(std::string_view piece) {
+  if (bytes_ == 0) is_object_ = piece.starts_with('{');
+  bytes_ += piece.size();
+  pending_ += piece;
+  const std::string_view text = pending_;
+  std::size_t taken = 0;
+  for (std::size_t next = text.find(kStatisticStart, 1); next != std::string_view::npos;
+       next = text.find(kStatisticStart, next + 1)) {
+    Take(text.substr(taken, next - taken));
+    taken = next;
+  }
+  if (text.size() - taken > 4 * kStatisticBytesMax) {
+    Take(text.substr(taken));
+    taken = text.size() - kStatisticBytesMax;
+  }
+  pending_.erase(0, taken);
+  const std::size_t objects = statistics_.shards.size() + statistics_.handoff.queues.size() +
+                              statistics_.database_series.size();
+  if (bytes_ > kStatisticsBytesMax || objects > kStatisticsObjectsMax) is_too_large_ = true;
+  return !is_too_large_;
+}
+
+Result<NodeStatistics> StatisticsParser::Finish() {
+  if (is_too_large_) {
+    return Fail(ErrorCode::kExhausted, "the page exceeds the limit of 1 GiB, or of " +
+                                           std::to_string(kStatisticsObjectsMax) +
+                                           " shards, handoff queues and databases");
+  }
+  Take(pending_);
+  pending_.erase(pending_.find_last_not_of("\r\n ") + 1);
+  if (!is_object_ || !is_data_node_ || !pending_.ends_with("\n}")) {
     return Fail(ErrorCode::kCorrupt, "the response is not the statistics of a data node");
   }
-  QueueList queues;
-  bool are_all_named = true;
-  ForEachStatistic(debug_vars, "hh_processor", [&](const Statistic& entry) {
-    const auto node = ParseUnsigned(entry.Tag("node"));
-    const auto shard = ParseUnsigned(entry.Tag("shardID"));
-    are_all_named = are_all_named && node && shard;
-    queues[{NodeId(node.value_or(0)), ShardId(shard.value_or(0))}] = {
-        .succeeded = entry.Value("writeNodeReq"),
-        .failed = entry.Value("writeNodeReqFail"),
-        .dropped = entry.Value("writeDropped") + entry.Value("writeBlocked"),
-        .bytes_written = entry.Value("bytesWritten"),
-        .bytes_read = entry.Value("bytesRead"),
-        .disk_bytes = entry.Value("queueBytes")};
-  });
-  if (!are_all_named) {
+  if (!are_queues_named_) {
     return Fail(ErrorCode::kCorrupt, "a handoff queue lacks its node or shard id");
   }
-  return queues;
+  return std::move(statistics_);
 }
 
 Result<NodeStatistics> ParseNodeStatistics(std::string_view debug_vars) {
-  auto queues = ParseHandoffQueues(debug_vars);
-  if (!queues) return tl::unexpected(queues.error());
-  NodeStatistics statistics{{HandoffQueues::State::kListed, std::move(*queues), ""}};
-  ReadShardCounters(debug_vars, &statistics);
-  ReadNodeCounters(debug_vars, &statistics);
-  return statistics;
+  StatisticsParser parser;
+  parser.Add(debug_vars);
+  return parser.Finish();
 }
 
 }  // namespace almanac::datanode

@@ -8,6 +8,7 @@
 #include "base/text/quantities.h"
 #include "datanode/backup_response.h"
 #include "datanode/fan_out.h"
+#include "datanode/throttle.h"
 #include "datanode/upload.h"
 
 namespace almanac::datanode {
@@ -29,34 +30,6 @@ bool AgreesWithCounters(const FileTally& files, const ShardCounters& counted) {
          counted.file_bytes <= files.tsm_bytes + files.tombstone_bytes;
 }
 
-/// Reopening a copy resets the write counter of its write-ahead log, but not that of the shard.
-bool WasReopened(const ShardCounters& counters) { return counters.stored > counters.log_writes; }
-
-/// Returns whether the copy may have files that the node failed to load, which a flush would
-/// overwrite. A copy that was created since the node started has created the fields of its points.
-/// One that has cached points but has created no field must have been loaded from disk.
-bool MayOverwriteUnloadedFiles(const ShardCounters& counters) {
-  return counters.files == 0 && counters.cache_bytes > 0 && counters.fields_created == 0 &&
-         !WasReopened(counters);
-}
-
-/// Returns whether the node may have failed to load the copy's write-ahead log, which hides the
-/// points that were not flushed. The sign is a log with entries, although the copy has no cached
-/// points and has had no writes since the node started.
-bool MayHaveUnloadedLog(const HeldShard& listed, const ShardCounters& counters) {
-  return counters.stored == 0 && counters.cache_bytes == 0 &&
-         listed.size_bytes > counters.file_bytes + kBytesWithoutAPointMax;
-}
-
-const ShardCounters* FindCounters(const NodeStatistics& statistics, ShardId shard) {
-  const auto found = statistics.shards.find(shard);
-  return found == statistics.shards.end() ? nullptr : &found->second;
-}
-
-bool AreStatisticsAvailable(const NodeStatistics& statistics) {
-  return statistics.handoff.state == HandoffQueues::State::kListed;
-}
-
 /// Asks every node, because only the one that received a statement from the client shows it. A node
 /// that does not respond counts as idle.
 bool IsAnyNodeDeleting(const Client& client, const std::vector<NodeAddresses>& nodes) {
@@ -73,6 +46,11 @@ struct Witness::Copy {
   ShardId shard;
 
   [[nodiscard]] std::string name() const { return NameShardOnNode(shard, address); }
+  [[nodiscard]] tl::unexpected<Error> NotLoaded(const std::string& what) const {
+    return Fail(ErrorCode::kPrecondition,
+                name() + " has opened without " + what + "; check that node's log, and restart it");
+  }
+
   /// Returns the result for a stream that the node's reports contradict. `held` is a phrase that
   /// says what the node reports instead.
   [[nodiscard]] StreamConfirmation Contradiction(const FileTally& files,
@@ -84,8 +62,41 @@ struct Witness::Copy {
   }
 };
 
+Result<UploadGate::Lease> Witness::BlockUploadsFor(NodeObserver::Report report,
+                                                   const Client& client, const std::string& address,
+                                                   Instant since) {
+  nodes_.Link(address);
+  if (nodes_.Knows(report, address, since)) return nullptr;
+  return uploads_.BlockUploads(client, address);
+}
+
+Result<std::shared_ptr<const HeldShards>> Witness::List(const Client& client,
+                                                        const std::string& address, Instant since) {
+  return BlockUploadsFor(NodeObserver::Report::kListing, client, address, since)
+      .and_then([&](const auto& /*hold*/) { return nodes_.List(address, since, client.stop()); })
+      .map([](const auto& seen) { return seen.value; });
+}
+
+Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client,
+                                                            const std::string& address,
+                                                            Instant since) {
+  return BlockUploadsFor(NodeObserver::Report::kStatistics, client, address, since)
+      .and_then([&](const auto& /*hold*/) { return nodes_.Read(address, since, client.stop()); })
+      .map([](const auto& seen) { return seen.value; });
+}
+
+Result<std::shared_ptr<const NodeStatistics>> Witness::ReadOfThisRun(const Client& client,
+                                                                     const std::string& address,
+                                                                     ShardId shard) {
+  auto statistics = Read(client, address, kThisRun);
+  if (!statistics || !(*statistics)->is_listed() || (*statistics)->Find(shard) != nullptr) {
+    return statistics;
+  }
+  return Read(client, address, kNow);
+}
+
 Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
-  const auto listing = reports_.List(copy.client, copy.address, since);
+  const auto listing = List(copy.client, copy.address, since);
   if (!listing) return tl::unexpected(listing.error());
   const auto found = (*listing)->find(copy.shard);
   if (found == (*listing)->end()) {
@@ -98,37 +109,42 @@ Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
 }
 
 Status Witness::EnsureSafeToFlush(const Client& client, const std::string& address, ShardId shard) {
-  const Instant since = reports_.NoRestartSince(client.clock(), address);
-  const auto listing = reports_.List(client, address, since);
-  if (!listing) return tl::unexpected(listing.error());
-  const auto listed = (*listing)->find(shard);
-  // A cold copy has nothing to flush.
-  if (listed == (*listing)->end() || listed->second.state == "cold") return {};
-  if (const std::lock_guard lock(mutex_); flushable_[address][shard] == listed->second) return {};
+  const FileHistory history = histories_(address, shard);
+  if (!history.has_had_files) return {};
+  // A node opens its copies at its start, so any statistics of this run will do. Only a refusal
+  // needs new ones, because the copy may have been reopened or replaced since.
+  for (const Instant since : {kThisRun, kNow}) {
+    const auto statistics = Read(client, address, since);
+    if (!statistics) return tl::unexpected(statistics.error());
+    if (!HasUnloadedFiles(history, **statistics, shard)) return {};
+  }
+  return Copy{client, address, shard}.NotLoaded("its files");
+}
 
-  const auto statistics = reports_.Read(client, address, since);
-  if (!statistics) return tl::unexpected(statistics.error());
-  NodeReportCache::Listing flushable;
-  for (const auto& [id, held] : **listing) {
-    const ShardCounters* counters = FindCounters(**statistics, id);
-    if (counters != nullptr && !MayOverwriteUnloadedFiles(*counters)) flushable.emplace(id, held);
+Status Witness::ReopenIfInDoubt(const Client& client, const std::string& address, ShardId shard,
+                                Instant since) {
+  for (const Instant after : {since, kNow}) {
+    const auto statistics = Read(client, address, after);
+    if (!statistics) return tl::unexpected(statistics.error());
+    const ShardCounters* counters = (*statistics)->Find(shard);
+    if (counters == nullptr) return {};
+    if (!MayHideFiles(*counters) &&
+        !HasUnloadedFiles(histories_(address, shard), **statistics, shard)) {
+      return {};
+    }
+    if (after == kNow) return Reopen({client, address, shard}, **statistics);
   }
-  if (const std::lock_guard lock(mutex_); AreStatisticsAvailable(**statistics)) {
-    flushable_[address] = std::move(flushable);
-  }
-  const ShardCounters* counters = FindCounters(**statistics, shard);
-  if (counters == nullptr || !MayOverwriteUnloadedFiles(*counters)) return {};
-  return Reopen({client, address, shard}, **statistics);
+  return {};
 }
 
 Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   const auto failure = Fail(ErrorCode::kPrecondition,
                             copy.name() + " may have opened without its points, and reopening it " +
                                 "failed; check that node's log, and restart it");
-  const Result<NodeReportCache::Lease> hold = reports_.BlockUploads(copy.client, copy.address);
+  const Result<UploadGate::Lease> hold = uploads_.BlockUploads(copy.client, copy.address);
   if (!hold) return tl::unexpected(hold.error());
   // Reopening a copy while a delete runs can deadlock the node.
-  if (IsAnyNodeDeleting(copy.client, reports_.nodes())) {
+  if (IsAnyNodeDeleting(copy.client, nodes_.nodes())) {
     return Fail(ErrorCode::kUnavailable,
                 copy.name() + " must be reopened, which has to wait for a running DELETE or DROP");
   }
@@ -136,14 +152,13 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   if (Status written = copy.client.WriteShard(copy.address, copy.shard, {}); !written) {
     return written.error().code == ErrorCode::kClosed ? written : failure;
   }
-  const std::tuple attempt(copy.address, copy.shard,
-                           statistics.started.value_or(WallTime()).unix_nanos);
+  const std::tuple attempt(copy.address, copy.shard, StartOf(statistics));
   if (const std::lock_guard lock(mutex_); !attempted_.insert(attempt).second) return failure;
   if (Status reopened = ReopenShard(copy.client, copy.address, copy.shard); !reopened) {
     return reopened;
   }
   // This also replaces the cached listing, which no longer describes the copy.
-  if (const auto listed = Listed(copy, NodeReportCache::kNow); !listed) {
+  if (const auto listed = Listed(copy, kNow); !listed) {
     return tl::unexpected(listed.error());
   }
   const std::optional<ShardCounters> counters = ReadCounters(copy.client, copy.address, copy.shard);
@@ -155,8 +170,8 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
 
 std::optional<ShardCounters> Witness::ReadCounters(const Client& client, const std::string& address,
                                                    ShardId shard) {
-  const auto statistics = reports_.Read(client, address, NodeReportCache::kNow);
-  const ShardCounters* counters = statistics ? FindCounters(**statistics, shard) : nullptr;
+  const auto statistics = Read(client, address, kNow);
+  const ShardCounters* counters = statistics ? (*statistics)->Find(shard) : nullptr;
   return counters != nullptr ? std::optional(*counters) : std::nullopt;
 }
 
@@ -164,8 +179,18 @@ Result<StreamConfirmation> Witness::Confirm(const Client& client, const std::str
                                             ShardId shard, const StreamToConfirm& claim) {
   const Copy copy{client, address, shard};
   Result<StreamConfirmation> confirmation = Compare(copy, claim);
-  const bool is_empty = confirmation && confirmation->is_whole() && claim.files.count == 0;
-  return is_empty && claim.expects_files ? ConfirmEmpty(copy) : confirmation;
+  if (!confirmation || !confirmation->is_whole() || claim.files.count > 0) return confirmation;
+  // The node may have restarted since the check before the stream.
+  if (Status loaded = EnsureSafeToFlush(client, address, shard); !loaded) {
+    return tl::unexpected(loaded.error());
+  }
+  if (!claim.expects_files && !histories_(address, shard).has_had_files) return confirmation;
+  const auto statistics = Read(client, address, kThisRun);
+  if (!statistics) return tl::unexpected(statistics.error());
+  if ((*statistics)->is_listed()) return confirmation;
+  return StreamConfirmation(
+      StreamConfirmation::Kind::kUnconfirmed,
+      "cannot confirm that " + copy.name() + " has no files: " + (*statistics)->handoff.reason);
 }
 
 Result<StreamConfirmation> Witness::Compare(const Copy& copy, const StreamToConfirm& claim) {
@@ -182,18 +207,20 @@ Result<StreamConfirmation> Witness::Compare(const Copy& copy, const StreamToConf
   if (!listed) return tl::unexpected(listed.error());
   if (AgreesWithListing(files, *listed)) return whole;
 
-  const auto statistics = reports_.Read(copy.client, copy.address, NodeReportCache::kNow);
+  if (claim.may_wait) {
+    const Duration pause =
+        nodes_.PauseBefore(NodeObserver::Report::kStatistics, copy.address, began);
+    const Status paused = PauseUnlessStopped(copy.client.clock(), pause, copy.client.stop());
+    if (!paused) return tl::unexpected(paused.error());
+  }
+  const auto statistics = Read(copy.client, copy.address, began);
   if (!statistics) return tl::unexpected(statistics.error());
-  if (!AreStatisticsAvailable(**statistics)) {
+  if (!(*statistics)->is_listed()) {
     return CompareWithoutStatistics(copy, files, *listed, (*statistics)->handoff.reason);
   }
-  const ShardCounters* counted = FindCounters(**statistics, copy.shard);
+  const ShardCounters* counted = (*statistics)->Find(copy.shard);
   if (counted == nullptr) return copy.Contradiction(files, "its statistics lack the shard");
-  if (MayHaveUnloadedLog(*listed, *counted)) {
-    return Reopen(copy, **statistics).map([&] {
-      return copy.Contradiction(files, "it had not loaded its write-ahead log");
-    });
-  }
+  if (HasUnloadedLog(*counted)) return copy.NotLoaded("its write-ahead log");
   if (is_counted || AgreesWithCounters(files, *counted)) return whole;
   return copy.Contradiction(files, "it counts " + FormatCount(counted->files, "file") + " (" +
                                        FormatCount(counted->file_bytes, "byte") + ")");
@@ -207,7 +234,7 @@ Result<StreamConfirmation> Witness::CompareWithoutStatistics(const Copy& copy,
                                                              const std::string& why_hidden) {
   const auto flush_and_list = [&] {
     return StreamsShard(copy.client, copy.address, copy.shard).and_then([&](bool) {
-      return Listed(copy, NodeReportCache::kNow);
+      return Listed(copy, kNow);
     });
   };
   Result<HeldShard> again = flush_and_list();
@@ -230,25 +257,6 @@ Result<StreamConfirmation> Witness::CompareWithoutStatistics(const Copy& copy,
   return StreamConfirmation(
       StreamConfirmation::Kind::kUnconfirmed,
       "cannot confirm that all files of " + copy.name() + " were read: " + why_hidden);
-}
-
-Result<StreamConfirmation> Witness::ConfirmEmpty(const Copy& copy) {
-  const auto statistics = reports_.Read(copy.client, copy.address,
-                                        reports_.NoRestartSince(copy.client.clock(), copy.address));
-  if (!statistics) return tl::unexpected(statistics.error());
-  if (!AreStatisticsAvailable(**statistics)) {
-    return StreamConfirmation(
-        StreamConfirmation::Kind::kUnconfirmed,
-        "cannot confirm that " + copy.name() + " has no files: " + (*statistics)->handoff.reason);
-  }
-  const ShardCounters* counters = FindCounters(**statistics, copy.shard);
-  if (counters == nullptr || !WasReopened(*counters)) {
-    if (const Status reopened = Reopen(copy, **statistics); !reopened) {
-      return tl::unexpected(reopened.error());
-    }
-  }
-  // Compare again, because a reopening after the stream may have found files.
-  return Compare(copy, {.since = reports_.NoRestartSince(copy.client.clock(), copy.address)});
 }
 
 }  // namespace almanac::datanode

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -19,8 +20,10 @@
 #include <tuple>
 #include <utility>
 
-#include "datanode/node_report_cache.h"
+#include "datanode/copy_signs.h"
+#include "datanode/node_observer.h"
 #include "datanode/shard_stream.h"
+#include "datanode/upload_gate.h"
 
 namespace almanac::datanode {
 
@@ -59,29 +62,33 @@ struct StreamToConfirm {
   FileTally files{};  ///< All files of the copy, including any that the caller read earlier.
   /// The stream must hold the writes that the node had accepted by this time. Any listing that was
   /// requested later can confirm it, so streams that use the same time share one listing.
-  Instant since = NodeReportCache::kNow;
-  /// Set this if the copy is known to have had points, or is about to be deleted. If the stream has
-  /// no file, the copy is then reopened first, because the node may have failed to read its
-  /// directory.
+  Instant since = kNow;
+  /// Set this if the copy is known to have had points. A stream without a file is then confirmed
+  /// only if the node's statistics are available.
   bool expects_files = false;
   /// For a long stream, the result of Witness::ReadCounters() from just after it was opened.
   std::optional<ShardCounters> counters{};
+  /// A read of the statistics may wait until the node has rested from the last one. A flush or a
+  /// compaction during that wait contradicts the stream.
+  bool may_wait = false;
 };
 
 /// Checks that streams are complete. Besides the errors of Client, its methods return these:
 ///   kNotFound      the node does not list the shard
-///   kPrecondition  the node lists the copy with an error, or has failed to reopen it
+///   kPrecondition  the node has not opened all of the copy, or has failed to reopen it
 ///   kUnavailable   also: the copy must be reopened, but a delete is running
 /// Thread-safe.
 class Witness {
  public:
-  /// `probe` must outlive this object.
-  Witness(const HandoffProbe& probe, NodeDirectory directory)
-      : reports_(probe, std::move(directory)) {}
+  using Histories = std::function<FileHistory(const std::string& address, ShardId)>;
 
-  /// Call this before any request that flushes the copy, which every stream does. If the node
-  /// opened the copy without loading its files, a flush would overwrite the first of them, so this
-  /// reopens such a copy. It succeeds if the node has no copy.
+  /// `nodes` must outlive this object. `histories` must be thread-safe.
+  Witness(NodeObserver& nodes, Histories histories)
+      : nodes_(nodes), histories_(std::move(histories)) {}
+
+  /// Call this before any request that flushes the copy, which every stream does. It fails if the
+  /// node has opened the copy without its files, because a flush would overwrite the first of them.
+  /// It succeeds if the node has no copy.
   [[nodiscard]] Status EnsureSafeToFlush(const Client& client, const std::string& address,
                                          ShardId shard);
   /// Returns the node's counters of the copy's files, or nothing if its statistics are unavailable.
@@ -95,7 +102,26 @@ class Witness {
   [[nodiscard]] Result<StreamConfirmation> Confirm(const Client& client, const std::string& address,
                                                    ShardId shard, const StreamToConfirm& claim);
 
-  [[nodiscard]] NodeReportCache& reports() { return reports_; }
+  /// Makes the node load the copy again if it may not have loaded all of it. Writes to the copy
+  /// fail meanwhile, so the node must not own it, and none may be on its way. The decision rests on
+  /// statistics from after `since`. After a failure, it does not try again until the node restarts.
+  [[nodiscard]] Status ReopenIfInDoubt(const Client& client, const std::string& address,
+                                       ShardId shard, Instant since);
+
+  /// Returns statistics of the node's present run, which have the shard if the node has a copy.
+  [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadOfThisRun(
+      const Client& client, const std::string& address, ShardId shard);
+
+  /// As in NodeObserver, but these go between this process's uploads to the node.
+  [[nodiscard]] Result<std::shared_ptr<const HeldShards>> List(const Client& client,
+                                                               const std::string& address,
+                                                               Instant since);
+  [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> Read(const Client& client,
+                                                                   const std::string& address,
+                                                                   Instant since);
+
+  [[nodiscard]] NodeObserver& nodes() { return nodes_; }
+  [[nodiscard]] UploadGate& uploads() { return uploads_; }
 
  private:
   struct Copy;
@@ -106,21 +132,22 @@ class Witness {
                                                                     const FileTally& files,
                                                                     const HeldShard& listed,
                                                                     const std::string& why_hidden);
-  /// Handles a copy for which the stream and the node's reports agree that it has no file. It
-  /// reopens the copy unless that was already done, and compares again.
-  [[nodiscard]] Result<StreamConfirmation> ConfirmEmpty(const Copy& copy);
   [[nodiscard]] Result<HeldShard> Listed(const Copy& copy, Instant since);
-  /// Makes the node load the copy's files again. After a failure, it does not try again until the
-  /// node restarts. `statistics` must come from the node's current process.
+  /// `statistics` must come from the node's current process.
   [[nodiscard]] Status Reopen(const Copy& copy, const NodeStatistics& statistics);
+  /// Returns a null lease if the observer needs no call.
+  [[nodiscard]] Result<UploadGate::Lease> BlockUploadsFor(NodeObserver::Report report,
+                                                          const Client& client,
+                                                          const std::string& address,
+                                                          Instant since);
 
-  NodeReportCache reports_;
-  std::mutex mutex_;  ///< Guards the rest.
-  /// For each node, the listing entries of the copies that its statistics showed to be safe to
-  /// flush. A copy stays safe while its entry is unchanged, because opening it without its files
-  /// changes the entry.
-  std::map<std::string, NodeReportCache::Listing> flushable_;
+  NodeObserver& nodes_;
+  const Histories histories_;
+  UploadGate uploads_;
+
+  std::mutex mutex_;
   /// The node, the shard and the node's start time of each reopening that has not succeeded.
+  /// Guarded by mutex_.
   std::set<std::tuple<std::string, ShardId, std::int64_t>> attempted_;
 };
 

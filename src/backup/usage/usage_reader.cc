@@ -21,9 +21,9 @@ struct OfferedCopy {
   std::string failure{};  ///< Why it is unknown whether the node has a copy.
 };
 
-OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::NodeReportCache& reports,
+OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::Witness& witness,
                               Instant since, const std::string& address,
-                              const datanode::NodeReportCache::Listing& listing,
+                              const datanode::HeldShards& listing,
                               const datanode::ShardPath& shard) {
   const auto listed = listing.find(shard.id);
   if (listed == listing.end()) return {};
@@ -34,7 +34,7 @@ OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::NodeRepo
   if (copy.is_cold) return {copy};
   // A copy is listed as hot until it is fully compacted, even if its cache is empty. Only the
   // node's statistics show the size of the cache.
-  const auto statistics = reports.Read(client, address, since);
+  const auto statistics = witness.Read(client, address, since);
   const bool is_flushed = statistics && (*statistics)->shards.contains(shard.id) &&
                           (*statistics)->shards.at(shard.id).cache_bytes == 0;
   return {copy, !is_flushed};
@@ -42,12 +42,12 @@ OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::NodeRepo
 
 }  // namespace
 
-ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeReportCache& reports,
+ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& witness,
                           const std::vector<model::Node>& nodes,
                           const std::vector<ShardWork>& shards, bool may_flush) {
   const Instant since = client.clock().Now();
   const auto listings = datanode::AskEach(nodes, [&](const model::Node& node) {
-    return reports.List(client, node.tcp_address, since);
+    return witness.List(client, node.tcp_address, since);
   });
   std::map<NodeId, std::size_t> positions;
   for (std::size_t i = 0; i < nodes.size(); ++i) positions[nodes[i].id] = i;
@@ -65,7 +65,7 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::NodeReportCa
       const std::string& address = nodes[positions[owner]].tcp_address;
       const auto& listing = listings[positions[owner]];
       OfferedCopy offer =
-          listing ? InspectListedCopy(client, reports, since, address, **listing, shard.path)
+          listing ? InspectListedCopy(client, witness, since, address, **listing, shard.path)
                   : OfferedCopy{.failure = address + ": " + listing.error().message};
       if (!offer.failure.empty()) failure = offer.failure;
       if (rank(offer) > rank(best)) best = std::move(offer);
@@ -86,7 +86,7 @@ Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& 
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
   });
   if (!stream) return tl::unexpected(stream.error());
-  datanode::StreamToConfirm claim{.since = Instant::min()};
+  datanode::StreamToConfirm claim{.since = datanode::kThisRun};
   // A compaction can replace the files of a hot copy during a long stream.
   if (!copy.is_cold && copy.bytes > options_.memory_bytes_max) {
     claim.counters = witness.ReadCounters(client, copy.address, id);

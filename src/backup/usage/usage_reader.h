@@ -63,8 +63,7 @@ class UsageReader {
 
 /// Chooses the largest replica of each shard. Unless `may_flush` is set, it considers only replicas
 /// without cached points. It skips the shards that were never written.
-[[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client,
-                                        datanode::NodeReportCache& reports,
+[[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& witness,
                                         const std::vector<model::Node>& nodes,
                                         const std::vector<ShardWork>& shards, bool may_flush);
 

@@ -2,6 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/backup/metadata.h"
 
+#include <map>
+#include <memory>
+
 #include <boost/json.hpp>
 
 #include "backup/plan.h"
@@ -52,22 +55,57 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
   return metadata;
 }
 
-std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
-  std::set<ShardId> lost;
-  if (!metadata.is_almanac) return lost;
-  const Answer body = invocation.Get(metadata.server, "/shard-health");
+namespace {
+
+/// Returns an empty object if the server has no such route. `harm` is for the warning of a failure.
+boost::json::object ReadShardHealth(Invocation& invocation, const CurrentMetadata& metadata,
+                                    const std::string& query, const std::string& harm) {
+  if (!metadata.is_almanac) return {};
+  const Answer body = invocation.Get(metadata.server, "/shard-health" + query);
   if (!body) {
-    if (body.error().status == 404) return lost;
-    invocation.Warn("cannot ask for lost shards, so one may pass for never written: " +
-                    body.error().message);
-    return lost;
+    if (body.error().status != 404) invocation.Warn(harm + ": " + body.error().message);
+    return {};
   }
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;
   boost::json::error_code error;
   const boost::json::value health = boost::json::parse(*body, error, {}, options);
-  if (!health.is_object()) return lost;
-  for (const std::uint64_t id : http::JsonNumbers(health.get_object(), "lost")) lost.emplace(id);
+  return health.is_object() ? health.get_object() : boost::json::object();
+}
+
+}  // namespace
+
+datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
+                                               const CurrentMetadata& metadata) {
+  const boost::json::object health = ReadShardHealth(
+      invocation, metadata, "?files=true",
+      "cannot ask which copies have files, so one that opened without them may pass for whole");
+  auto known = std::make_shared<std::map<std::pair<std::string, ShardId>, datanode::FileHistory>>();
+  const boost::json::value* nodes = health.if_contains("files");
+  for (const boost::json::value& each :
+       nodes != nullptr && nodes->is_array() ? nodes->get_array() : boost::json::array()) {
+    if (!each.is_object()) continue;
+    const boost::json::object& node = each.get_object();
+    const std::string address = http::JsonText(node, "address");
+    const auto started = static_cast<std::int64_t>(http::JsonNumber(node, "started"));
+    for (const std::uint64_t id : http::JsonNumbers(node, "flushed")) {
+      (*known)[{address, ShardId(id)}] = {started, true};
+    }
+    for (const std::uint64_t id : http::JsonNumbers(node, "unloaded")) {
+      (*known)[{address, ShardId(id)}].is_unloaded = true;
+    }
+  }
+  return [known](const std::string& address, ShardId shard) {
+    const auto found = known->find({address, shard});
+    return found == known->end() ? datanode::FileHistory() : found->second;
+  };
+}
+
+std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
+  const boost::json::object health = ReadShardHealth(
+      invocation, metadata, "", "cannot ask for lost shards, so one may pass for never written");
+  std::set<ShardId> lost;
+  for (const std::uint64_t id : http::JsonNumbers(health, "lost")) lost.emplace(id);
   return lost;
 }
 

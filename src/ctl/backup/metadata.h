@@ -10,6 +10,7 @@
 
 #include "backup/manifest.h"
 #include "ctl/connection/current_metadata.h"
+#include "datanode/witness.h"
 
 namespace almanac::ctl {
 
@@ -21,6 +22,11 @@ namespace almanac::ctl {
 /// `selection` names.
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection);
+
+/// Returns what the cluster has recorded about the files of each copy. Nothing is known if the
+/// server keeps no such record, or if the request fails, which prints a warning.
+[[nodiscard]] datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
+                                                             const CurrentMetadata& metadata);
 
 /// Returns the shards that the cluster has recorded as lost. On a data node they look like shards
 /// that were never written. The result is empty if the server keeps no such record, or if the

@@ -71,7 +71,7 @@ class PointBackup {
         probe_(clock_, *sender_, std::move(access.credentials)),
         throttle_(clock_, options.bytes_per_second),
         nodes_(datanode::Client(clock_, dialer_, stop_.get_token()), probe_,
-               metadata.state.data_nodes->nodes),
+               metadata.state.data_nodes->nodes, ReadFileHistories(invocation, metadata)),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
   /// Gives the shards their archives from an earlier run. A later call replaces those of this one.

@@ -14,6 +14,7 @@
 #include "backup/usage/usage_reader.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/location.h"
+#include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
@@ -130,9 +131,11 @@ CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given
   datanode::TcpDialer dialer(clock, DataStreamOptions(invocation, flags));
   const datanode::Client client(clock, dialer, {});
   const datanode::HandoffProbe probe(clock, *access->sender, std::move(access->credentials));
-  datanode::Witness witness(probe, [&nodes] { return backup::AddressesOf(nodes); });
+  datanode::NetworkNodeCalls calls(client, probe);
+  datanode::NodeObserver observer(clock, calls, [&nodes] { return backup::AddressesOf(nodes); });
+  datanode::Witness witness(observer, ReadFileHistories(invocation, *metadata));
   const backup::ChosenCopies chosen =
-      backup::ChooseCopies(client, witness.reports(), nodes,
+      backup::ChooseCopies(client, witness, nodes,
                            backup::SelectShards(metadata->state, options.selection), flags.force);
 
   UsagePlan plan{.unread = chosen.unread};

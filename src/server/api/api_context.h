@@ -77,6 +77,7 @@ struct DataServices {
   Leases& leases;
   Census& census;
   Verifier& verifier;
+  std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
 };
 
 class JobStarter;

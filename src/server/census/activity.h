@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,10 @@ namespace almanac::server {
 /// How often the leader reads /debug/vars. With 2,000 shards, a response takes 0.3 s and has 6 MB.
 inline constexpr std::chrono::seconds kActivityInterval{30};
 inline constexpr Duration kHistorySpan = std::chrono::hours(1);
+
+/// For a node whose statistics exceed the limits of datanode/node_statistics.h.
+inline constexpr std::string_view kFewerShardsAdvice =
+    "drop shards that you no longer need, and use longer shard groups";
 
 struct WorkloadRates {
   double points = 0;         ///< Stored on this node per second, without `_internal`.
@@ -77,6 +82,8 @@ struct NodeActivity {
   bool is_suspect = false;  ///< There may be a fault, so the census reads the statistics sooner.
   /// The points per second of each shard that took writes, over the same time as `workload.rates`.
   std::map<ShardId, double> shard_rates{};
+  /// The queues that have files, and whose first attempt is still due. They may hold points.
+  std::set<std::pair<NodeId, ShardId>> untried{};
 };
 
 }  // namespace almanac::server

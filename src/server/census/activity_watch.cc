@@ -29,9 +29,8 @@ std::optional<Duration> ClockOffsetOf(const datanode::NodeStatistics& statistics
 
 /// Also checks the counters: leaving a cluster resets them, but not the node's start time.
 bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeStatistics& now) {
-  return before.started.value_or(WallTime()).unix_nanos !=
-             now.started.value_or(WallTime()).unix_nanos ||
-         now.points_offered < before.points_offered || now.queries < before.queries;
+  return StartOf(before) != StartOf(now) || now.points_offered < before.points_offered ||
+         now.queries < before.queries;
 }
 
 /// Omits the shards that have stored no points.
@@ -131,7 +130,8 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   WatchedNode& watched = nodes_[node];
   watched.problem = statistics.handoff.reason;
   watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
-  if (statistics.handoff.state != datanode::HandoffQueues::State::kListed) return;
+  watched.is_too_large = statistics.handoff.is_too_large;
+  if (!statistics.is_listed()) return;
   NodeActivity next{timing.asked_at, std::move(statistics)};
   next.clock_offset = ClockOffsetOf(next.statistics, timing);
   watched.Count(timing, &next);
@@ -172,6 +172,7 @@ void ActivityWatch::Fill(CensusReport* report) {
     node.activity = watched.activity;
     node.activity_problem = watched.problem;
     node.hides_statistics = watched.is_hidden;
+    node.has_too_many_statistics = watched.is_too_large;
   }
   ForgetVerified(*report->cluster, &dropped_);
   std::erase_if(dropped_for_,

@@ -52,6 +52,7 @@ class ActivityWatch {
     std::shared_ptr<const NodeActivity> activity;
     std::string problem;
     bool is_hidden = false;
+    bool is_too_large = false;
     std::map<ShardId, WallTime> missed_writes;
     WriteWatch writes;
     QueueWatch queues;

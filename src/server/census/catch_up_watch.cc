@@ -9,25 +9,11 @@
 namespace almanac::server {
 namespace {
 
-/// The size of the files of an empty queue.
-constexpr std::uint64_t kEmptyQueueBytes = 8;
-
-/// A node tries to deliver a queue that holds points within this time of opening it.
-constexpr std::chrono::seconds kFirstAttemptWithin{15};
-
-/// Returns the queue if it may hold points, otherwise null. A queue that its sender has opened at
-/// its start shows no attempt yet, so its size on disk decides. But that size includes delivered
-/// points, and the node never tries a queue that has no others. `first_read_at` is a time at which
-/// the queue was already open, unless the sender has restarted since.
-const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId target, ShardId shard,
-                                        Instant first_read_at) {
-  const auto found = sender.statistics.handoff.queues.find({target, shard});
-  if (found == sender.statistics.handoff.queues.end()) return nullptr;
-  const datanode::Deliveries& queue = found->second;
-  const bool is_untried =
-      queue.succeeded + queue.failed == 0 && queue.disk_bytes > kEmptyQueueBytes &&
-      sender.asked_at - sender.restarted_at.value_or(first_read_at) < kFirstAttemptWithin;
-  return is_untried || sender.pending.contains({target, shard}) ? &queue : nullptr;
+/// Returns the queue if it may hold points, otherwise null.
+const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId target, ShardId shard) {
+  const std::pair key(target, shard);
+  const bool may_hold = sender.untried.contains(key) || sender.pending.contains(key);
+  return may_hold ? &sender.statistics.handoff.queues.at(key) : nullptr;
 }
 
 bool OwnsKeptShard(const model::Cluster& cluster, ShardId id, NodeId node) {
@@ -84,7 +70,7 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
       }
     }
     std::erase_if(backlog.goals, [&](const auto& goal) {
-      const datanode::Deliveries* queue = FilledQueue(*activity, id, goal.first, backlog.read_at);
+      const datanode::Deliveries* queue = FilledQueue(*activity, id, goal.first);
       return queue == nullptr || queue->bytes_read >= goal.second ||
              !OwnsKeptShard(*report.cluster, goal.first, id);
     });

@@ -22,7 +22,7 @@ using std::chrono::seconds;
 constexpr seconds kBetweenRounds{3};
 /// Replaces it while a node is kept from clients until it is listed or has caught up.
 constexpr seconds kBetweenUrgentRounds{1};
-constexpr std::chrono::milliseconds kBetweenLinkChecks{200};
+constexpr std::chrono::milliseconds kBetweenRunChecks{200};
 /// The pause between rounds is at least this multiple of the time that classifying shards took.
 constexpr int kPausePerPass = 10;
 /// How long a round waits for slow nodes.
@@ -46,7 +46,7 @@ constexpr std::size_t kCensusCallsMax = 4096;
 
 Duration ListingLife(const CensusReport& report) {
   const ShardTally& tally = *report.shards;
-  if (tally.ownerless > 0 || tally.needing_newer_listing > 0) return Duration::zero();
+  if (tally.ownerless > 0) return Duration::zero();
   const auto is_clean = [](const DataNodeReport& node) { return node.unowned.empty(); };
   return tally.faults.empty() && std::ranges::all_of(report.nodes, is_clean)
              ? kListingLife
@@ -101,7 +101,7 @@ void Census::ListEverything(Duration patience, Deadline deadline) {
     Publish();
   };
   list();
-  if (report()->shards->needing_newer_listing > 0 &&
+  if (!report()->shards->outdated_listings.empty() &&
       env_.clock.Now() + kFirstWriteSpread < deadline) {
     SleepFor(env_.clock, kFirstWriteSpread);
     list();
@@ -119,34 +119,43 @@ Census::ReportResult Census::RefreshForStatus() {
   if (!env_.watches_activity) return Outcome();
   const Instant not_before = NeedsNewActivity(*report()) ? called : Instant::min();
   // List again: a queue that drained before the statistics were read has changed a shard.
-  if (AskActivity(not_before, called + kStatusReadBy)) {
+  if (AskActivity(not_before, Urgency::kSparing, called + kStatusReadBy)) {
     ListEverything(kStatusListedBy, called + kStatusDoneBy);
   }
   return Outcome();
 }
 
-Census::ReportResult Census::RefreshActivity(Instant not_before) {
-  AskActivity(not_before, env_.clock.Now() + kActivityPatience);
+Census::ReportResult Census::RefreshActivity(Instant not_before, Urgency urgency) {
+  Duration slowest{};
+  if (const std::lock_guard lock(mutex_); urgency == Urgency::kAtOnce) {
+    for (const auto& [id, contact] : contacts_) slowest = std::max(slowest, contact->read_took);
+  }
+  // A read that began too early may have to end first.
+  AskActivity(not_before, urgency,
+              env_.clock.Now() + std::max<Duration>(kActivityPatience, 3 * slowest));
   Publish();
   return Outcome();
 }
 
-bool Census::FindBrokenLinks() {
-  if (env_.links == nullptr || env_.clock.Now() < links_due_) return false;
-  links_due_ = env_.clock.Now() + kBetweenLinkChecks;
+bool Census::FindEndedRuns() {
+  if (env_.clock.Now() < runs_due_) return false;
+  runs_due_ = env_.clock.Now() + kBetweenRunChecks;
   bool is_any_new = false;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, contact] : contacts_) {
-    if (contact->is_link_broken || !env_.links->IsBroken(contact->node.tcp_address)) continue;
-    contact->is_link_broken = is_any_new = true;
+    if (contact->has_run_ended || !HasRunEnded(*contact)) continue;
+    contact->has_run_ended = is_any_new = true;
   }
   return is_any_new;
 }
 
+bool Census::HasRunEnded(const Contact& contact) const {
+  return contact.run != datanode::NodeRun() &&
+         env_.nodes.RunOf(contact.node.tcp_address) != contact.run;
+}
+
 bool Census::IsNewerProcess(const Contact& contact, const ShardListing* listing) const {
-  if (listing == nullptr) return false;
-  return contact.is_link_broken || contact.returned_at > listing->asked_at ||
-         (env_.links != nullptr && env_.links->IsBroken(contact.node.tcp_address));
+  return listing != nullptr && (contact.returned_at > listing->asked_at || HasRunEnded(contact));
 }
 
 bool Census::HasRestartedSince(const DataNodeReport& node) const {
@@ -164,7 +173,7 @@ void Census::Tick() {
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
-  const bool has_restart = FindBrokenLinks();
+  const bool has_restart = FindEndedRuns();
   const bool has_changed = std::exchange(circumstances_, now) != now || has_restart;
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
@@ -187,6 +196,7 @@ void Census::Stop() {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;
   }
+  stop_.request_stop();
   answered_.NotifyAll();
   rounds_.Stop();
   calls_.Stop();
@@ -197,7 +207,7 @@ void Census::BackgroundRound() {
   const Instant began = env_.clock.Now();
   const Deadline deadline = began + kRoundPatience;
   AskNodes(false, is_hurried_.exchange(false) ? began : began - ListingLife(*report()), deadline);
-  AskActivity(Instant::min(), deadline);
+  AskActivity(Instant::min(), Urgency::kSparing, deadline);
   Publish();
 }
 
@@ -228,8 +238,8 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     out.is_detached = contact.is_detached;
     contact.down_since.reset();
   }
-  out.is_linked = contact.is_linked;
-  if (contact.is_linked) out.certificate_expiry = env_.links->CertificateExpiry(node.tcp_address);
+  out.run = contact.run;
+  out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.returned_at = contact.returned_at;

@@ -15,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -23,9 +24,8 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
-#include "datanode/data_node_rpc.h"
 #include "datanode/data_node_status.h"
-#include "datanode/restart_watch.h"
+#include "datanode/node_observer.h"
 #include "server/announcements/announcement_table.h"
 #include "server/census/activity_watch.h"
 #include "server/census/catch_up_watch.h"
@@ -40,11 +40,15 @@ enum class CensusRole : std::uint8_t {
   kLeader,
 };
 
+/// Whether a read of the statistics may follow another at once. If not, a node is left out until it
+/// has rested from the last one (datanode::NodeObserver::PauseBefore).
+enum class Urgency : std::uint8_t { kSparing, kAtOnce };
+
 /// The referenced objects must outlive the census. The functions with a default may be empty.
 struct CensusEnvironment {
   store::Store& store;
   const AnnouncementTable& announcements;
-  datanode::DataNodeRpc& rpc;
+  datanode::NodeObserver& nodes;
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
   std::function<Result<datanode::Pong>(const std::string&)> ping;
   const Clock& clock;
@@ -57,10 +61,7 @@ struct CensusEnvironment {
   std::function<CensusRole()> role = nullptr;  ///< Must not block.
   /// Whether a job of this server is uploading to the node. Must not block.
   std::function<bool(NodeId)> is_uploading = nullptr;
-  /// Reads /debug/vars at this HTTP address. Blocks until its own deadline at most.
-  std::function<datanode::NodeStatistics(const std::string&)> read_statistics = nullptr;
-  bool watches_activity = false;            ///< The leader calls `read_statistics` periodically.
-  datanode::RestartWatch* links = nullptr;  ///< Without it, a quick restart goes unnoticed.
+  bool watches_activity = false;  ///< The leader reads the statistics periodically.
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
@@ -92,15 +93,15 @@ class Census {
   /// report shows a fault, or says that every replicated shard is verified.
   [[nodiscard]] ReportResult RefreshForStatus();
   /// On the leader: reads the statistics of each node whose last read began before `not_before`,
-  /// even if the periodic reads are off. Takes 10 s at most.
-  [[nodiscard]] ReportResult RefreshActivity(Instant not_before);
+  /// even if the periodic reads are off. Takes 10 s at most, and longer only for very large nodes.
+  [[nodiscard]] ReportResult RefreshActivity(Instant not_before, Urgency urgency);
 
   /// Makes the next background round list the shards of every node that it contacts.
   void Hurry() { is_hurried_ = true; }
 
   /// Starts a background round if one is due. Cheap; call it a few times a second.
   void Tick();
-  /// Returns when no call is running. Stop `rpc`, `ping` and `read_statistics` first.
+  /// Returns when no call is running. Stop `ping` first.
   void Stop();
 
  private:
@@ -117,11 +118,15 @@ class Census {
     /// Since then the node has responded to pings, but to no ListShards.
     std::optional<Instant> blocked_since;
     Instant read_until = Instant::min();  ///< When the last read of the statistics ended.
-    bool is_unreadable = false;           ///< That read got no response.
+    Duration read_took{};
+    bool is_unreadable = false;  ///< That read got no response.
     bool needs_listing = false;
     bool is_detached = false;
-    bool is_linked = false;
-    bool is_link_broken = false;  ///< Until the next process has responded.
+    datanode::NodeRun run;       ///< At the last ping that succeeded.
+    bool has_run_ended = false;  ///< Until the next process has responded.
+    /// Hashes of the shards that the node owns now, and that it owned at its last listing.
+    std::uint64_t ownership = 0;
+    std::uint64_t listed_ownership = 0;
     std::string ping_problem;
     std::string listing_problem;
     std::optional<WallTime> last_contact;
@@ -146,41 +151,47 @@ class Census {
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft);
   /// Whether a node's process has ended since the last call.
-  [[nodiscard]] bool FindBrokenLinks();
-  /// These two need mutex_.
+  [[nodiscard]] bool FindEndedRuns();
+  /// These three need mutex_.
+  [[nodiscard]] bool HasRunEnded(const Contact& contact) const;
   [[nodiscard]] bool IsNewerProcess(const Contact& contact, const ShardListing* listing) const;
   [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
 
   // census_calls.cc
-  /// These two need mutex_.
   void UpdateContacts();
+  /// Needs mutex_.
   [[nodiscard]] bool IsKnown(const Contact& contact) const;
   /// Pings the nodes, lists those with a listing from before `stale_before`, and waits for both.
   void AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline);
   /// Reads the statistics that are due, or were asked for before `not_before`, and waits for them.
   /// Returns whether it had any to wait for.
-  bool AskActivity(Instant not_before, Deadline deadline);
-  /// Needs mutex_.
+  bool AskActivity(Instant not_before, Urgency urgency, Deadline deadline);
+  /// These two need mutex_.
   [[nodiscard]] bool IsActivityDue(const Contact& contact, Instant now) const;
+  /// Whether a node has returned since the contact's last read, which may have queued writes for
+  /// it.
+  [[nodiscard]] bool HasAnyReturnedSinceRead(const Contact& contact) const;
   /// On threads of calls_ and reads_.
   void Ask(const ContactPtr& contact, Instant stale_before);
-  void Read(const ContactPtr& contact);
-  /// Connects to the node unless a link is open. Returns whether that link replaces a broken one.
-  [[nodiscard]] bool RenewLink(Contact& contact);
+  void Read(const ContactPtr& contact, Instant not_before);
+  /// Returns the node's run; 0 if it is not known to be a data node.
+  [[nodiscard]] datanode::NodeRun Link(const Contact& contact);
   /// Releases `lock` during the call.
   void List(Contact& contact, std::shared_ptr<ShardListing> listing,
             std::unique_lock<std::mutex>& lock);
 
   const CensusEnvironment env_;
   std::atomic<bool> is_stopped_{false};
+  std::stop_source stop_;
   std::atomic<bool> is_hurried_{false};
   /// Instant::max() while a background round is queued or running.
   std::atomic<Instant> next_round_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
-  Instant links_due_ = Instant::min();  ///< Confined to Tick().
+  Instant runs_due_ = Instant::min();  ///< Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards the next three. Never held while waiting for a node.
+  WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
+  Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
   std::optional<Instant> leads_since_;
   ActivityWatch watch_;
   CatchUpWatch catch_up_;

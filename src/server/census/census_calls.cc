@@ -19,12 +19,20 @@ constexpr std::chrono::seconds kSuspectActivityInterval{9};
 /// Statistics are read only during a census round, so a read is due this much before its interval
 /// ends. Otherwise it could slip to the next round.
 constexpr std::chrono::seconds kRoundLead{2};
-/// The minimum time between two reads of a node's statistics. Frequent reads are risky, because the
-/// node iterates over its handoff queues without a lock.
+/// The census takes a node's statistics at most this often, so that its counters cover some time.
 constexpr std::chrono::seconds kBetweenReads{1};
-/// While a node catches up, the pause after a read of statistics is this many times the read's
-/// duration. So a node spends at most about a tenth of its time on these reads.
-constexpr int kPausePerRead = 9;
+
+constexpr auto kStatisticsReport = datanode::NodeObserver::Report::kStatistics;
+
+/// For each node, a hash of the shards that it owns.
+std::map<NodeId, std::uint64_t> HashOwnership(const model::Cluster& cluster) {
+  std::map<NodeId, std::uint64_t> hashes;
+  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+    const std::uint64_t hash = DigestBuilder().Add(shard.id.value()).Finish().value;
+    for (const model::ShardOwner& owner : shard.owners) hashes[owner.node_id] += hash;
+  });
+  return hashes;
+}
 
 /// Returns the id of a node other than `expected` that appears in the listing, or 0 if there is
 /// none. A node without metadata reports the id 0.
@@ -38,21 +46,25 @@ NodeId UnexpectedNodeIn(const std::map<ShardId, datanode::HeldShard>& listed, No
 }  // namespace
 
 void Census::UpdateContacts() {
+  // Two callers must not install their versions of the metadata in the wrong order.
+  const std::lock_guard turn(publishing_);
+  const auto cluster = env_.store.view()->cluster;
+  if (contacts_digest_ == cluster->public_digest()) return;
+  contacts_digest_ = cluster->public_digest();
+  std::map<NodeId, std::uint64_t> ownership = HashOwnership(*cluster);
+  env_.nodes.ForgetDeparted();
+  const std::lock_guard lock(mutex_);
   std::map<NodeId, ContactPtr> current;
-  const auto view = env_.store.view();
-  for (const model::Node& node : view->cluster->public_state().data_nodes->nodes) {
+  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
     ContactPtr& contact = current[node.id] = contacts_[node.id];
     if (!contact || contact->node.tcp_address != node.tcp_address ||
         contact->node.http_address != node.http_address) {
       contact = std::make_shared<Contact>();
       contact->node = node;
     }
+    contact->ownership = ownership[node.id];
   }
   contacts_ = std::move(current);
-  if (env_.links == nullptr) return;
-  std::set<std::string> addresses;
-  for (const auto& [id, contact] : contacts_) addresses.insert(contact->node.tcp_address);
-  env_.links->KeepOnly(addresses);
 }
 
 bool Census::IsKnown(const Contact& contact) const {
@@ -66,8 +78,8 @@ bool Census::IsKnown(const Contact& contact) const {
 
 void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline) {
   const Instant began = env_.clock.Now();
-  std::unique_lock lock(mutex_);
   UpdateContacts();
+  std::unique_lock lock(mutex_);
   std::vector<ContactPtr> awaited;
   for (const auto& [id, contact] : contacts_) {
     if (asks_strangers || IsKnown(*contact)) awaited.push_back(contact);
@@ -91,22 +103,12 @@ void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadli
   }));
 }
 
-bool Census::RenewLink(Contact& contact) {
+datanode::NodeRun Census::Link(const Contact& contact) {
   const std::string& address = contact.node.tcp_address;
   // Only a node that has announced itself is known to be a data node that keeps idle connections.
-  if (env_.links == nullptr || (!env_.announcements.Find(address) &&
-                                RecordedEpoch(*env_.store.view()->cluster, contact.node.id) == 0)) {
-    return false;
-  }
-  std::unique_lock lock(mutex_);
-  contact.is_link_broken = contact.is_link_broken || env_.links->IsBroken(address);
-  if (contact.is_linked && !contact.is_link_broken) return false;
-  lock.unlock();
-  if (!env_.links->Connect(address)) return false;
-  lock.lock();
-  // A listing from before this connection may come from an earlier process of the node.
-  contact.needs_listing = contact.is_linked = true;
-  return contact.is_link_broken;
+  const bool is_data_node = env_.announcements.Find(address) ||
+                            RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0;
+  return is_data_node ? env_.nodes.Link(address) : env_.nodes.RunOf(address);
 }
 
 void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
@@ -114,15 +116,16 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
   const auto previous = contact.listing;
   contact.listing_since = listing->asked_at;
   contact.needs_listing = false;
+  contact.listed_ownership = contact.ownership;
   contact.blocked_since = contact.blocked_since.value_or(listing->asked_at);
   lock.unlock();
-  auto listed = env_.rpc.ListShards(contact.node.tcp_address);
-  if (const NodeId stranger = listed ? UnexpectedNodeIn(*listed, contact.node.id) : NodeId();
+  auto listed = env_.nodes.List(contact.node.tcp_address, datanode::kNow, stop_.get_token());
+  if (const NodeId stranger = listed ? UnexpectedNodeIn(*listed->value, contact.node.id) : NodeId();
       stranger != NodeId()) {
     listed = Fail(ErrorCode::kRejected,
                   "its address leads to data node " + std::to_string(stranger.value()));
   }
-  if (listed) listing->Fill(contact.node.id, *listed, previous.get(), env_.clock.Now());
+  if (listed) listing->Fill(contact.node.id, *listed->value, previous.get(), env_.clock.Now());
   lock.lock();
   contact.listing_since.reset();
   contact.listed_at = listing->asked_at;
@@ -137,13 +140,17 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   if (is_stopped_) return;
   const Instant began = env_.clock.Now();
   const Result<datanode::Pong> pinged = env_.ping(contact->node.tcp_address);
-  const bool has_restarted = pinged && RenewLink(*contact);
-  auto listing = std::make_shared<ShardListing>();
-  listing->cluster = env_.store.view()->cluster;
-  listing->asked_at = env_.clock.Now();
   std::unique_lock lock(mutex_);
   // A node that was down may have come back with an empty disk.
   const bool was_down = !contact->has_responded.value_or(true);
+  const bool has_stale_link = pinged && was_down && !HasRunEnded(*contact);
+  lock.unlock();
+  if (has_stale_link) env_.nodes.Unlink(contact->node.tcp_address);
+  const datanode::NodeRun run = pinged ? Link(*contact) : datanode::NodeRun();
+  auto listing = std::make_shared<ShardListing>();
+  listing->cluster = env_.store.view()->cluster;
+  listing->asked_at = env_.clock.Now();
+  lock.lock();
   const auto previous = contact->listing;
   contact->is_pinging = false;
   contact->pinged_at = began;
@@ -152,7 +159,12 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
   contact->is_detached = pinged && pinged->is_detached;
-  if (has_restarted) contact->is_link_broken = false;
+  bool has_restarted = false;
+  if (run != datanode::NodeRun() && run != contact->run) {
+    has_restarted = std::exchange(contact->run, run) != datanode::NodeRun();
+    contact->has_run_ended = false;
+    contact->needs_listing = true;  // The last listing may come from an earlier process.
+  }
   if (pinged && (was_down || has_restarted)) {
     contact->returned_at = listing->asked_at;
     contact->listing_problem.clear();
@@ -161,7 +173,8 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   // A move or a restore changes which copies a node should have.
   const bool is_stale =
       !previous || previous->asked_at <= stale_before ||
-      previous->cluster->index() != listing->cluster->index() ||
+      contact->ownership != contact->listed_ownership ||
+      report_->shards->outdated_listings.contains(contact->node.id) ||
       previous->disk.recorded != RecordedEpoch(*listing->cluster, contact->node.id) ||
       contact->blocked_since || !contact->listing_problem.empty() || contact->needs_listing;
   if (pinged && is_stale && !contact->listing_since) List(*contact, std::move(listing), lock);
@@ -169,20 +182,18 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   answered_.NotifyAll();
 }
 
+bool Census::HasAnyReturnedSinceRead(const Contact& contact) const {
+  return env_.watches_activity && std::ranges::any_of(contacts_, [&](const auto& entry) {
+           return entry.second->returned_at > contact.read_at;
+         });
+}
+
 bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
-  // Any node may have queued writes for one that has returned.
-  const auto has_returned = [&](const auto& entry) {
-    return entry.second->returned_at > contact.read_at;
-  };
-  if (std::ranges::any_of(contacts_, has_returned)) return true;
-  if (contact.read_at == Instant::min()) return true;
   const auto is_held = [&](const DataNodeReport& node) { return IsHeldForCatchUp(node, now); };
-  if (std::ranges::any_of(report_->nodes, is_held) &&
-      (contact.read_until - contact.read_at) * kPausePerRead <= now - contact.read_until) {
+  if (contact.read_at == Instant::min() || std::ranges::any_of(report_->nodes, is_held))
     return true;
-  }
   // Retry every round after a quick failure: a refused connection costs the node nothing.
   if (contact.is_unreadable && contact.read_until < contact.read_at + kBetweenReads) return true;
   const bool is_suspect = seen == nullptr || !seen->activity || seen->activity->is_suspect ||
@@ -191,21 +202,36 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
          now - (is_suspect ? kSuspectActivityInterval : kActivityInterval - kRoundLead);
 }
 
-bool Census::AskActivity(Instant not_before, Deadline deadline) {
-  if (!env_.read_statistics || role() != CensusRole::kLeader) return false;
+bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline) {
+  if (role() != CensusRole::kLeader) return false;
   const Instant began = env_.clock.Now();
   std::unique_lock lock(mutex_);
   std::map<ContactPtr, Instant> awaited;  // Each maps to the earliest acceptable read time.
   for (const auto& [id, contact] : contacts_) {
     if (contact->has_responded != true) continue;
-    const bool is_due = IsActivityDue(*contact, began);
-    awaited[contact] = std::max(not_before, is_due ? began - kBetweenReads : Instant::min());
+    const std::string& address = contact->node.tcp_address;
+    // A node that has returned gets no clients until every other node was read.
+    const bool is_needed = HasAnyReturnedSinceRead(*contact);
+    const bool is_due = is_needed || IsActivityDue(*contact, began);
+    Instant earliest = std::max(not_before, is_due ? began - kBetweenReads : Instant::min());
+    if (urgency == Urgency::kSparing && !is_needed &&
+        env_.nodes.PauseBefore(kStatisticsReport, address, earliest) > kBetweenReads) {
+      earliest = Instant::min();
+    }
+    // Statistics that a job has asked for cost nothing, and postpone the next periodic read.
+    const Instant shared_at = env_.nodes.LastStatistics(address).asked_at;
+    if (shared_at > contact->read_at + kSuspectActivityInterval) {
+      earliest = std::max(earliest, shared_at);
+    }
+    awaited[contact] = earliest;
   }
   const auto is_done = [&](const auto& entry) {
     const ContactPtr& contact = entry.first;
     if (contact->read_at >= entry.second) return true;
-    if (contact->reading_since) return *contact->reading_since + kOverdueCall < began;
-    if (!reads_.Submit([this, contact] { Read(contact); })) return true;
+    if (contact->reading_since) {
+      return *contact->reading_since + kOverdueCall + 2 * contact->read_took < began;
+    }
+    if (!reads_.Submit([this, entry] { Read(entry.first, entry.second); })) return true;
     contact->reading_since = env_.clock.Now();
     return false;
   };
@@ -218,19 +244,23 @@ bool Census::AskActivity(Instant not_before, Deadline deadline) {
   return true;
 }
 
-void Census::Read(const ContactPtr& contact) {
+void Census::Read(const ContactPtr& contact, Instant not_before) {
   if (is_stopped_) return;
+  const std::string& address = contact->node.tcp_address;
   std::unique_lock lock(mutex_);
   const Instant earliest = contact->read_at + kBetweenReads;
   lock.unlock();
   if (const Instant now = env_.clock.Now(); earliest > now) SleepFor(env_.clock, earliest - now);
-  CallTiming timing{env_.clock.Now(), env_.clock.WallNow(), {}};
-  datanode::NodeStatistics statistics = env_.read_statistics(contact->node.http_address);
-  timing.received = env_.clock.WallNow();
+  const auto read =
+      env_.nodes.Read(address, std::max(not_before, earliest) - Duration(1), stop_.get_token());
+  if (!read) return;
+  const CallTiming timing{read->asked_at, read->asked, read->received};
+  datanode::NodeStatistics statistics = *read->value;
   lock.lock();
   contact->reading_since.reset();
   contact->read_at = timing.asked_at;
-  contact->read_until = env_.clock.Now();
+  contact->read_until = timing.asked_at + read->took;
+  if (statistics.is_listed()) contact->read_took = read->took;
   const bool is_unreadable =
       statistics.handoff.state == datanode::HandoffQueues::State::kUnreachable;
   // Request a listing to find the cause. If that hangs too, the node is deadlocked; otherwise only

@@ -144,6 +144,14 @@ bool IsKept(const model::Database& database, const model::ShardGroup& group) {
   return group.is_live() && database.name != kMonitorDatabaseName;
 }
 
+std::vector<datanode::NodeAddresses> AddressesOfDataNodes(const model::Cluster& cluster) {
+  std::vector<datanode::NodeAddresses> addresses;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    addresses.push_back({node.tcp_address, node.http_address});
+  }
+  return addresses;
+}
+
 void ForEachKeptGroup(const model::Cluster& cluster, const GroupVisitor& visit) {
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {

@@ -21,8 +21,8 @@
 
 #include "base/clock.h"
 #include "base/strong_id.h"
-#include "datanode/data_node_rpc.h"
 #include "datanode/fixed_texts.h"
+#include "datanode/node_observer.h"
 #include "model/cluster.h"
 #include "server/census/activity.h"
 #include "server/census/disk_identity.h"
@@ -97,7 +97,7 @@ struct DataNodeReport {
   std::string activity_problem;  ///< Why the last call for its statistics failed.
   bool is_in_maintenance = false;
   bool is_detached = false;  ///< It has lost its list of meta servers, and rejects all writes.
-  bool is_linked = false;    ///< This server keeps a connection to it, and so notices each restart.
+  datanode::NodeRun run{};   ///< At its last response; 0 if this server cannot notice a restart.
   bool is_starting = false;  ///< It has restarted since `listing`.
   /// On the leader: handoff that was queued for it at its return may not have arrived yet.
   bool is_catching_up = false;
@@ -106,7 +106,8 @@ struct DataNodeReport {
   /// writes fail.
   std::set<ShardId> behind{};
   std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
-  bool hides_statistics = false;  ///< `activity_problem` lasts until a setting is changed.
+  bool hides_statistics = false;         ///< `activity_problem` lasts until a setting is changed.
+  bool has_too_many_statistics = false;  ///< Or until it has fewer shards.
   /// On the leader: the shards for which it has failed to store a write, and when that was last
   /// seen. An entry ends when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> missed_writes{};
@@ -154,8 +155,8 @@ struct ShardStanding {
   bool is_replicated = false;   ///< It has several owners.
   /// Its replicas were found equal, and their listings have not changed since.
   bool is_verified = false;
-  /// An owner's listing lacks the shard, but may predate its first write. A newer listing decides.
-  bool needs_newer_listing = false;
+  /// Owners whose listing lacks the shard, but may predate its first write. A newer one decides.
+  std::vector<NodeId> unconfirmed{};
   /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
   std::vector<NodeId> behind{};
   /// Those of `missing` that run on another disk, while a running owner has the shard's points.
@@ -179,7 +180,6 @@ struct ShardTally {
   std::size_t under_replicated = 0;
   std::size_t unavailable = 0;
   std::size_t ownerless = 0;
-  std::size_t needing_newer_listing = 0;
   std::size_t replicated = 0;
   std::size_t verified = 0;
   std::size_t incomplete = 0;
@@ -197,6 +197,7 @@ struct ShardTally {
   std::size_t explained = 0;
   std::size_t unindexed = 0;
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
+  std::set<NodeId> outdated_listings{};       ///< The nodes of ShardStanding::unconfirmed.
   std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
 };
 
@@ -231,6 +232,10 @@ struct CensusReport {
 /// Whether the group's points still matter: it is neither deleted nor in `_internal`. An expired
 /// group counts until a data node deletes it, because this server's clock may be wrong.
 [[nodiscard]] bool IsKept(const model::Database& database, const model::ShardGroup& group);
+
+/// For a datanode::NodeDirectory.
+[[nodiscard]] std::vector<datanode::NodeAddresses> AddressesOfDataNodes(
+    const model::Cluster& cluster);
 
 using GroupVisitor = std::function<void(const model::Database&, const model::RetentionPolicy&,
                                         const model::ShardGroup&)>;

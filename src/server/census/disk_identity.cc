@@ -84,6 +84,13 @@ bool HasDisplacedOwner(const CensusReport& report, const model::Shard& shard) {
   return false;
 }
 
+datanode::FileHistory HistoryOfFiles(const model::Cluster& cluster, NodeId node, ShardId shard) {
+  const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
+  if (disk == nullptr) return {};
+  return {disk->started, std::ranges::binary_search(disk->flushed, shard),
+          std::ranges::binary_search(disk->unloaded, shard)};
+}
+
 bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard, std::int64_t time) {
   const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
   return disk != nullptr && shard <= disk->log_lost_shard && disk->log_lost_at > time;

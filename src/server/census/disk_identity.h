@@ -5,7 +5,7 @@
 // size that a node lists for a shard cannot show a change of disk, because it also falls after a
 // delete, a flush or a compaction.
 //
-// The leader identifies a disk by a number, the *epoch*. It creates an empty shard, the *marker*,
+// The leader identifies a disk by a number, the *epoch*. It creates a tiny shard, the *marker*,
 // whose id contains the epoch, and records the epoch in the replicated state (model/disks.h). An
 // epoch has three parts: a random number that all disks of one node share (the *family*), a
 // generation that rises with each new marker, and a random number that distinguishes markers which
@@ -18,6 +18,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "datanode/copy_signs.h"
 #include "model/cluster.h"
 #include "model/disks.h"
 
@@ -52,6 +53,10 @@ struct DiskFinding {
 [[nodiscard]] bool IsDisplaced(const model::Cluster& cluster, const DataNodeReport& node,
                                ShardId shard);
 [[nodiscard]] bool HasDisplacedOwner(const CensusReport& report, const model::Shard& shard);
+
+/// What the leader has recorded about the files of that copy.
+[[nodiscard]] datanode::FileHistory HistoryOfFiles(const model::Cluster& cluster, NodeId node,
+                                                   ShardId shard);
 
 /// Whether the node has lost its write-ahead logs after `time`, when the shard already existed.
 [[nodiscard]] bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard,

@@ -31,17 +31,18 @@ struct Gathering {
   Inventory inventory;
 
   /// One data node after the other, until none is left.
-  void AskOn(datanode::DataNodeRpc& rpc) {
+  void AskOn(datanode::NodeObserver& observer, Instant since, const std::stop_token& stop) {
     std::unique_lock lock(mutex);
     while (!unasked.empty()) {
       const model::Node node = std::move(unasked.front());
       unasked.pop_front();
       lock.unlock();
-      const auto listed = rpc.ListShards(node.tcp_address);
+      const auto listed = observer.List(node.tcp_address, since, stop);
       lock.lock();
       if (listed) {
         inventory.failures.erase(node.id);
-        for (const auto& [shard, held] : *listed) inventory.copies[{shard, held.node}] = held;
+        for (const auto& [shard, held] : *listed->value)
+          inventory.copies[{shard, held.node}] = held;
       } else {
         const bool has_responded = listed.error().code == ErrorCode::kRejected;
         inventory.failures[node.id] =
@@ -56,8 +57,8 @@ struct Gathering {
 
 }  // namespace
 
-Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc,
-                                WorkerPool& pool, const Clock& clock) {
+Result<Inventory> TakeInventory(const store::Store& store, datanode::NodeObserver& observer,
+                                WorkerPool& pool, const Clock& clock, const std::stop_token& stop) {
   const auto view = store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
   const auto gathering = std::make_shared<Gathering>();
@@ -68,8 +69,10 @@ Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc
   }
   const std::size_t wanted = std::min(nodes.size(), kAskedAtOnceMax);
   std::size_t askers = 0;
-  while (askers < wanted && pool.Submit([gathering, rpc = &rpc] { gathering->AskOn(*rpc); }))
-    ++askers;
+  const auto ask = [gathering, &observer, since = clock.Now(), stop] {
+    gathering->AskOn(observer, since, stop);
+  };
+  while (askers < wanted && pool.Submit(ask)) ++askers;
   if (askers == 0 && wanted > 0) {
     return Fail(ErrorCode::kExhausted, "too many requests to data nodes are queued; retry later");
   }

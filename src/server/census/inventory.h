@@ -14,7 +14,7 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "base/strong_id.h"
-#include "datanode/data_node_rpc.h"
+#include "datanode/node_observer.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -30,7 +30,8 @@ struct Inventory {
 
 /// Asks all data nodes, many at once, by `pool`; waits half a minute at most. kClosed, and
 /// kExhausted where `pool` is too busy: nothing is known of any node.
-[[nodiscard]] Result<Inventory> TakeInventory(const store::Store& store, datanode::DataNodeRpc& rpc,
-                                              WorkerPool& pool, const Clock& clock);
+[[nodiscard]] Result<Inventory> TakeInventory(const store::Store& store,
+                                              datanode::NodeObserver& observer, WorkerPool& pool,
+                                              const Clock& clock, const std::stop_token& stop);
 
 }  // namespace almanac::server

@@ -76,6 +76,13 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
       queue.pending_since = now - kOverdueAfter;
     }
     const bool is_holding = queue.Update(listed, now);
+    // The size of a queue includes delivered points, and a node never tries a queue without others.
+    queue.first_seen = queue.first_seen.value_or(now);
+    if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kFrameBytes &&
+        now - std::max(*queue.first_seen, target->returned_at.value_or(Instant::min())) <
+            kNextAttemptWithin) {
+      activity->untried.insert(key);
+    }
     // The node may have delivered the queue just before its restart, and then never tries it again.
     // A stalled queue needs more proof than that, because its first attempt may hang.
     if (!is_holding && !queue.is_stalled && HasSkippedFirstAttempt(*activity, listed, *target)) {
@@ -97,6 +104,7 @@ void QueueWatch::NoteRestart() {
   for (auto& [key, queue] : queues_) {
     queue.deliveries = {};
     queue.delivered_at.reset();
+    queue.first_seen.reset();
   }
 }
 

@@ -21,6 +21,7 @@ NamedSize SizeOfPolicy(const CensusReport& census, const model::RetentionPolicy&
         const std::uint64_t bytes = census.BytesOf(owner.node_id, shard.id).value_or(0);
         largest = std::max(largest, bytes);
         size.all_bytes += bytes;
+        size.owners.insert(owner.node_id);
       }
       size.bytes += largest;
     }
@@ -37,6 +38,7 @@ std::vector<DatabaseSize> SizesOfDatabases(const CensusReport& census) {
       const NamedSize& part = size.policies.emplace_back(SizeOfPolicy(census, policy));
       size.total.bytes += part.bytes;
       size.total.all_bytes += part.all_bytes;
+      size.total.owners.insert(part.owners.begin(), part.owners.end());
     });
     std::ranges::stable_sort(size.policies, std::greater(), &NamedSize::all_bytes);
     sizes.push_back(std::move(size));

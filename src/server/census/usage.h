@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct NamedSize {
   std::string name;
   std::uint64_t bytes = 0;      ///< The sum over the largest replica of each shard.
   std::uint64_t all_bytes = 0;  ///< The sum over all replicas.
+  std::set<NodeId> owners{};
 };
 
 struct DatabaseSize {

@@ -167,7 +167,9 @@ void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
     const ShardListing* listing = copy.node->listing.get();
     if (listing == nullptr || copy.conditions.Has(kDown)) continue;
     if (const ListedCopy* listed = listing->Find(shard.id)) {
-      copy.conditions.Set(kUnreadable, listed->has_error);
+      copy.conditions.Set(
+          kUnreadable,
+          listed->has_error || HistoryOfFiles(cluster(), copy.id(), shard.id).is_unloaded);
     } else if (!IsGivenUp(cluster(), shard.id) &&
                (std::ranges::binary_search(listing->lost, shard.id) ||
                 (!written_by && listing->LacksWritten(copy.id(), shard.id)))) {

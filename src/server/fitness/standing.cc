@@ -81,7 +81,7 @@ bool IsExplained(const CensusReport& report, const ShardStanding& standing) {
 
 void CountStanding(const CensusReport& report, const ShardStanding& standing, ShardTally* tally) {
   ++tally->total;
-  if (standing.needs_newer_listing) ++tally->needing_newer_listing;
+  tally->outdated_listings.insert(standing.unconfirmed.begin(), standing.unconfirmed.end());
   if (standing.is_replicated) ++tally->replicated;
   if (standing.is_verified) ++tally->verified;
   if (!standing.incomplete.empty()) ++tally->incomplete;
@@ -131,7 +131,7 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
     ListFor(copy.conditions, out).push_back(copy.id());
-    out.needs_newer_listing = out.needs_newer_listing || copy.conditions.Has(kUnconfirmed);
+    if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) && IsServed(judge, judged)) {
       out.displaced.push_back(copy.id());
     }

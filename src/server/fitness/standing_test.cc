@@ -135,7 +135,7 @@ TEST_F(ClassifyTest, AnUnlistedCopyIsMissingOnlyIfTheNodeShouldHaveHadIt) {
   List(0, {{kId, 70, false, kEarly}}, kLate, shard);
   EXPECT_EQ(Classified(shard, 2).missing, std::vector<NodeId>{NodeId(2)});
   List(1, {}, kEarly, shard);
-  EXPECT_TRUE(Classified(shard, 2).needs_newer_listing) << "listed during the first write";
+  EXPECT_FALSE(Classified(shard, 2).unconfirmed.empty()) << "listed during the first write";
   EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy);
   List(1, {}, kLate, OwnedBy({1}));
   EXPECT_EQ(Classified(shard, 2).health, ShardHealth::kHealthy) << "no owner when listed";

@@ -252,10 +252,15 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
         node.node.id,
         {.code = "handoff-unknown",
          .text = node.activity_problem,
-         .advice = "open the node's HTTP port to the meta servers, or set [shards] debug-user and "
-                   "debug-password; restart the node if the port is open and hangs; until then, "
-                   "failed writes and stalled handoff go unnoticed, and moves keep the source's "
-                   "files"});
+         .advice =
+             std::string(node.has_too_many_statistics
+                             ? kFewerShardsAdvice
+                             : "open the node's HTTP port to the meta servers, or set [shards] "
+                               "debug-user and "
+                               "debug-password; restart the node if the port is open and hangs") +
+             "; until then, "
+             "failed writes and stalled handoff go unnoticed, and moves keep the source's "
+             "files"});
   }
   const std::string lack = StalenessText(
       node, node.activity ? std::optional(node.activity->asked_at) : std::nullopt, now);

@@ -49,7 +49,23 @@ class MaintenanceStep {
                   request_.address + " is not in maintenance: its mark has expired or was removed");
     }
     if (request_.is_dry_run || !outcome_.obstacles.empty()) return {};
+    if (is_confirming && !request_.is_server) RenewMarker();
     return is_confirming ? MoveLeadership() : Mark();
+  }
+
+  /// Afterwards, a rollback to any earlier snapshot of the node's disk shows as an old disk.
+  void RenewMarker() {
+    using enum fitness::Condition;
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    const auto bar = FindBar(judge.OfNode(request_.node).Without({kMaintenance, kDraining}),
+                             fitness::Purpose::kDestination);
+    const Status renewed = bar ? Fail(ErrorCode::kUnavailable, Describe(*bar, "it"))
+                               : env_.renew_marker(request_.node);
+    if (renewed) return;
+    outcome_.warnings.push_back("cannot renew the marker on the disk of " + request_.address +
+                                ", so a rollback to a snapshot from its present run would go "
+                                "unnoticed: " +
+                                renewed.error().message);
   }
 
   Status End() {
@@ -63,7 +79,7 @@ class MaintenanceStep {
       if (voter == voters_.end() || !voter->is_current) AddNotReady("it is down or behind");
       return {};
     }
-    if (Status read = ReadCensus(); !read) return read;
+    if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
     using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
     // A draining node never gets clients again, and a dry run leaves the mark in place.
@@ -90,9 +106,11 @@ class MaintenanceStep {
 
   /// Reads the statistics first and lists the shards afterwards, so that the listings include what
   /// a drained handoff queue has delivered. The metadata comes last.
-  Status ReadCensus() {
-    auto report = env_.census.RefreshActivity(began_).and_then(
-        [this](const auto& /*earlier*/) { return env_.census.Refresh(); });
+  Status ReadCensus(Urgency urgency) {
+    auto report =
+        env_.census.RefreshActivity(began_, urgency).and_then([this](const auto& /*earlier*/) {
+          return env_.census.Refresh();
+        });
     if (!report) return tl::unexpected(report.error());
     census_ = std::move(*report);
     ReadMetadata();
@@ -132,12 +150,28 @@ class MaintenanceStep {
     }
   }
 
+  /// The client repeats the step while it has obstacles. So only a step that would otherwise
+  /// succeed reads the statistics of a node that is resting from its last read.
   Status CheckDataNode() {
-    if (Status read = ReadCensus(); !read) return read;
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_, began_});
+    if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
+    const bool is_any_resting =
+        std::ranges::any_of(census_->nodes, [&](const DataNodeReport& node) {
+          return node.has_workload() && node.activity->asked_at < began_;
+        });
+    if (is_any_resting) {
+      AddObstaclesAsOf(std::nullopt);
+      if (!outcome_.obstacles.empty()) return {};
+      outcome_.outages.clear();
+      if (Status read = ReadCensus(Urgency::kAtOnce); !read) return read;
+    }
+    AddObstaclesAsOf(began_);
+    return {};
+  }
+
+  void AddObstaclesAsOf(std::optional<Instant> since) {
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_, since});
     Add(CheckDataNodeStop(judge, request_.node));
     if (request_.action == MaintenanceAction::kConfirm) Add(CheckOwnQueues(judge, request_.node));
-    return {};
   }
 
   Status CheckServer() {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -46,6 +47,7 @@ struct MaintenanceEnvironment {
   store::Store& store;
   Census& census;
   const HealthSources& health;
+  std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
 };
 
 /// kNotLeader on a follower. kPrecondition if a node that is to be confirmed has no mark.

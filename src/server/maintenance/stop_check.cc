@@ -34,7 +34,9 @@ void CheckStatistics(const Judge& judge, StopObstacles* out) {
     const std::string& address = node.node.tcp_address;
     out->push_back({ObstacleKind::kNoEvidence,
                     Describe(*bar, address) + (node.activity_problem.empty() ? "" : ": ") +
-                        node.activity_problem + "; " + Remedy(*bar, address, {}),
+                        node.activity_problem + "; " +
+                        (node.has_too_many_statistics ? std::string(kFewerShardsAdvice)
+                                                      : Remedy(*bar, address, {})),
                     /*is_permanent=*/bar == kQueuesHidden});
   }
 }

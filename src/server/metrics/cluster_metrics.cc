@@ -64,7 +64,9 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   by_node("data_node_shards", "Shards that the data node owns, without _internal.",
           [](const DataNodeReport& each) { return Number(each.shard_count); });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",
-          [](const DataNodeReport& each) { return Number(each.bytes()); });
+          [](const DataNodeReport& each) {
+            return each.listing ? std::optional(Number(each.bytes())) : std::nullopt;
+          });
   by_node("data_node_capacity_bytes", "The data node's label `capacity`.",
           [&](const DataNodeReport& each) {
             const auto capacity = placement::CapacityOf(*report.cluster, each.node.id);
@@ -140,8 +142,17 @@ void AddDatabases(const ClusterFacts& facts, Families& to) {
   for (const DatabaseSize& size : report.shards->databases) {
     const std::string& name = size.total.name;
     if (name == kMonitorDatabaseName) continue;
-    bytes.emplace_back(size.total.all_bytes, name);
-    if (counted) series.emplace_back((*counted)[name], name);
+    // A figure without an owner's part would look like growth when that owner returns.
+    const auto all_owners_have = [&](auto report_of) {
+      return std::ranges::all_of(size.total.owners, [&](NodeId id) {
+        const DataNodeReport* owner = report.Find(id);
+        return owner == nullptr || owner->*report_of != nullptr;
+      });
+    };
+    if (all_owners_have(&DataNodeReport::listing)) bytes.emplace_back(size.total.all_bytes, name);
+    if (counted && all_owners_have(&DataNodeReport::activity)) {
+      series.emplace_back((*counted)[name], name);
+    }
   }
   AddByDatabase("database_bytes", "Size of all replicas of the 100 largest databases.",
                 std::move(bytes), to);

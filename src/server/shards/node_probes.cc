@@ -13,17 +13,13 @@ namespace {
 
 using ProbeCode = ShardObservation::Code;
 using ProbeReach = ShardOperation::Reach;
+using ProbedReport = datanode::NodeObserver::Report;
 
 constexpr std::chrono::seconds kBarrierPatience{3};
 constexpr std::chrono::milliseconds kBarrierPollInterval{10};
-/// After a listing of shards or queues, the next one waits nine times as long as it took. A node
-/// thus spends at most a tenth of its time on them, however many tasks a job has.
-constexpr int kPausePerAnswer = 9;
-constexpr std::chrono::seconds kAnswerPauseMax{10};
 /// A worker sleeps through a pause up to this long, because the driver's next tick comes later.
 constexpr std::chrono::milliseconds kSleptPauseMax{50};
-/// Limits polls for an existing queue: a data node lists its queues without a lock, which is risky.
-constexpr std::chrono::seconds kQueuesPollInterval{1};
+constexpr std::chrono::seconds kRecheckPauseMax{1};
 /// Longer than the age of any listing that a task reuses.
 constexpr std::chrono::minutes kIdleMemory{1};
 
@@ -140,40 +136,32 @@ Status NodeProbes::DropLeftoverBarriers() {
   return dropped ? Status() : tl::unexpected(dropped.error());
 }
 
-template <typename T, typename Ask>
-std::shared_ptr<const T> NodeProbes::Fresh(std::map<NodeId, Shared<T>>& all, NodeId node,
-                                           Instant since, const Ask& ask, Instant* asked_at,
-                                           Duration* pause) {
-  std::unique_lock lock(mutex_);
-  Shared<T>& shared = all[node];
-  if (shared.asked_at <= since) {
-    *pause = std::max(shared.next_at, env_.clock.Now()) - env_.clock.Now();
-    if (shared.is_asking || *pause > kSleptPauseMax) {
-      *pause = std::max<Duration>(*pause, kSleptPauseMax);
-      return nullptr;
-    }
-    shared.is_asking = true;
-    lock.unlock();
-    SleepFor(env_.clock, *pause);
-    const Instant began = env_.clock.Now();
-    auto [answer, is_shareable] = ask();
-    auto result = std::make_shared<const T>(std::move(answer));
-    lock.lock();
-    shared.is_asking = false;
-    *asked_at = began;
-    if (!is_shareable) return result;
+std::optional<ShardObservation> NodeProbes::WhyNotAsk(ProbedReport report, const model::Node& node,
+                                                      Instant since, Duration spacing,
+                                                      const std::stop_token& stop) {
+  if (auto down = KnownDown(node.id)) return down;
+  if (env_.nodes.Knows(report, node.tcp_address, since)) return std::nullopt;
+  Duration pause = env_.nodes.PauseBefore(report, node.tcp_address, since);
+  if (const std::lock_guard lock(mutex_); report == ProbedReport::kStatistics) {
     const Instant now = env_.clock.Now();
-    shared = {std::move(result), began,
-              now + std::min<Duration>((now - began) * kPausePerAnswer, kAnswerPauseMax)};
+    Instant& asked_at = notes_[node.id].queues_asked_at;
+    pause = std::max(pause, std::max(asked_at + spacing, now) - now);
+    if (pause < kSleptPauseMax) asked_at = now;
   }
-  *asked_at = shared.asked_at;
-  return shared.answer;
+  // Another caller's request may supply the report sooner.
+  if (pause >= kSleptPauseMax) {
+    return ShardObservation{.code = ProbeCode::kNotYet,
+                            .pause = std::min<Duration>(pause, kRecheckPauseMax)};
+  }
+  SleepFor(env_.clock, pause);
+  // Probe first: on a frozen node, the probe times out sooner than the request.
+  return Probe(node, stop);
 }
 
 Instant NodeProbes::IdleFrom(NodeId node, const datanode::HandoffQueues& found, Instant asked_at,
                              Instant since) {
   const std::lock_guard lock(mutex_);
-  std::set<Instant>& times = idle_at_[node];
+  std::set<Instant>& times = notes_[node].idle_at;
   if (found.state != datanode::HandoffQueues::State::kListed || !found.queues.empty()) {
     times.clear();
     return asked_at;
@@ -191,35 +179,23 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
   Instant newest = freshness.since;
   Instant idle_from = freshness.since;
   for (const model::Node& node : at.cluster.public_state().data_nodes->nodes) {
-    auto down = KnownDown(node.id);
-    std::shared_ptr<const datanode::HandoffQueues> found;
-    if (!down) {
-      const auto ask = [&] {
-        // Probe first: on a frozen node, the probe times out sooner than the listing of queues.
-        down = Probe(node, stop);
-        auto queues =
-            down ? datanode::HandoffQueues() : env_.copies.ListQueues(node.http_address, stop);
-        const bool is_answer = queues.state != State::kUnreachable;
-        return std::pair(std::move(queues), is_answer);
-      };
-      Instant asked_at;
-      Duration pause{};
-      found = Fresh(queues_, node.id, freshness.since, ask, &asked_at, &pause);
-      if (!found) return {.code = ProbeCode::kNotYet, .pause = pause};
-      newest = std::max(newest, asked_at);
-      idle_from = std::max(idle_from, IdleFrom(node.id, *found, asked_at, freshness.since));
+    if (const auto why = WhyNotAsk(ProbedReport::kStatistics, node, freshness.since,
+                                   freshness.queues_spacing, stop)) {
+      if (why->code == ProbeCode::kNotYet || IsNeeded(at, operation.reach, node.id)) return *why;
+      continue;
     }
-    if (down) {
-      if (IsNeeded(at, operation.reach, node.id)) return *down;
-    } else if (found->queues.contains({operation.node, at.task().shard})) {
-      const std::lock_guard lock(mutex_);
-      Shared<datanode::HandoffQueues>& shared = queues_[node.id];
-      shared.next_at = std::max(shared.next_at, shared.asked_at + kQueuesPollInterval);
+    const auto read = env_.nodes.Read(node.tcp_address, freshness.since, stop);
+    if (!read) return Probed(ProbeCode::kFailed, read.error().message);
+    const datanode::HandoffQueues* found = &read->value->handoff;
+    newest = std::max(newest, read->asked_at);
+    idle_from = std::max(idle_from, IdleFrom(node.id, *found, read->asked_at, freshness.since));
+    if (found->HasQueueFor(operation.node, at.task().shard)) {
       return Probed(ProbeCode::kQueued,
                     node.tcp_address + " has a handoff queue for this shard on " +
                         DataNodeWithId(at.cluster, operation.node)->tcp_address +
                         "; if it does not end, check that node's disk and log");
-    } else if (found->state != State::kListed) {
+    }
+    if (found->state != State::kListed) {
       const std::string reason =
           "cannot list the handoff queues of " + node.tcp_address + ": " + found->reason;
       if (found->state == State::kHidden) {
@@ -238,31 +214,20 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
 
 ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instant since,
                                   const std::stop_token& stop) {
-  auto down = KnownDown(node.id);
-  if (down) return *down;
-  const auto ask = [&] {
-    down = Probe(node, stop);
-    Listing listing;
-    if (!down) listing.shards = env_.copies.List(node.tcp_address, stop);
-    if (down || !listing.shards) return std::pair(std::move(listing), false);
-    for (const auto& [id, held] : *listing.shards) listing.bytes += held.size_bytes;
-    const std::lock_guard lock(mutex_);
-    uploaded_[node.id] = 0;
-    return std::pair(std::move(listing), true);
-  };
-  Instant asked_at;
-  Duration pause{};
-  const auto listing = Fresh(listings_, node.id, since, ask, &asked_at, &pause);
-  if (!listing) return {.code = ProbeCode::kNotYet, .pause = pause};
-  if (down) return *down;
+  if (auto why = WhyNotAsk(ProbedReport::kListing, node, since, {}, stop)) return *why;
+  const auto listing = env_.nodes.List(node.tcp_address, since, stop);
   const std::string subject = "cannot list the shard on " + node.tcp_address + ": ";
-  if (!listing->shards) {
-    return Probed(ProbeCode::kFailed, subject + listing->shards.error().message);
-  }
-  const auto held = listing->shards->find(shard);
-  if (held == listing->shards->end()) {
+  if (!listing) return Probed(ProbeCode::kFailed, subject + listing.error().message);
+  const auto held = listing->value->find(shard);
+  if (held == listing->value->end()) {
     const std::lock_guard lock(mutex_);
-    return {.code = ProbeCode::kUnlisted, .node_bytes = listing->bytes + uploaded_[node.id]};
+    NodeNotes& notes = notes_[node.id];
+    if (listing->asked_at > notes.listed_at) {
+      notes.listed_at = listing->asked_at;
+      notes.bytes = 0;
+      for (const auto& [id, copy] : *listing->value) notes.bytes += copy.size_bytes;
+    }
+    return {.code = ProbeCode::kUnlisted, .node_bytes = notes.bytes};
   }
   // If two nodes' addresses reach one process, a single copy would look like two replicas.
   if (held->second.error.empty() && held->second.node != node.id) {
@@ -277,7 +242,7 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
 
 void NodeProbes::CountUpload(NodeId node, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
-  uploaded_[node] += bytes;
+  notes_[node].bytes += bytes;
 }
 
 }  // namespace almanac::server

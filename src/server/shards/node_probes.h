@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/os/waiting.h"
 #include "base/random.h"
+#include "datanode/node_observer.h"
 #include "server/shards/copies/shard_copies.h"
 #include "server/shards/job_store.h"
 #include "server/shards/steps/next_action.h"
@@ -32,6 +33,7 @@ struct CensusReport;
 struct JobEnvironment {
   JobStore& store;
   copies::ShardCopies& copies;
+  datanode::NodeObserver& nodes;
   const Clock& clock;
   Random& random;
   std::function<std::shared_ptr<const CensusReport>()> census = nullptr;
@@ -46,6 +48,8 @@ struct Freshness {
   MetaIndex index;  ///< A barrier must cover this.
   /// The writes that the step has to find had reached the nodes by then.
   Instant landed_by{};
+  /// The tasks ask a node for its queues at most this often, so that they share the response.
+  Duration queues_spacing{};
 };
 
 /// Thread-safe. Once a node has failed to respond, every call that needs it fails at once, until
@@ -80,24 +84,19 @@ class NodeProbes {
     Instant since;
     std::string reason;
   };
-  /// The cached response to a request whose cost grows with the number of shards on the node.
-  template <typename T>
-  struct Shared {
-    std::shared_ptr<const T> answer;
-    Instant asked_at = Instant::min();
-    Instant next_at = Instant::min();  ///< The earliest time to ask again.
-    bool is_asking = false;
-  };
-  struct Listing {
-    Result<std::map<ShardId, datanode::HeldShard>> shards;
-    std::uint64_t bytes = 0;
+  /// What the tasks have noted about one node.
+  struct NodeNotes {
+    Instant queues_asked_at = Instant::min();
+    std::set<Instant> idle_at;           ///< For IdleFrom().
+    Instant listed_at = Instant::min();  ///< Of the listing that `bytes` starts from.
+    std::uint64_t bytes = 0;             ///< With the uploads since.
   };
 
-  /// A response requested after `since`, at `*asked_at`. If null, call again after `*pause`.
-  template <typename T, typename Ask>
-  [[nodiscard]] std::shared_ptr<const T> Fresh(std::map<NodeId, Shared<T>>& all, NodeId node,
-                                               Instant since, const Ask& ask, Instant* asked_at,
-                                               Duration* pause);
+  /// kNotYet if the task must wait for a new report, and a failure if the node is down.
+  [[nodiscard]] std::optional<ShardObservation> WhyNotAsk(datanode::NodeObserver::Report report,
+                                                          const model::Node& node, Instant since,
+                                                          Duration spacing,
+                                                          const std::stop_token& stop);
   /// Notes a response about the node's queues. Returns the earliest time after `since` from which
   /// all such responses have shown no queue; `asked_at` if this one shows any.
   [[nodiscard]] Instant IdleFrom(NodeId node, const datanode::HandoffQueues& found,
@@ -115,10 +114,7 @@ class NodeProbes {
 
   mutable std::mutex mutex_;  ///< Guards the fields below.
   std::map<NodeId, Outage> outages_;
-  std::map<NodeId, Shared<datanode::HandoffQueues>> queues_;
-  std::map<NodeId, std::set<Instant>> idle_at_;  ///< For IdleFrom().
-  std::map<NodeId, Shared<Listing>> listings_;
-  std::map<NodeId, std::uint64_t> uploaded_;  ///< Bytes since the node's last listing.
+  std::map<NodeId, NodeNotes> notes_;
 };
 
 }  // namespace almanac::server

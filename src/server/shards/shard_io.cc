@@ -11,7 +11,6 @@
 #include "datanode/throttle.h"
 #include "model/lookups.h"
 #include "model/observation_commands.h"
-#include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/shards/best_donor.h"
 #include "server/shards/removal_window.h"
@@ -64,15 +63,6 @@ copies::ShardIdentity IdentityOfTask(const TaskInCluster& at) {
   const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
   CHECK(static_cast<bool>(shard));
   return IdentityOf(at.task().shard, shard);
-}
-
-/// Whether a copy without files must be reopened: its shard has had points, or it may be deleted.
-bool ExpectsFiles(const TaskInCluster& at, const ShardOperation& operation) {
-  using model::TaskKind;
-  const TaskKind kind = at.task().kind;
-  const bool may_delete = kind == TaskKind::kMove || kind == TaskKind::kDrop ||
-                          operation.purpose == ShardOperation::Purpose::kProof;
-  return !operation.is_own_copy && (may_delete || HasHadPoints(at.cluster, at.task().shard));
 }
 
 }  // namespace
@@ -267,8 +257,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
       env_.copies.Upload({IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
                          {request.operation.omits_tombstoned,
                           UpcomingShards(at.cluster, target.id,
-                                         env_.census()->TimeOn(target.id, env_.clock.WallNow())),
-                          ExpectsFiles(at, request.operation)},
+                                         env_.census()->TimeOn(target.id, env_.clock.WallNow()))},
                          request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   if (report.outcome == copies::Outcome::kDone) {
@@ -308,7 +297,8 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
        .counts_surplus = request.operation.counts_surplus,
        .is_provisional = request.operation.is_provisional,
        .since = landed_by,
-       .expects_files = ExpectsFiles(request.at, request.operation)},
+       .may_reopen = purpose == Purpose::kProof && !request.operation.is_own_copy,
+       .distrusts_log = request.operation.distrusts_log},
       request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);
@@ -401,7 +391,7 @@ ShardObservation ShardIo::RepairIndexes(const Request& request) {
   const NodeId node = request.node.id;
   const auto listing = WithIndexRetries(
       env_.clock, request.stop,
-      [&] { return env_.copies.List(request.node.tcp_address, request.stop); },
+      [&] { return env_.nodes.List(request.node.tcp_address, datanode::kNow, request.stop); },
       [&](const auto& result) { return result || probes_.KnownDown(node); });
   if (!listing) {
     return Observed(OperationCode::kFailed, "run `entropy show` when it lists its shards again: " +
@@ -409,7 +399,7 @@ ShardObservation ShardIo::RepairIndexes(const Request& request) {
   }
   const WallTime began = env_.census()->TimeOn(node, WallTime{request.at.job.started_at});
   ShardObservation seen;
-  for (const auto& [id, held] : *listing) {
+  for (const auto& [id, held] : *listing->value) {
     const model::ShardView shard = model::FindShard(request.at.cluster, id);
     if (!shard || !shard.is_live || !shard.owners->Contains(node) ||
         !request.operation.databases.contains(shard.database->name) ||

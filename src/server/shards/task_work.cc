@@ -20,6 +20,8 @@ constexpr unsigned kTaskBackOffDoublingsMax = 4;
 constexpr int kAttemptsMin = 4;
 /// A withdrawal needs only a short grace: writes routed to the destination also reach the source.
 constexpr std::chrono::seconds kWithdrawalGraceMax{2};
+/// With this spacing, jobs read the statistics less than twice as often as the idle leader does.
+constexpr std::chrono::seconds kQueuesSpacingMax{20};
 /// Limits the log lines when many tasks wait for one node.
 constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
 
@@ -147,6 +149,10 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run
   }
   lock.unlock();
   StepMemory& memory = run.memory;
+  // A task holds its slot during its first look at the queues, so that look must not wait.
+  const bool is_first_look = run.step == model::TaskStep::kClear && !run.is_waiting;
+  run.freshness.queues_spacing =
+      is_first_look ? Duration() : std::min<Duration>(GraceOf(at.job) / 3, kQueuesSpacingMax);
   memory.Add(run.io->Perform(at, operation, run.freshness, run.progress, stop));
   run.worked += env_.clock.Now() - began;
   lock.lock();

@@ -81,6 +81,7 @@ void DataNode::Handle(const DataNodeRequest& request, Answered done) {
     case dn::RecordType::kRemoveShard:
       return Remove(request.message, done);
     case dn::RecordType::kListShards:
+      ++listings_;
       return store_.WhenIdle([this, done] { List(done); });
     case dn::RecordType::kJoinCluster:
       return Join(request.message, std::move(done));

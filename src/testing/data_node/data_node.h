@@ -114,6 +114,7 @@ class DataNode {
   /// After that, a real node's statistics lack `httpd` until it restarts.
   [[nodiscard]] bool has_left() const { return has_left_; }
   [[nodiscard]] std::uint64_t queries() const { return queries_; }
+  [[nodiscard]] std::uint64_t listings() const { return listings_; }
   void CountQuery() { ++queries_; }
   /// Nodes whose hinted handoff it dropped.
   [[nodiscard]] const std::vector<NodeId>& purged() const { return purged_; }
@@ -177,6 +178,7 @@ class DataNode {
   bool is_serving_ = false;
   bool has_left_ = false;
   std::uint64_t queries_ = 0;
+  std::uint64_t listings_ = 0;
   std::vector<Task> until_serving_;
   std::vector<NodeId> purged_;
   std::vector<DataNodeRequest> requests_;

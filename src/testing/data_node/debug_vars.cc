@@ -45,11 +45,14 @@ std::string ShardStatisticLines(const ShardStore& store) {
                             {"seriesCreate", shard.index().series().size()},
                             {"writeReqErr", shard.log_errors()},
                             {"writePointsOk", shard.points_written()}});
-    lines += StatisticLine("tsm1_cache", key, tags, OneField("memBytes", shard.cache_bytes()));
+    lines += StatisticLine("tsm1_cache", key, tags,
+                           {{"memBytes", shard.cache_bytes()}, {"writeOk", shard.cache_writes()}});
     lines += StatisticLine("tsm1_filestore", key, tags,
                            {{"diskBytes", shard.file_bytes()}, {"numFiles", shard.file_count()}});
     lines += StatisticLine("tsm1_wal", key, tags,
-                           {{"writeOk", shard.log_writes()}, {"writeErr", shard.log_errors()}});
+                           {{"writeOk", shard.log_writes()},
+                            {"writeErr", shard.log_errors()},
+                            {"currentSegmentDiskBytes", shard.log_bytes()}});
     series[place.database].insert(shard.index().series().begin(), shard.index().series().end());
   }
   for (const auto& [database, names] : series) {
@@ -68,6 +71,7 @@ std::string DebugVarsOf(DataNode& node) {
   if (!node.has_left()) body += StatisticLine("httpd", "", {}, {});
   body += StatisticLine("cq", "", {}, OneField("queryOk", node.querier().runs()));
   body += StatisticLine("queryExecutor", "", {}, OneField("queriesFinished", node.queries()));
+  body += StatisticLine("coordinator", "", {}, OneField("listShardsReq", node.listings()));
   body += StatisticLine("hh", "", {}, {});
   for (const auto& [key, lines] : node.writer().queues()) {
     const std::string target = std::to_string(key.node.value());

@@ -60,6 +60,7 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
   const std::string entries_logged = ContentOf(files_, JoinPath(directory_, kLogFile));
   cache_ = DecodeLogEntries(entries_logged);
   log_bytes_ = entries_logged.size();
+  has_replayed_log_ = log_bytes_ > 0;
   if (!cache_.empty() || flushed_.empty()) written_at_ = clock_.WallNow().unix_nanos;
   if (!index_.is_missing()) return;
   if (const Status built = index_.Add(AllValues()).and_then([&] { return index_.Save(); });
@@ -214,6 +215,7 @@ Status StoredShard::Restore(std::string_view tar) {
   return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] {
     ReadDirectory();
     log_writes_ = 0;
+    has_replayed_log_ = log_bytes_ > 0;
     backups_ = 0;
     directories_.clear();
   });

@@ -83,6 +83,11 @@ class StoredShard {
   [[nodiscard]] std::uint64_t log_writes() const { return log_writes_; }
   /// The same since the node started or created the shard.
   [[nodiscard]] std::uint64_t writes() const { return writes_; }
+  /// Counts the log that the shard has read when it opened as one write.
+  [[nodiscard]] std::uint64_t cache_writes() const {
+    return log_writes_ + log_errors_ + (has_replayed_log_ ? 1 : 0);
+  }
+  [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
   [[nodiscard]] std::uint64_t fields_created() const { return fields_created_; }
   [[nodiscard]] std::uint64_t log_errors() const { return log_errors_; }
   [[nodiscard]] std::uint64_t points_written() const { return points_written_; }
@@ -132,6 +137,7 @@ class StoredShard {
   std::uint64_t backups_ = 0;
   std::set<std::string> directories_;
   bool is_log_broken_ = false;
+  bool has_replayed_log_ = false;
 };
 
 /// Whether `bytes` are a tar with its end mark.

@@ -51,9 +51,15 @@ class FileCopiesTest : public ::testing::Test {
     progress_.memory = nullptr;
     tuning.settle_time = {};
     tuning.flush_patience = {};
-    witness_ = std::make_unique<datanode::Witness>(handoff_, [this] { return nodes_.Addresses(); });
-    copies_ = std::make_unique<FileCopies>(datanode::Client(*client_clock_, nodes_), handoff_,
-                                           *witness_, rates, tuning);
+    const datanode::Client client(*client_clock_, nodes_);
+    calls_ = std::make_unique<datanode::NetworkNodeCalls>(client, handoff_);
+    observer_ = std::make_unique<datanode::NodeObserver>(*client_clock_, *calls_,
+                                                         [this] { return nodes_.Addresses(); });
+    witness_ = std::make_unique<datanode::Witness>(
+        *observer_, [this](const std::string& address, ShardId) {
+          return address == "s" ? source_history_ : datanode::FileHistory();
+        });
+    copies_ = std::make_unique<FileCopies>(client, *witness_, rates, tuning);
   }
   static MemoryCopy& Fill(MemoryNode& node, const ModelValues& values) {
     if (!node.copy) node.copy = std::make_unique<MemoryCopy>();
@@ -80,6 +86,9 @@ class FileCopiesTest : public ::testing::Test {
   const Clock* client_clock_ = &clock_;
   MemoryNodes nodes_;
   datanode::HandoffProbe handoff_{clock_, nodes_, {}};
+  datanode::FileHistory source_history_;
+  std::unique_ptr<datanode::NodeCalls> calls_;
+  std::unique_ptr<datanode::NodeObserver> observer_;
   std::unique_ptr<datanode::Witness> witness_;
   MemoryNode& s_ = nodes_["s"];
   MemoryNode& d_ = nodes_["d"];

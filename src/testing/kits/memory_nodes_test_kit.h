@@ -25,7 +25,7 @@
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
-#include "datanode/node_report_cache.h"
+#include "datanode/node_observer.h"
 #include "testing/data_node/node_codec.h"
 #include "testing/manual_clock.h"
 #include "tsm/file_writer.h"
@@ -101,13 +101,15 @@ struct MemoryCopy {
   std::uint64_t fields_created = 0;
   std::uint64_t writes = 0;
   std::uint64_t log_writes = 0;
+  std::uint64_t points = 0;
+  bool has_replayed_log = false;
 
   std::set<std::string> unindexed{};  ///< Series that its index lacks.
 
   /// Simulates a restart in which the node fails to read the shard's directory.
   void OpenWithoutFiles() {
     unread = std::exchange(files, {});
-    generation = fields_created = writes = log_writes = 0;
+    generation = fields_created = writes = log_writes = points = 0;
   }
   [[nodiscard]] std::uint64_t FileBytes() const {
     std::uint64_t size = 0;
@@ -121,6 +123,7 @@ struct MemoryCopy {
     for (const auto& [place, value] : values) cache[place] = value;
     if (files.empty() && unread.empty() && !values.empty()) fields_created = 1;
     deleted_log_bytes = 0;
+    points += values.size();
     ++writes;
     ++log_writes;
     Tick();
@@ -191,6 +194,7 @@ struct MemoryNode {
   std::int64_t upload_ns_per_byte = 0;  ///< Also advances MemoryNodes::clock.
   bool models_uploads = true;           ///< If false, uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
+  int run = 0;                               ///< A change closes its idle connections.
   int listings = 0;
   int statistics_reads = 0;
   int reopenings = 0;
@@ -224,14 +228,22 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     ++node.statistics_reads;
     http::ClientResponse response;
     response.status = node.hides_statistics ? 401 : 200;
-    response.body = DebugVars(node);
+    if (!node.hides_statistics) request.on_body(DebugVars(node));
     done(std::move(response));
   }
   void Stop() override {}
 
  private:
+  static constexpr std::size_t kLogBytesPerValue = 20;
+
   static std::string DebugVars(const MemoryNode& node) {
-    std::string text = R"({"hh": {"name":"hh"})";
+    std::string text =
+        "{\n"
+        R"("system": {"started":")" +
+        FormatGoTime(WallTime{node.run + 1}) +
+        R"("},)"
+        "\n"
+        R"("hh": {"name":"hh"})";
     const auto add = [&](const std::string& name, const std::map<std::string, std::uint64_t>& all) {
       text +=
           ",\n"
@@ -241,10 +253,15 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
       text += "}}";
     };
     if (const MemoryCopy* copy = node.copy.get()) {
-      add("shard", {{"writeReqOk", copy->writes}, {"fieldsCreate", copy->fields_created}});
-      add("tsm1_cache", {{"memBytes", copy->cache.size()}});
+      add("shard", {{"writeReq", copy->writes},
+                    {"writeReqOk", copy->writes},
+                    {"writePointsOk", copy->points},
+                    {"fieldsCreate", copy->fields_created}});
+      add("tsm1_cache", {{"memBytes", copy->cache.size()},
+                         {"writeOk", copy->log_writes + (copy->has_replayed_log ? 1 : 0)}});
       add("tsm1_filestore", {{"diskBytes", copy->FileBytes()}, {"numFiles", copy->files.size()}});
-      add("tsm1_wal", {{"writeOk", copy->log_writes}});
+      add("tsm1_wal", {{"writeOk", copy->log_writes},
+                       {"oldSegmentsDiskBytes", copy->unread_log.size() * kLogBytesPerValue}});
     }
     return text + "\n}";
   }
@@ -266,6 +283,10 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     }
     Result<std::size_t> ReadSome(std::span<char> into, Duration) override {
       if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+      if (request_.size() == 1) {
+        if (node_.run == run_) return Fail(ErrorCode::kTimeout, "timed out");
+        return std::size_t{0};
+      }
       if (!request_.empty()) {
         const std::lock_guard lock(nodes_.mutex_);
         if (node_.is_locked && request_.starts_with("\x02\x07")) {
@@ -287,6 +308,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
    private:
     MemoryNodes& nodes_;
     MemoryNode& node_;
+    const int run_ = node_.run;
     const std::stop_token stop_;
     std::string request_;
     std::string response_;
@@ -332,7 +354,6 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
   static std::string List(MemoryNode& node) {
     ++node.listings;
     if (!node.copy) return dn::EncodeAnswer(dn::ListShardsAnswer{"{}", std::nullopt});
-    constexpr std::size_t kLogBytesPerValue = 20;
     const MemoryCopy& copy = *node.copy;
     const std::uint64_t size = (copy.cache.size() + copy.unread_log.size()) * kLogBytesPerValue +
                                copy.deleted_log_bytes + copy.FileBytes();

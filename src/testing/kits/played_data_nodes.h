@@ -21,7 +21,9 @@
 namespace almanac::server {
 
 /// A point is a number, and takes one byte. Set the fields only while no call is running.
-class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::ShardCopies {
+class PlayedDataNodes final : public datanode::DataNodeRpc,
+                              public datanode::NodeCalls,
+                              public copies::ShardCopies {
  public:
   using Points = std::set<int>;
 
@@ -67,12 +69,13 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
   Result<bool> KnowsDatabase(const std::string&, const std::string&, std::stop_token) override {
     return true;
   }
-  datanode::HandoffQueues ListQueues(const std::string& http_address, std::stop_token) override {
-    if (queues.contains(http_address)) return queues.at(http_address);
-    return {datanode::HandoffQueues::State::kListed, {}, ""};
+  datanode::NodeStatistics Read(const std::string& http_address, Duration,
+                                const std::stop_token&) override {
+    if (queues.contains(http_address)) return {queues.at(http_address)};
+    return {{datanode::HandoffQueues::State::kListed, {}, ""}};
   }
-  Result<std::map<ShardId, datanode::HeldShard>> List(const std::string& node,
-                                                      std::stop_token) override {
+  Result<datanode::HeldShards> List(const std::string& node, Duration,
+                                    const std::stop_token&) override {
     return ListShards(node);
   }
   copies::MergeReport Merge(const copies::Pair& pair, const copies::MergeOptions& options,
@@ -113,17 +116,28 @@ class PlayedDataNodes final : public datanode::DataNodeRpc, public copies::Shard
 
 struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
-      : census({store, announcements, nodes,
+      : observer(clock, nodes, [&store] { return AddressesOfDataNodes(*store.view()->cluster); }),
+        census({store, announcements, observer,
                 [this](const std::string& address) {
                   return nodes.Ping(address).map([] { return datanode::Pong(); });
                 },
                 clock, fitness::UpdateTally}),
-        moves({store, nodes, census, nodes, clock, {}, Duration::zero(), 100, Duration::zero()}) {}
+        moves({store,
+               nodes,
+               observer,
+               census,
+               nodes,
+               clock,
+               {},
+               Duration::zero(),
+               100,
+               Duration::zero()}) {}
 
   const SystemClock clock;  ///< Other threads are waited for.
   PlayedDataNodes nodes;
   AnnouncementTable announcements{"m:8089", std::chrono::seconds(30), clock,
                                   [] { return AnnouncementTable::Addresses(); }};
+  datanode::NodeObserver observer;
   Census census;
   ShardMoves moves;
 };

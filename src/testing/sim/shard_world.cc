@@ -88,11 +88,13 @@ class ShardWorld::Leader final : public server::JobStore {
  public:
   explicit Leader(ShardWorld& world)
       : world_(world),
-        driver_(world.config_, {*this, world, world.clock_, world.random_,
+        observer_(world.clock_, world,
+                  [&world] { return server::AddressesOfDataNodes(*world.cluster_); }),
+        driver_(world.config_, {*this, world, observer_, world.clock_, world.random_,
                                 [&world] { return world.TakeCensus(); }}),
         verifier_(world.config_, {*this, world, world, world.clock_,
                                   [&world] { return world.TakeCensus(); }, [] {},
-                                  [&world](Instant not_before) {
+                                  [&world](Instant not_before, bool) {
                                     ++world.statistics_requests;
                                     return world.RefreshActivity(not_before);
                                   }}) {}
@@ -129,6 +131,7 @@ class ShardWorld::Leader final : public server::JobStore {
   ShardWorld& world_;
   std::shared_ptr<const model::Cluster> last_seen_;  ///< Set once deposed.
   Instant unaware_until_ = Instant::max();
+  datanode::NodeObserver observer_;
   server::JobDriver driver_;
   server::Verifier verifier_;
 };
@@ -344,19 +347,19 @@ Result<bool> ShardWorld::KnowsDatabase(const std::string& node, const std::strin
   return model::FindDatabase(*target->metadata, database) != nullptr;
 }
 
-datanode::HandoffQueues ShardWorld::ListQueues(const std::string& http_address,
-                                               std::stop_token stop) {
+datanode::NodeStatistics ShardWorld::Read(const std::string& http_address, Duration,
+                                          const std::stop_token& stop) {
   using State = datanode::HandoffQueues::State;
   const SimDataNode* target = Reach(http_address, stop);
-  if (target == nullptr) return {State::kUnreachable, {}, "connection refused"};
-  if (target->hides_queues) return {State::kHidden, {}, "status 401"};
+  if (target == nullptr) return {{State::kUnreachable, {}, "connection refused"}};
+  if (target->hides_queues) return {{State::kHidden, {}, "status 401"}};
   datanode::HandoffQueues listed{State::kListed, {}, ""};
   for (const auto& [key, points] : target->queues) listed.queues.try_emplace(key);
-  return listed;
+  return {std::move(listed)};
 }
 
-Result<std::map<ShardId, datanode::HeldShard>> ShardWorld::List(const std::string& node,
-                                                                std::stop_token stop) {
+Result<datanode::HeldShards> ShardWorld::List(const std::string& node, Duration,
+                                              const std::stop_token& stop) {
   const SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
   while (target->incoming_copies > 0) Pause(20);

@@ -54,7 +54,7 @@ struct SimDataNode {
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
-class ShardWorld final : public server::copies::ShardCopies {
+class ShardWorld final : public server::copies::ShardCopies, public datanode::NodeCalls {
  public:
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = std::chrono::seconds(2);
@@ -118,10 +118,10 @@ class ShardWorld final : public server::copies::ShardCopies {
 
   Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                              std::stop_token stop) override;
-  datanode::HandoffQueues ListQueues(const std::string& http_address,
-                                     std::stop_token stop) override;
-  Result<std::map<ShardId, datanode::HeldShard>> List(const std::string& node,
-                                                      std::stop_token stop) override;
+  datanode::NodeStatistics Read(const std::string& http_address, Duration patience,
+                                const std::stop_token& stop) override;
+  Result<datanode::HeldShards> List(const std::string& node, Duration patience,
+                                    const std::stop_token& stop) override;
   server::copies::MergeReport Merge(const server::copies::Pair& pair,
                                     const server::copies::MergeOptions& options,
                                     server::copies::Progress& progress,

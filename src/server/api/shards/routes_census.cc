@@ -4,6 +4,7 @@
 // Routes that report on data nodes and their copies: /data-nodes, /shard-health, /workload, /usage
 // and /dry-run.
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -111,7 +112,26 @@ boost::json::object PreviewJson(const Preview& preview, const model::Cluster& cl
           {"keeps-files-because", preview.keeps_files_because}};
 }
 
-void ReplyFromCensus(const CallPtr& call, boost::json::object (*format)(const CensusReport&)) {
+boost::json::array FlushedCopiesJson(const model::Cluster& cluster) {
+  const auto ids = [](const std::vector<ShardId>& shards) {
+    boost::json::array numbers;
+    for (const ShardId shard : shards) numbers.emplace_back(shard.value());
+    return numbers;
+  };
+  boost::json::array nodes;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    const model::NodeDisk* disk = model::DisksOf(cluster).Find(node.id);
+    if (disk == nullptr) continue;
+    nodes.push_back(boost::json::object{{"address", node.tcp_address},
+                                        {"started", disk->started},
+                                        {"flushed", ids(disk->flushed)},
+                                        {"unloaded", ids(disk->unloaded)}});
+  }
+  return nodes;
+}
+
+void ReplyFromCensus(const CallPtr& call,
+                     const std::function<boost::json::object(const CensusReport&)>& format) {
   const bool asks_nodes = call->Parameter("refresh") == "true";
   OnDataWorker(call, [call, format, asks_nodes] {
     Census& census = call->context().data.census;
@@ -125,7 +145,15 @@ void ReplyFromCensus(const CallPtr& call, boost::json::object (*format)(const Ce
 
 void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
 
-void ShowShardHealth(const CallPtr& call) { ReplyFromCensus(call, ShardHealthJson); }
+void ShowShardHealth(const CallPtr& call) {
+  if (call->Parameter("files") != "true") return ReplyFromCensus(call, ShardHealthJson);
+  // The census's metadata can be seconds old, and a tool must see the newest record.
+  ReplyFromCensus(call, [&store = call->context().store](const CensusReport& report) {
+    boost::json::object health = ShardHealthJson(report);
+    health["files"] = FlushedCopiesJson(*store.view()->cluster);
+    return health;
+  });
+}
 
 void ShowWorkload(const CallPtr& call) {
   const Member& member = call->context().member;

@@ -79,7 +79,7 @@ class Comparison {
 
   void RequireWitness(Side side) {
     is_witnessed_[side] = true;
-    copies_[side].reader().RequireWitness(options_.since, options_.expects_files);
+    copies_[side].reader().RequireWitness(options_.since, /*may_wait=*/!options_.is_proof);
   }
 
   Attempt<> Compare() {

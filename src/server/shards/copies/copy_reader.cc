@@ -51,13 +51,15 @@ CopyReader::CopyReader(const Operation& operation, std::string node)
 std::optional<HeldShard> CopyReader::Listing() const {
   if (!last_.is_worth_listing) return std::nullopt;
   const std::chrono::seconds scan_time(TotalBytes(last_.files) / kStreamedBytesPerSecond);
-  auto shards = operation_.client.ListShards(
-      node(), std::clamp(scan_time, kListingPatienceMin, kListingPatienceMax));
+  const auto shards = operation_.shared.witness.nodes().List(
+      node(), datanode::kNow, operation_.client.stop(),
+      std::clamp(scan_time, kListingPatienceMin, kListingPatienceMax));
   if (!shards) return std::nullopt;
-  const auto listed = shards->find(key_.second);
-  if (listed == shards->end() || !listed->second.error.empty()) return std::nullopt;
-  listed->second.state.clear();  // It changes with time alone.
-  return listed->second;
+  const auto listed = shards->value->find(key_.second);
+  if (listed == shards->value->end() || !listed->second.error.empty()) return std::nullopt;
+  HeldShard held = listed->second;
+  held.state.clear();  // It changes with time alone.
+  return held;
 }
 
 Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const Relay& relay,
@@ -203,7 +205,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
   const Tuning& tuning = operation_.shared.tuning;
   // A scan whose files do not add up is repeated with fewer left out.
   const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
-  datanode::NodeReportCache::Lease hold;
+  datanode::UploadGate::Lease hold;
   for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
     const Result<bool> adds_up = ScanOnce(evidence, thresholds.at(step), is_needed);
     if (!adds_up) return tl::unexpected(adds_up.error());
@@ -225,7 +227,8 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     // The files that were just read have not changed, and the witness checks their exact number and
     // size. An upload to the node would delay its figures until they no longer describe the scan.
     evidence = Evidence::kAny;
-    auto held = operation_.shared.witness.reports().BlockUploads(operation_.client, node());
+    if (claim_) claim_->may_wait = false;
+    auto held = operation_.shared.witness.uploads().BlockUploads(operation_.client, node());
     if (!held) return tl::unexpected(held.error());
     hold = std::move(*held);
   }
@@ -276,7 +279,7 @@ Result<TailMark> CopyReader::VisitFlushes(TailMark mark, const FileVisitor& visi
   }
 }
 
-Result<std::uint64_t> CopyReader::Peek() {
+Status CopyReader::Peek() {
   const auto stream = FileStream::Open(operation_, node(), {.proves_flush = false});
   if (!stream) return tl::unexpected(stream.error());
   const auto first = (*stream)->Next();
@@ -286,7 +289,7 @@ Result<std::uint64_t> CopyReader::Peek() {
     last_.is_worth_listing = true;
     operation_.shared.notes.SetLastScan(key_, last_);
   }
-  return size;
+  return {};
 }
 
 }  // namespace almanac::server::copies

@@ -39,8 +39,8 @@ class CopyReader {
   [[nodiscard]] Status EnsureSafeToFlush() const;
   /// From now on, Scan() has the node confirm its result. The arguments are as in
   /// datanode::StreamToConfirm.
-  void RequireWitness(Instant since, bool expects_files) {
-    if (!claim_) claim_ = {.since = since, .expects_files = expects_files};
+  void RequireWitness(Instant since, bool may_wait) {
+    if (!claim_) claim_ = {.since = since, .may_wait = may_wait};
   }
   /// The files that the node streams after a flush. Those that `is_needed` selects are streamed, if
   /// it is set. They hold all that the node had accepted only if confirmation() says so.
@@ -63,8 +63,8 @@ class CopyReader {
   /// The mark that follows `files`.
   [[nodiscard]] TailMark MarkAfter(const KnownFiles& files) const;
 
-  /// The size of the copy's first file, which is normally its largest. 0 if it has none.
-  [[nodiscard]] Result<std::uint64_t> Peek();
+  /// Opens a stream, and learns from its first file whether the copy is large.
+  [[nodiscard]] Status Peek();
 
   /// Saves the first scan of a large copy that is listed with the size of the `uploaded` files.
   /// A proof still reads them. `sent` says when the last bytes of each were about to be sent.

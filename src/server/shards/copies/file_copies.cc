@@ -83,18 +83,33 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
   }
 }
 
-/// Returns the size of the source's first file, or 0. A copy that has opened without its files is
-/// reopened now, because a merge would have to send its values one by one.
-Attempt<std::uint64_t> PrepareSource(const Operation& operation, const std::string& node,
-                                     bool expects_files) {
-  CopyReader source(operation, node);
-  const auto first_bytes = source.EnsureSafeToFlush().and_then([&] { return source.Peek(); });
-  if (!first_bytes) return FirstReadFailure(first_bytes.error());
-  if (*first_bytes > 0 || !expects_files) return *first_bytes;
-  source.RequireWitness(datanode::NodeReportCache::kNow, expects_files);
-  const auto files = source.Scan(Evidence::kAny);
-  if (!files) return ReadFailure(files.error(), Side::kSource);
-  return files->empty() ? 0 : files->front().size();
+/// A merge of a copy that is about to be deleted.
+MergeReport MergeUnowned(const Operation& operation, const Pair& pair, MergeOptions options) {
+  datanode::Witness& witness = operation.shared.witness;
+  const auto failed = [](const Error& error) {
+    const Failure failure = FirstReadFailure(error).value();
+    return MergeReport{failure.outcome, failure.reason};
+  };
+  bool has_old_log = false;
+  if (options.distrusts_log) {
+    const auto statistics = witness.ReadOfThisRun(operation.client, pair.source, pair.shard.id);
+    if (!statistics) return failed(statistics.error());
+    const datanode::ShardCounters* counters = (*statistics)->Find(pair.shard.id);
+    has_old_log = counters != nullptr && HasReplayedLog(*counters);
+  }
+  if (options.may_reopen) {
+    const Status loaded =
+        witness.ReopenIfInDoubt(operation.client, pair.source, pair.shard.id, options.since);
+    if (!loaded) return failed(loaded.error());
+  }
+  if (has_old_log) options.mode = Mode::kCompare;
+  MergeReport report = CompareAndMerge(operation, pair, options);
+  if (!has_old_log || report.outcome != Outcome::kDone || report.missing == 0) return report;
+  const std::string copy = pair.source + " " + std::to_string(pair.shard.id.value());
+  return {Outcome::kRefused,
+          pair.source + " has read an old write-ahead log with values that an owner lacks; if " +
+              "they were deleted, run `strays delete " + copy + "`, else `strays merge " + copy +
+              "`; then run `heal`"};
 }
 
 /// Relays one scan of the source, and checks each file before the destination takes it in.
@@ -103,24 +118,19 @@ class FileRelay {
   FileRelay(const Operation& operation, const Pair& pair, const UploadOptions& options)
       : operation_(operation), pair_(pair), options_(options) {}
 
-  /// `is_long`: other operations should not have to wait for its end.
-  Attempt<> Run(bool is_long) {
-    datanode::NodeReportCache& reports = operation_.shared.witness.reports();
-    if (is_long) {
-      // These responses then serve EnsureSafeToFlush() until the upload ends. Without them it only
-      // waits.
-      static_cast<void>(
-          reports.Read(operation_.client, pair_.destination, datanode::NodeReportCache::kNow));
-      static_cast<void>(
-          reports.List(operation_.client, pair_.destination, datanode::NodeReportCache::kNow));
-    }
+  Attempt<> Run() {
+    datanode::Witness& witness = operation_.shared.witness;
+    // These then serve EnsureSafeToFlush() until the upload ends. Without them it only waits.
+    static_cast<void>(witness.Read(operation_.client, pair_.destination, datanode::kThisRun));
     const Status uploaded =
-        reports.BeginUpload(operation_.client, pair_.destination).and_then([&](const auto&) {
-          return datanode::UploadShard(
-              operation_.client, pair_.destination, operation_.path(),
-              [this](datanode::UploadWriter& writer) { return Send(writer); },
-              operation_.shared.tuning.upload_guard);
-        });
+        witness.uploads()
+            .BeginUpload(operation_.client, pair_.destination)
+            .and_then([&](const auto&) {
+              return datanode::UploadShard(
+                  operation_.client, pair_.destination, operation_.path(),
+                  [this](datanode::UploadWriter& writer) { return Send(writer); },
+                  operation_.shared.tuning.upload_guard);
+            });
     if (!uploaded && failure_) return tl::unexpected(*failure_);
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
@@ -203,15 +213,6 @@ Result<bool> FileCopies::KnowsDatabase(const std::string& node, const std::strin
   return client_.With(std::move(stop)).KnowsDatabase(node, database);
 }
 
-HandoffQueues FileCopies::ListQueues(const std::string& http_address, std::stop_token stop) {
-  return handoff_.ListQueues(http_address, stop);
-}
-
-Result<std::map<ShardId, HeldShard>> FileCopies::List(const std::string& node,
-                                                      std::stop_token stop) {
-  return client_.With(std::move(stop)).ListShards(node, datanode::kSilenceMax);
-}
-
 MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Progress& progress,
                               std::stop_token stop) {
   if (pair.source == pair.destination && (options.mode != Mode::kCompare || options.is_proof)) {
@@ -220,6 +221,7 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
   const TaskOperation task(shared_, client_.With(std::move(stop)), pair.shard, progress);
   const Operation& operation = task.get();
   if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
+  if (options.may_reopen || options.distrusts_log) return MergeUnowned(operation, pair, options);
   if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
   const std::optional<TailMark> mark = shared_.notes.TailOf({pair.source, pair.shard.id});
   if (!mark) return CompareAndMerge(operation, pair, {.is_provisional = true});
@@ -265,13 +267,13 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
   shared_.notes.Forget({pair.destination, pair.shard.id});
   operation.task.Forget(pair.destination);
   FileRelay relay(operation, pair, options);
+  CopyReader source(operation, pair.source);
+  const Status readable = source.EnsureSafeToFlush().and_then([&] { return source.Peek(); });
   const Attempt<> step =
-      PrepareSource(operation, pair.source, options.expects_files)
-          .and_then([&](std::uint64_t first_bytes) {
-            return CreateUpcoming(operation.client, pair, options.upcoming).and_then([&] {
-              return relay.Run(first_bytes >= shared_.tuning.listed_bytes());
-            });
-          });
+      !readable ? FirstReadFailure(readable.error())
+                : CreateUpcoming(operation.client, pair, options.upcoming).and_then([&] {
+                    return relay.Run();
+                  });
   if (step) return {Outcome::kDone, "", relay.bytes()};
   if (step.error().outcome == Outcome::kNotAccepted &&
       datanode::CannotStoreFiles(operation.client, pair.destination, operation.path())) {
@@ -291,8 +293,7 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
   Progress unobserved;
   const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
   CopyReader reader(task.get(), node);
-  // The proof has dealt with a copy that has no files. One that has lost them has another version.
-  reader.RequireWitness(datanode::NodeReportCache::kNow, /*expects_files=*/false);
+  reader.RequireWitness(datanode::kNow, /*may_wait=*/false);
   const auto files =
       reader.EnsureSafeToFlush().and_then([&] { return reader.Scan(Evidence::kWhole); });
   if (files) return !version.empty() && reader.WholeVersion() == version;

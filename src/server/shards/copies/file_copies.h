@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "datanode/client.h"
-#include "datanode/handoff.h"
 #include "server/shards/copies/operation.h"
 #include "server/shards/copies/shard_copies.h"
 
@@ -23,20 +22,13 @@ namespace almanac::server::copies {
 /// Nine concurrent calls take about 250 MB at most, whatever the sizes of the shards, and no disk.
 class FileCopies final : public ShardCopies {
  public:
-  /// `handoff` and `witness` outlive it. Each call obeys its own stop token instead of the
-  /// client's.
-  FileCopies(datanode::Client client, const datanode::HandoffProbe& handoff,
-             datanode::Witness& witness, Rates rates, const Tuning& tuning = {})
-      : client_(std::move(client)),
-        handoff_(handoff),
-        shared_(client_.clock(), witness, rates, tuning) {}
+  /// `witness` outlives it. Each call obeys its own stop token instead of the client's.
+  FileCopies(datanode::Client client, datanode::Witness& witness, Rates rates,
+             const Tuning& tuning = {})
+      : client_(std::move(client)), shared_(client_.clock(), witness, rates, tuning) {}
 
   [[nodiscard]] Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                                            std::stop_token stop) override;
-  [[nodiscard]] HandoffQueues ListQueues(const std::string& http_address,
-                                         std::stop_token stop) override;
-  [[nodiscard]] Result<std::map<ShardId, HeldShard>> List(const std::string& node,
-                                                          std::stop_token stop) override;
   [[nodiscard]] MergeReport Merge(const Pair& pair, const MergeOptions& options, Progress& progress,
                                   std::stop_token stop) override;
   [[nodiscard]] UploadReport Upload(const Pair& pair, const UploadOptions& options,
@@ -60,7 +52,6 @@ class FileCopies final : public ShardCopies {
                                          const std::vector<ShardIdentity>& upcoming);
 
   const datanode::Client client_;
-  const datanode::HandoffProbe& handoff_;
   SharedState shared_;
   std::mutex mutex_;
   std::map<std::string, std::set<ShardId>> created_;  ///< By node. Guarded by mutex_.

@@ -22,9 +22,6 @@ constexpr std::size_t kCountedSeriesMin = 64;
 /// Reading the series starts again if a compaction removes a file before it is read, up to this
 /// many attempts in all.
 constexpr int kSeriesReadAttemptsMax = 4;
-/// The type of an index changes only during a restart, so checks can share older statistics.
-constexpr std::chrono::seconds kIndexKindAgeMax{10};
-
 /// A set of series, as 64-bit digests. A collision only makes it smaller.
 class SeriesDigests {
  public:
@@ -145,17 +142,13 @@ class IndexCheck {
   using SeriesVisitor = std::function<Status(std::string_view)>;
 
   Attempt<IndexKind> KindOfIndex() {
-    datanode::NodeReportCache& reports = operation_.shared.witness.reports();
-    const Clock& clock = operation_.client.clock();
-    const Instant earlier = clock.Now() - kIndexKindAgeMax;
-    for (const Instant since : {earlier, reports.NoRestartSince(clock, reader_.node())}) {
-      const auto statistics = reports.Read(operation_.client, reader_.node(), since);
-      if (!statistics) return ReadFailure(statistics.error(), Side::kSource);
-      const auto counters = (*statistics)->shards.find(operation_.shard.id);
-      if (counters == (*statistics)->shards.end()) continue;
-      return counters->second.is_index_shared ? IndexKind::kShared : IndexKind::kOwn;
-    }
-    return IndexKind::kUnknown;
+    // The type of an index changes only during a restart.
+    const auto statistics = operation_.shared.witness.ReadOfThisRun(
+        operation_.client, reader_.node(), operation_.shard.id);
+    if (!statistics) return ReadFailure(statistics.error(), Side::kSource);
+    const datanode::ShardCounters* counters = (*statistics)->Find(operation_.shard.id);
+    if (counters == nullptr) return IndexKind::kUnknown;
+    return counters->is_index_shared ? IndexKind::kShared : IndexKind::kOwn;
   }
 
   Attempt<std::uint64_t> CountIndexed() {

@@ -98,9 +98,14 @@ struct MergeOptions {
   /// The result will only decide whether to continue, and a later merge checks the same values. So
   /// the source's node need not confirm its stream.
   bool is_provisional = false;
-  /// These two are as in datanode::StreamToConfirm.
-  Instant since = Instant::max();
-  bool expects_files = false;
+  Instant since = Instant::max();  ///< As in datanode::StreamToConfirm.
+  /// The source is no owner, and no write is on its way to it. So it is first reopened if its node
+  /// may not have loaded all of it.
+  bool may_reopen = false;
+  /// The source's disk was empty, but its write-ahead logs may have survived, with points that were
+  /// deleted since. If its node has read such a log, nothing is written, and missing values are
+  /// kRefused.
+  bool distrusts_log = false;
 };
 
 /// The counts are complete only with kDone and kTypeConflict.
@@ -138,7 +143,6 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
-  bool expects_files = false;  ///< As in datanode::StreamToConfirm, of the source.
 };
 
 struct UploadReport {
@@ -184,13 +188,6 @@ class ShardCopies {
   [[nodiscard]] virtual Result<bool> KnowsDatabase(const std::string& node,
                                                    const std::string& database,
                                                    std::stop_token stop) = 0;
-  /// The node walks its queues without a lock, so ask at most about once a second.
-  [[nodiscard]] virtual HandoffQueues ListQueues(const std::string& http_address,
-                                                 std::stop_token stop) = 0;
-  /// kTimeout while the node receives an upload.
-  [[nodiscard]] virtual Result<std::map<ShardId, HeldShard>> List(const std::string& node,
-                                                                  std::stop_token stop) = 0;
-
   /// Flushes and compares both copies, in bounded memory, and writes to the destination as the mode
   /// says. A destination without a copy counts as empty. Comparing a copy with itself, without
   /// `is_proof`, only checks its files and its identity.

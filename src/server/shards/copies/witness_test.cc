@@ -28,8 +28,8 @@ class UnreliableNodes : public FileCopiesTest {
       node.copy->Write(Integers("late#!~#v", ++time, 1));
     };
   }
-  MergeReport Prove(bool expects_files = false) {
-    return Merge({.mode = Mode::kCompare, .is_proof = true, .expects_files = expects_files});
+  MergeReport Prove(bool may_reopen = false) {
+    return Merge({.mode = Mode::kCompare, .is_proof = true, .may_reopen = may_reopen});
   }
 };
 
@@ -139,40 +139,95 @@ TEST_F(UnreliableNodes, CopiesAtRestShareOneListingHoweverOftenTheyAreRead) {
   }
 }
 
-TEST_F(UnreliableNodes, ACopyThatOpenedWithoutItsFilesIsReopenedBeforeOurFlush) {
-  ModelValues all = FillFiles(s_).Values();
+TEST_F(UnreliableNodes, AnOwnersCopyThatOpenedWithoutItsFilesIsNeitherFlushedNorReopened) {
+  FillFiles(s_).OpenWithoutFiles();
+  source_history_.has_had_files = true;
+  for (const int written : {0, 1}) {
+    s_.copy->Write(Integers("m#!~#v", 30, written));
+    const UploadReport upload = Upload();
+    EXPECT_EQ(upload.outcome, Outcome::kSourceUnflushed);
+    EXPECT_THAT(upload.reason, AllOf(HasSubstr("without its files"), HasSubstr("restart it")));
+    EXPECT_EQ(Merge({}).outcome, Outcome::kSourceUnflushed);
+  }
+  EXPECT_EQ(s_.reopenings, 0);
+  EXPECT_EQ(s_.copy->unread.size(), 3U);
+}
+
+TEST_F(UnreliableNodes, ACopyThatRestartedBeforeItsFirstFlushIsReadLikeAnyOther) {
+  s_.copy = std::make_unique<MemoryCopy>();
+  s_.copy->Write(Integers("m#!~#v", 0, 10));
   s_.copy->OpenWithoutFiles();
-  s_.copy->Write(Integers("m#!~#v", 30, 1));
-  all.merge(Integers("m#!~#v", 30, 1));
+  s_.copy->has_replayed_log = true;
   EXPECT_EQ(Upload().outcome, Outcome::kDone);
-  EXPECT_EQ(d_.copy->Values(), all);
-  EXPECT_EQ(s_.reopenings, 1);
+  EXPECT_EQ(d_.copy->Values(), Integers("m#!~#v", 0, 10));
+  EXPECT_EQ(s_.reopenings, 0);
 }
 
-TEST_F(UnreliableNodes, AnEmptyCopyIsReopenedBeforeItCountsAsEmpty) {
-  const ModelValues all = FillFiles(s_).Values();
-  s_.copy->OpenWithoutFiles();
-  EXPECT_EQ(Prove(/*expects_files=*/true).missing, all.size());
-  s_.copy->OpenWithoutFiles();
-  Restart({});
-  EXPECT_GT(Upload({.expects_files = true}).bytes, 0U);
-  EXPECT_EQ(d_.copy->Values(), all);
+TEST_F(UnreliableNodes, ACopyThatADeleteHasEmptiedInThisRunIsTrusted) {
+  s_.copy = std::make_unique<MemoryCopy>();
+  source_history_ = {.started = 1, .has_had_files = true};
+  EXPECT_TRUE(Prove().IsSettled());
+  ++s_.run;
+  EXPECT_EQ(Prove().outcome, Outcome::kSourceUnflushed) << "the old statistics must not count";
 }
 
-TEST_F(UnreliableNodes, ACopyThatHasNotLoadedItsLogIsReopenedBeforeItProvesAnything) {
+TEST_F(UnreliableNodes, ADisownedCopyIsReopenedBeforeItsProofWhateverItsFileCount) {
+  for (const bool is_flushed_since : {false, true}) {
+    s_ = {};
+    Restart({});
+    FillFiles(s_).OpenWithoutFiles();
+    if (is_flushed_since) Fill(s_, Integers("m#!~#v", 0, 10));
+    EXPECT_EQ(Prove(/*may_reopen=*/true).missing, 30U);
+    EXPECT_EQ(s_.reopenings, 1);
+  }
+}
+
+TEST_F(UnreliableNodes, ACopyThatHasNotLoadedItsLogProvesNothingUntilItIsReopened) {
   FillFiles(d_);
   MemoryCopy& copy = FillFiles(s_);
   copy.unread_log = Integers("m#!~#v", 30, 5);
   copy.writes = copy.log_writes = 0;
-  EXPECT_EQ(Prove().missing, 5U);
+  EXPECT_THAT(Prove().reason, HasSubstr("without its write-ahead log"));
+  EXPECT_EQ(s_.reopenings, 0);
+  EXPECT_EQ(Prove(/*may_reopen=*/true).missing, 5U);
   EXPECT_EQ(s_.reopenings, 1);
+}
+
+TEST_F(UnreliableNodes, AnOldLogOnANewDiskIsComparedButNotMerged) {
+  FillFiles(d_);
+  s_.copy = std::make_unique<MemoryCopy>();
+  s_.copy->Write(Integers("new#!~#v", 0, 5));
+  EXPECT_EQ(Merge({.distrusts_log = true}).written, 5U);
+
+  ++s_.run;
+  s_.copy->has_replayed_log = true;
+  EXPECT_EQ(Merge({.distrusts_log = true}).outcome, Outcome::kDone) << "it has no value of its own";
+  s_.copy->Write(Integers("dropped#!~#v", 0, 5));
+  const MergeReport refused = Merge({.distrusts_log = true});
+  EXPECT_EQ(refused.outcome, Outcome::kRefused);
+  EXPECT_THAT(refused.reason, HasSubstr("strays delete s 7"));
+  EXPECT_EQ(d_.copy->Values().size(), 35U);
+}
+
+TEST_F(UnreliableNodes, ChecksOfIndexesAndFlushesShareOneReadOfTheStatistics) {
+  Fill(s_, Integers("m#!~#v", 0, 10));
+  source_history_.has_had_files = true;
+  for (const int checks : {10, 100}) {
+    Restart({});
+    s_.statistics_reads = 0;
+    for (int i = 0; i < checks; ++i) {
+      ASSERT_EQ(copies_->CheckIndex("s", shard_, IndexMode::kCheck, progress_, {}).outcome,
+                Outcome::kDone);
+    }
+    EXPECT_EQ(s_.statistics_reads, 1);
+  }
 }
 
 TEST_F(UnreliableNodes, ACopyIsReopenedOnceEvenIfTheLeaderChanges) {
   s_.copy = std::make_unique<MemoryCopy>();
   for (int leader = 0; leader < 3; ++leader) {
     Restart({});
-    EXPECT_TRUE(Prove(/*expects_files=*/true).IsSettled());
+    EXPECT_TRUE(Prove(/*may_reopen=*/true).IsSettled());
   }
   EXPECT_EQ(s_.reopenings, 1);
 }
@@ -180,19 +235,19 @@ TEST_F(UnreliableNodes, ACopyIsReopenedOnceEvenIfTheLeaderChanges) {
 TEST_F(UnreliableNodes, ANewCopyThatTakesWritesIsNeverReopened) {
   s_.copy = std::make_unique<MemoryCopy>();
   s_.copy->Write(Integers("m#!~#v", 0, 10));
-  EXPECT_EQ(Upload({.expects_files = true}).outcome, Outcome::kDone);
+  EXPECT_EQ(Prove(/*may_reopen=*/true).missing, 10U);
   EXPECT_EQ(s_.reopenings, 0);
 }
 
 TEST_F(UnreliableNodes, AReopeningWaitsForADeleteOnAnyNode) {
   FillFiles(s_).OpenWithoutFiles();
   d_.queries = R"({"series":[{"values":[[7,"SHOW USERS;\nDROP SERIES FROM m","db"]]}]})";
-  const MergeReport waiting = Prove(/*expects_files=*/true);
+  const MergeReport waiting = Prove(/*may_reopen=*/true);
   EXPECT_EQ(waiting.outcome, Outcome::kRetry);
   EXPECT_THAT(waiting.reason, HasSubstr("DELETE or DROP"));
   EXPECT_EQ(s_.reopenings, 0);
   d_.queries = "{}";
-  EXPECT_EQ(Prove(/*expects_files=*/true).missing, 30U);
+  EXPECT_EQ(Prove(/*may_reopen=*/true).missing, 30U);
 }
 
 TEST_F(UnreliableNodes, AFailedReopeningIsNotRepeatedAndNothingIsFlushed) {
@@ -200,7 +255,7 @@ TEST_F(UnreliableNodes, AFailedReopeningIsNotRepeatedAndNothingIsFlushed) {
   s_.copy->Write(Integers("m#!~#v", 30, 1));
   s_.fails_to_reopen = true;
   for (int attempt = 0; attempt < 3; ++attempt) {
-    const MergeReport proof = Prove(/*expects_files=*/true);
+    const MergeReport proof = Prove(/*may_reopen=*/true);
     EXPECT_EQ(proof.outcome, Outcome::kSourceUnflushed);
     EXPECT_THAT(proof.reason, HasSubstr("restart it"));
   }

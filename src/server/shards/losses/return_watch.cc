@@ -3,11 +3,13 @@
 #include "server/shards/losses/return_watch.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "base/log.h"
 #include "datanode/marker.h"
 #include "server/census/census.h"
+#include "server/shards/losses/file_notes.h"
 #include "server/shards/losses/refill_plan.h"
 
 namespace almanac::server {
@@ -24,7 +26,8 @@ void ReturnWatch::Tick() {
     return;
   }
   auto report = env_.census.report();
-  const bool has_link = std::ranges::any_of(report->nodes, &DataNodeReport::is_linked);
+  const bool has_link = std::ranges::any_of(
+      report->nodes, [](const DataNodeReport& node) { return node.run != datanode::NodeRun(); });
   if (!has_link || !report->is_current || report == reviewed_) return;
   reviewed_ = std::move(report);
   is_reviewing_ = true;
@@ -36,6 +39,7 @@ void ReturnWatch::Tick() {
 }
 
 void ReturnWatch::Review() {
+  const std::lock_guard turn(turn_);
   const auto report = env_.census.report();
   std::erase_if(processes_,
                 [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
@@ -46,48 +50,133 @@ void ReturnWatch::Review() {
   // and queries miss points until then.
   if (has_changed) static_cast<void>(env_.census.Refresh());
   Refill();
+  for (const DataNodeReport& node : report->nodes) NoteFiles(node);
 }
 
-std::optional<WallTime> ReturnWatch::ProcessStartTime(const DataNodeReport& node) {
-  const auto report = env_.census.RefreshActivity(node.listing->asked_at);
-  const DataNodeReport* read = report ? (*report)->Find(node.node.id) : nullptr;
-  if (read == nullptr || !read->activity || read->activity->asked_at < node.listing->asked_at) {
-    return std::nullopt;
+datanode::Observed<datanode::NodeStatistics> ReturnWatch::StatisticsOf(const DataNodeReport& node,
+                                                                       Instant since) {
+  return env_.nodes.Read(node.node.tcp_address, since, env_.client.stop())
+      .value_or(datanode::Observed<datanode::NodeStatistics>{
+          std::make_shared<const datanode::NodeStatistics>()});
+}
+
+ReturnWatch::Process& ReturnWatch::ProcessOf(const DataNodeReport& node) {
+  Process& process = processes_[node.node.id];
+  if (process.address != node.node.tcp_address || process.run != node.run) {
+    process = {node.node.tcp_address, node.run};
   }
-  return read->activity->statistics.started;
+  return process;
+}
+
+// Each start of a node gets a new epoch, so that a snapshot of its disk from before that start is
+// recognized as an old disk. A process counts the writes with which it has created a marker.
+bool ReturnWatch::NeedsNewMarker(const DataNodeReport& node, Process& process) {
+  if (process.is_marked) return false;
+  if (node.returned_at) return true;
+  if (env_.client.clock().Now() < process.next_read) return false;
+  const auto statistics = StatisticsOf(node).value;
+  const datanode::ShardCounters* marker =
+      statistics->Find(datanode::MarkerOf(node.listing->disk.recorded));
+  if (!statistics->is_listed()) {
+    process.next_read = env_.client.clock().Now() + kActivityInterval;
+    DiskFinding found = node.listing->disk;
+    return Examine(node, process, &found) && found.kind != model::DiskKind::kSame;
+  }
+  if (marker == nullptr) return false;
+  const bool lacks_file =
+      marker->files == 0 && env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
+  return marker->requests == 0 || lacks_file;
+}
+
+Status ReturnWatch::Examine(const DataNodeReport& node, const Process& process,
+                            DiskFinding* found) {
+  using model::DiskKind;
+  if (found->recorded == 0 || process.has_shown_marker) {
+    // No disk changes under a running process.
+    if (found->shown != found->recorded) found->kind = DiskKind::kSame;
+  } else if (found->shown == 0 && found->kind != DiskKind::kNew) {
+    *found = IdentifyDisk(found->recorded, *node.listing, StatisticsOf(node).value->started);
+  }
+  const auto marker = std::ranges::find(node.listing->markers, datanode::MarkerOf(found->recorded),
+                                        &ListedCopy::shard);
+  if (marker == node.listing->markers.end() || !marker->has_points()) return {};
+  return datanode::MeasureMarkerFiles(env_.client, node.node.tcp_address, found->recorded)
+      .map([&](std::uint64_t file_bytes) {
+        if (marker->bytes == file_bytes) found->kind = DiskKind::kLostLog;
+      });
+}
+
+void ReturnWatch::NoteFiles(const DataNodeReport& node) {
+  const auto cluster = env_.store.cluster();
+  const model::NodeDisk* disk = model::DisksOf(*cluster).Find(node.node.id);
+  Process& process = ProcessOf(node);
+  if (cluster->feature_level() < model::NoteFiles::kLevel || disk == nullptr ||
+      !process.has_shown_marker || !node.is_listed() ||
+      env_.client.clock().Now() < process.next_read) {
+    return;
+  }
+  auto read = StatisticsOf(node);
+  if (const Instant listed_at = node.listing->asked_at;
+      env_.census.watches_activity() && read.value->is_listed() && read.asked_at < listed_at &&
+      MayHaveNewFiles(*disk, *node.listing, *read.value) &&
+      env_.nodes.PauseBefore(datanode::NodeObserver::Report::kStatistics, node.node.tcp_address,
+                             listed_at) == Duration::zero()) {
+    read = StatisticsOf(node, listed_at);
+  }
+  if (!read.value->is_listed()) process.next_read = env_.client.clock().Now() + kActivityInterval;
+  if (read.run != node.run || read.asked_at == process.noted_at) return;
+  const std::optional<model::NoteFiles> notes = PlanFileNotes(*disk, *read.value);
+  if (notes && !env_.store.Execute(*notes)) return;
+  process.noted_at = read.asked_at;
+  if (notes && notes->unloaded.size() > disk->unloaded.size()) {
+    log::Warn("A data node has opened copies without their files; restart it",
+              {{"addr", node.node.tcp_address}, {"shards", NameShards(notes->unloaded)}});
+  }
+}
+
+Status ReturnWatch::RenewMarker(NodeId id) {
+  const std::lock_guard turn(turn_);
+  const std::uint64_t recorded = RecordedEpoch(*env_.store.cluster(), id);
+  const auto report = env_.census.report();
+  const DataNodeReport* node = report->Find(id);
+  if (recorded == 0 || node == nullptr) return {};
+  Process& process = ProcessOf(*node);
+  if (!process.has_shown_marker) {
+    return Fail(ErrorCode::kUnavailable, "the leader has not identified its disk yet");
+  }
+  // Only the first marker of a process follows a look at the old one, which may show lost logs.
+  DiskFinding found{model::DiskKind::kSame, recorded, recorded};
+  if (!process.is_marked && node->listing->disk.recorded == recorded) {
+    found = node->listing->disk;
+    if (Status examined = Examine(*node, process, &found); !examined) return examined;
+  }
+  return Mark(*node, found, process);
 }
 
 bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   using model::DiskKind;
   const std::string& address = node.node.tcp_address;
-  if (!node.is_linked || !node.is_listed() || env_.census.HasRestartedSince(node)) return false;
+  if (node.run == datanode::NodeRun() || !node.is_listed() || env_.census.HasRestartedSince(node))
+    return false;
   DiskFinding found = node.listing->disk;
   if (found.recorded != RecordedEpoch(*env_.store.cluster(), node.node.id)) return false;
-  Process& process = processes_[node.node.id];
-  if (process.address != address || process.returned_at != node.returned_at) {
-    process = {address, node.returned_at};
-  }
+  Process& process = ProcessOf(node);
   const Instant now = env_.client.clock().Now();
   const bool shows_marker = found.recorded != 0 && found.shown == found.recorded;
   process.has_shown_marker = process.has_shown_marker || shows_marker;
   // A node that creates or deletes a shard during an upload stops all its writes.
   const bool is_receiving = node.uploaded_at > now - kReturnRetryPause;
   if (now < process.next_attempt || (is_receiving && found.kind < DiskKind::kNew)) return false;
-  // Each start of a node gets a new epoch, so that a disk snapshot from before that start is
-  // recognized as an old disk.
-  if (shows_marker && found.kind == DiskKind::kSame && (process.is_marked || !node.returned_at)) {
+  if (shows_marker && found.kind == DiskKind::kSame && !NeedsNewMarker(node, process)) {
     for (const ListedCopy& marker : node.listing->markers) {
       if (marker.shard == datanode::MarkerOf(found.recorded)) continue;
       if (!env_.client.EnsureRemoved(address, marker.shard)) break;
     }
     return false;
   }
-  if (!shows_marker && process.has_shown_marker) {
-    found.kind = DiskKind::kSame;  // No disk changes under a running process.
-  } else if (found.recorded != 0 && found.shown == 0 && found.kind != DiskKind::kNew) {
-    found = IdentifyDisk(found.recorded, *node.listing, ProcessStartTime(node));
-  }
-  if (const Status marked = Mark(node, found, process); !marked) {
+  const Status marked =
+      Examine(node, process, &found).and_then([&] { return Mark(node, found, process); });
+  if (!marked) {
     if (std::exchange(process.next_attempt, now + kReturnRetryPause) == Instant::min()) {
       log::Warn("Cannot mark the disk of a data node; will retry",
                 {{"addr", address}, {"error", marked.error().message}});
@@ -104,10 +193,10 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
   if (process.epoch == 0 || process.epoch == found.recorded) {
     process.epoch = NextEpoch(found.recorded, env_.random.Next());
   }
+  // A leader of an earlier level takes any marker with a size for one that has its log.
+  const bool has_file = env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
   const Status created =
-      env_.client.CreateShard(node.node.tcp_address, {std::string(datanode::kMarkerDatabase),
-                                                      std::string(datanode::kMarkerPolicy),
-                                                      datanode::MarkerOf(process.epoch)});
+      datanode::CreateMarker(env_.client, node.node.tcp_address, process.epoch, has_file);
   if (!created) return created;
   if (env_.census.HasRestartedSince(node)) {
     return Fail(ErrorCode::kUnavailable, "it has restarted meanwhile");

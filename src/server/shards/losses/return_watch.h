@@ -14,6 +14,7 @@
 #include <string>
 
 #include "base/os/thread.h"
+#include "base/os/waiting.h"
 #include "base/random.h"
 #include "datanode/client.h"
 #include "server/census/census_report.h"
@@ -27,6 +28,7 @@ class Census;
 struct ReturnWatchEnvironment {
   JobStore& store;
   Census& census;
+  datanode::NodeObserver& nodes;
   datanode::Client client;
   Random& random;
 };
@@ -44,6 +46,10 @@ class ReturnWatch {
   void Tick();
   /// For JobEnvironment::why_unconfirmed. Never blocks.
   [[nodiscard]] std::string WhyUnconfirmed(NodeId id) const;
+  /// Gives the node a new marker, so that each earlier snapshot of its disk counts as an old disk.
+  /// Blocks. It does nothing if the node's disk has never been marked.
+  [[nodiscard]] Status RenewMarker(NodeId id);
+
   /// Returns when no call is running. Stop the client first.
   void Stop() { pool_.Stop(); }
 
@@ -51,20 +57,30 @@ class ReturnWatch {
   /// What this server remembers about one process of a node.
   struct Process {
     std::string address;
-    std::optional<Instant> returned_at;
+    datanode::NodeRun run;
     bool has_shown_marker = false;
     bool is_marked = false;  ///< A new marker was created since this process started.
     /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
     std::uint64_t epoch = 0;
     Instant next_attempt = Instant::min();
+    Instant next_read = Instant::min();  ///< After a failed read of the statistics.
+    Instant noted_at = Instant::min();   ///< Of the statistics that NoteFiles() has used last.
   };
 
-  // These run on pool_.
   void Review();
+  // These need turn_.
+  [[nodiscard]] Process& ProcessOf(const DataNodeReport& node);
+  /// Whether the marker with the recorded epoch is older than the node's process.
+  [[nodiscard]] bool NeedsNewMarker(const DataNodeReport& node, Process& process);
+  /// Corrects `found`, which the listing alone has given.
+  [[nodiscard]] Status Examine(const DataNodeReport& node, const Process& process,
+                               DiskFinding* found);
+  void NoteFiles(const DataNodeReport& node);
   /// Returns whether it has recorded a change of the node's disk.
   [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);
-  [[nodiscard]] std::optional<WallTime> ProcessStartTime(const DataNodeReport& node);
+  [[nodiscard]] datanode::Observed<datanode::NodeStatistics> StatisticsOf(
+      const DataNodeReport& node, Instant since = datanode::kThisRun);
   void Refill();
 
   const bool refills_;
@@ -72,7 +88,7 @@ class ReturnWatch {
   std::atomic<bool> is_reviewing_{false};
   std::shared_ptr<const CensusReport> reviewed_;  ///< Confined to Tick().
 
-  // Confined to pool_.
+  WaitableMutex turn_;  ///< Guards the next two.
   std::map<NodeId, Process> processes_;
   Instant next_refill_ = Instant::min();
 

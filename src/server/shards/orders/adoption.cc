@@ -151,8 +151,8 @@ Adopter::Survey Adopter::TakeSurvey(const std::vector<model::Node>& running) con
   }
   for (const model::Node& node : running) {
     if (std::ranges::count(survey.cluster->public_state().data_nodes->nodes, node) == 0) continue;
-    auto listing = env_.copies.List(node.tcp_address, env_.stop);
-    if (listing) survey.listings.emplace(node.id, std::move(*listing));
+    const auto listing = env_.nodes.List(node.tcp_address, datanode::kNow, env_.stop);
+    if (listing) survey.listings.emplace(node.id, *listing->value);
   }
   return survey;
 }

@@ -28,6 +28,7 @@ namespace almanac::server {
 struct AdopterEnvironment {
   store::Store& store;
   copies::ShardCopies& copies;
+  datanode::NodeObserver& nodes;
   const Clock& clock;
   std::stop_token stop;
 };

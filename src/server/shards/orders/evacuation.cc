@@ -106,7 +106,7 @@ struct ShardMoves::NodeSurvey {
 Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
   auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
   if (!report) return tl::unexpected(report.error());
-  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  const auto listed = ListNow(node.tcp_address);
   const DataNodeReport* seen = (*report)->Find(node.id);
   if (seen == nullptr) return Fail(ErrorCode::kNotFound, "node not found: " + node.tcp_address);
   if (!listed && seen->state != DataNodeState::kDown) return tl::unexpected(listed.error());
@@ -124,7 +124,9 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
   const auto& members = view->cluster->public_state().data_nodes->nodes;
   std::string why_unknown;
   for (const model::Node& sender : asked) {
-    const datanode::HandoffQueues found = env_.copies.ListQueues(sender.http_address, env_.stop);
+    const auto read = env_.nodes.Read(sender.tcp_address, datanode::kNow, env_.stop);
+    if (!read) return tl::unexpected(read.error());
+    const datanode::HandoffQueues& found = read->value->handoff;
     if (found.state != datanode::HandoffQueues::State::kListed) {
       why_unknown = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
                     found.reason + ")";
@@ -306,7 +308,7 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
       cluster.public_state().max_shard_id != evacuation.newest_shard) {
     (void)Pause(env_.grace);
   }
-  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  const auto listed = ListNow(node.tcp_address);
   if (!listed) return tl::unexpected(listed.error());
   std::vector<ShardId> written;
   for (const auto& [shard, held] : *listed) {

@@ -16,9 +16,9 @@ namespace almanac::server {
 inline constexpr fitness::Conditions kAwaitedByRemoval =
     fitness::kUnsettled.With({fitness::Condition::kCatchingUp});
 
-/// Lists every data node. It repeats that for up to 15 s while a node has one of the `awaited`
-/// conditions, or while disks are being recorded: a refill needs listings from after the record.
-/// The caller must still judge the result.
+/// Lists every data node. It waits up to 15 s, and lists them again, while a node has one of the
+/// `awaited` conditions, or while disks are being recorded: a refill needs listings from after the
+/// record. The caller must still judge the result.
 [[nodiscard]] Census::ReportResult TakeSettledCensus(Census& census, const store::Store& store,
                                                      const Clock& clock,
                                                      fitness::Conditions awaited);

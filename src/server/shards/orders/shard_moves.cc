@@ -76,6 +76,12 @@ struct ShardMoves::CopyPlan {
   bool is_job = false;
 };
 
+Result<datanode::HeldShards> ShardMoves::ListNow(const std::string& address) {
+  return env_.nodes.List(address, datanode::kNow, env_.stop).map([](const auto& seen) {
+    return *seen.value;
+  });
+}
+
 Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const std::string& to,
                                                   ShardId shard) {
   const auto view = env_.store.view();
@@ -94,7 +100,7 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
   plan.destination = destination->id;
   plan.is_destination_owner = found->owners->Contains(destination->id);
   for (const auto& [address, held] : {std::pair(to, &plan.existing), {from, &plan.original}}) {
-    const auto listed = env_.rpc.ListShards(address);
+    const auto listed = ListNow(address);
     if (!listed) return tl::unexpected(listed.error());
     if (listed->contains(shard)) *held = listed->at(shard);
   }
@@ -264,7 +270,7 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   }
   const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
   if (!report) return tl::unexpected(report.error());
-  const auto listed = env_.rpc.ListShards(node.tcp_address);
+  const auto listed = ListNow(node.tcp_address);
   if (!listed) return tl::unexpected(listed.error());
   const auto found = FindIdleShard(*(*report)->cluster, shard);
   if (!found) return tl::unexpected(found.error());
@@ -320,7 +326,7 @@ Status ShardMoves::DeleteCopy(const model::Node& node, ShardId shard, const mode
 std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
   ShardListing listing;
   listing.cluster = env_.store.view()->cluster;
-  const auto listed = env_.rpc.ListShards(address);
+  const auto listed = ListNow(address);
   if (!listed) return "";
   for (const auto& [shard, held] : *listed)
     listing.copies.push_back({shard, held.size_bytes, false, {}});

@@ -21,6 +21,7 @@
 #include "base/error.h"
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
+#include "datanode/node_observer.h"
 #include "model/node.h"
 #include "server/shards/copies/shard_copies.h"
 #include "store/store.h"
@@ -44,6 +45,7 @@ inline constexpr std::chrono::seconds kCommandGrace{2};
 struct ShardMovesEnvironment {
   store::Store& store;
   datanode::DataNodeRpc& rpc;
+  datanode::NodeObserver& nodes;
   Census& census;
   copies::ShardCopies& copies;
   const Clock& clock;
@@ -116,6 +118,7 @@ class ShardMoves {
   struct NodeSurvey;
 
   // shard_moves.cc
+  [[nodiscard]] Result<datanode::HeldShards> ListNow(const std::string& address);
   [[nodiscard]] Result<CopyPlan> PlanCopy(const std::string& from, const std::string& to,
                                           ShardId shard);
   [[nodiscard]] Result<Completion> CopyWithoutJob(const CopyPlan& plan,

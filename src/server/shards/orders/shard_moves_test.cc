@@ -296,7 +296,7 @@ TEST_F(ShardMovesTest, MoreDataNodesThanThePoolTakesAreAskedAllTheSame) {
     Run(model::CreateDataNode{host + ":8086", host + ":8088"});
   }
   WorkerPool pool{"test", 1, 4};
-  const auto inventory = TakeInventory(store, nodes, pool, played.clock);
+  const auto inventory = TakeInventory(store, played.observer, pool, played.clock, {});
   ASSERT_TRUE(inventory);
   EXPECT_TRUE(inventory->failures.empty());
 }

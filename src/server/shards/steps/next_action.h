@@ -76,6 +76,7 @@ struct ShardOperation {
   bool is_provisional = false;    ///< kMerge: see copies::MergeOptions.
   /// kMerge: this task has created the copy on `node`, so the copy has no older files.
   bool is_own_copy = false;
+  bool distrusts_log = false;         ///< kMerge: see copies::MergeOptions.
   std::set<std::string> databases{};  ///< kIndexesAfterDeletion.
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };

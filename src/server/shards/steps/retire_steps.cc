@@ -124,6 +124,9 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   }
   ShardOperation merge{.kind = Kind::kMerge, .node = node, .mode = mode};
   merge.is_own_copy = memory_.created.contains(node);
+  merge.distrusts_log = disk != nullptr && disk->kind == model::DiskKind::kNew &&
+                        mode != Mode::kCompare &&
+                        (task_.step == TaskStep::kClear || job_.kind == model::JobKind::kSweep);
   // Merge now, so that queries see the copy's values during the waits below. A move skips this,
   // because its catch-up has just merged the source.
   const bool has_caught_up = task_.kind == TaskKind::kMove && IsRetiring();
@@ -166,8 +169,12 @@ std::optional<StepReplay::Spare> StepReplay::MergeIntoOwners(const Nodes& owners
   bool is_settled = true;
   for (const NodeId owner : owners) {
     merge.target = owner;
-    const ShardObservation* pass = Ask(merge, {Code::kUnlisted});
+    // A copy that has opened without its files can be read only once the proof has reopened it.
+    const ShardObservation* pass = merge.purpose == Purpose::kProof
+                                       ? Ask(merge, {Code::kUnlisted})
+                                       : Ask(merge, {Code::kUnlisted, Code::kUnflushed});
     if (pass == nullptr) return Spare::kInProgress;
+    if (pass->code == Code::kUnflushed) return std::nullopt;
     if (pass->code == Code::kUnlisted) return Spare::kUnlisted;
     if (merge.mode == Mode::kCompare && pass->merge.missing > 0) {
       // Wait while writes are queued for the owner: they may be the values that it lacks.

@@ -113,7 +113,6 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
       if (verdict != nullptr) check.compared_at = verdict->compared_at;
-      check.has_had_points = HasHadPoints(cluster, shard.id);
       check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
         return HasLostLogSince(cluster, owner.id, shard.id, check.compared_at);

@@ -60,8 +60,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
           check.urgency == CheckUrgency::kSuspect || (check.is_at_rest && check.compared_at != 0),
       .missing_max = std::max(kCountedValuesMin, check.largest() / kShardBytesPerCountedValue),
       .counts_surplus = true,
-      .since = check.listed_at,
-      .expects_files = check.has_had_points};
+      .since = check.listed_at};
   model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
   std::map<NodeId, std::uint64_t> missing;
   const std::size_t count = check.owners.size();

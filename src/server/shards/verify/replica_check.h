@@ -48,7 +48,6 @@ struct ReplicaCheck {
   Instant listed_at = Instant::max();  ///< The oldest of those listings.
   std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
   bool is_at_rest = false;
-  bool has_had_points = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};
   bool may_check_index = false;  ///< Every server can store such a finding.

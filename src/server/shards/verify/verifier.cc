@@ -120,12 +120,13 @@ void Verifier::CompareRound() {
   const bool needs_statistics = due.needs_statistics;
   const bool needs_listings = due.at_rest + due.busy > 0 || !finished.empty();
   Dispatch(std::move(due), *report);
-  if (needs_statistics) static_cast<void>(RefreshStatistics(now));
+  if (needs_statistics) static_cast<void>(RefreshStatistics(now, /*is_urgent=*/false));
   if (needs_listings) env_.hurry();
 }
 
-std::shared_ptr<const CensusReport> Verifier::RefreshStatistics(Instant not_before) {
-  auto report = env_.refresh(not_before);
+std::shared_ptr<const CensusReport> Verifier::RefreshStatistics(Instant not_before,
+                                                                bool is_urgent) {
+  auto report = env_.refresh(not_before, is_urgent);
   if (!report) return env_.report();
   refreshed_at_ = std::max(refreshed_at_, not_before);
   return *std::move(report);
@@ -135,9 +136,12 @@ Instant Verifier::StatisticsTime(const CensusReport& report) const {
   Instant oldest = Instant::max();
   for (const DataNodeReport& node : report.nodes) {
     if (node.state == DataNodeState::kDown) continue;
-    oldest = std::min(oldest, node.activity ? node.activity->asked_at : Instant::min());
+    const Instant read_at = node.activity ? node.activity->asked_at : Instant::min();
+    // A refresh leaves out a node that rests from its last read; only one that fails is excused.
+    const bool is_excused = !node.has_workload() || node.state == DataNodeState::kBusy;
+    oldest = std::min(oldest, is_excused ? std::max(read_at, refreshed_at_) : read_at);
   }
-  return oldest == Instant::max() ? refreshed_at_ : std::max(oldest, refreshed_at_);
+  return oldest == Instant::max() ? refreshed_at_ : oldest;
 }
 
 bool Verifier::Commit(const model::Command& command) {

@@ -43,7 +43,7 @@ struct VerifierEnvironment {
   /// Asks for newer listings in a later report.
   std::function<void()> hurry;
   /// Blocks until it has a report whose statistics were requested after the given time.
-  std::function<Result<std::shared_ptr<const CensusReport>>(Instant)> refresh;
+  std::function<Result<std::shared_ptr<const CensusReport>>(Instant, bool is_urgent)> refresh;
 };
 
 /// Thread-safe.
@@ -89,7 +89,8 @@ class Verifier {
   /// These run inside Round(), except that MarkFlaws() also calls Commit().
   void CompareRound();
   void UpdateNotes();
-  [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before);
+  [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before,
+                                                                      bool is_urgent);
   [[nodiscard]] Instant StatisticsTime(const CensusReport& report) const;
   void Record(const std::vector<Finished>& finished);
   void ForgetVerdicts(const CensusReport& report);

@@ -64,7 +64,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
       [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
   // A node whose queues cannot be read counts as having none. Otherwise it would suppress every
   // finding; besides, a value that waits in its queue really is missing from the replica.
-  if (finding != finished.rend()) queued = RefreshStatistics(finding->ended)->QueuedCopies();
+  if (finding != finished.rend())
+    queued = RefreshStatistics(finding->ended, /*is_urgent=*/true)->QueuedCopies();
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   model::RecordVerdicts command;
@@ -143,7 +144,7 @@ void Verifier::UpdateNotes() {
   const bool is_current = changes.command.notes.empty() && changes.command.forgotten.empty();
   noted_tally_ = is_current && !ledger_.is_waiting() ? report->shards : nullptr;
   if (!is_current) Commit(changes.command);
-  if (changes.needs_statistics) static_cast<void>(RefreshStatistics(now));
+  if (changes.needs_statistics) static_cast<void>(RefreshStatistics(now, /*is_urgent=*/false));
 }
 
 }  // namespace almanac::server

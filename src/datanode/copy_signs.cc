@@ -1,0 +1,32 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/copy_signs.h"
+
+#include "datanode/data_node_rpc.h"
+
+namespace almanac::datanode {
+
+bool HasUnloadedLog(const ShardCounters& counters) {
+  return counters.cache_writes == 0 && counters.log_bytes > kBytesWithoutAPointMax;
+}
+
+bool HasUnloadedFiles(const FileHistory& history, const NodeStatistics& statistics, ShardId shard) {
+  if (!statistics.is_listed()) return history.is_unloaded;
+  const ShardCounters* counters = statistics.Find(shard);
+  if (counters == nullptr || WasReopened(*counters)) return false;
+  if (StartOf(statistics) == history.started) return history.is_unloaded;
+  // A copy that was created since the node started has created the fields of its points.
+  return history.has_had_files && counters->files == 0 && counters->fields_created == 0;
+}
+
+bool MayHideFiles(const ShardCounters& counters) {
+  if (WasReopened(counters)) return false;
+  // A flush has given such a copy a file, whether or not the node has loaded the earlier ones.
+  const bool is_loaded_and_written = HasReplayedLog(counters)
+                                         ? counters.points > 0 || counters.cache_bytes > 0
+                                         : counters.points > 0 && counters.fields_created == 0;
+  return counters.files == 0 ? counters.fields_created == 0 || HasReplayedLog(counters)
+                             : is_loaded_and_written || HasUnloadedLog(counters);
+}
+
+}  // namespace almanac::datanode

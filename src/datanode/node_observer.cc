@@ -1,0 +1,221 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "datanode/node_observer.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <set>
+#include <utility>
+
+namespace almanac::datanode {
+namespace {
+
+using std::chrono::seconds;
+
+/// The pause after a call is this many times its duration.
+constexpr int kPausePerCall = 9;
+/// A listing blocks during an upload, so its duration can far exceed its cost.
+constexpr seconds kListingPauseMax{10};
+/// A node walks its handoff queues without a lock, so it is asked rarely while it has any.
+constexpr seconds kPauseWithQueues{1};
+/// A call that has taken this much longer than twice the last one delays no further request.
+constexpr seconds kOverdueAfterExtra{2};
+/// How long a failed read of the statistics answers requests, so that each does not time out.
+constexpr seconds kFailedReadLife{10};
+/// A read gets this time for each shard of the node, beyond kStatisticsPatience. That is about six
+/// times what a node needs.
+constexpr std::chrono::milliseconds kPatiencePerShard{1};
+/// How often a request that waits for another's call checks its stop token.
+constexpr std::chrono::milliseconds kCallPollInterval{50};
+
+bool HasSucceeded(const HeldShards& /*listing*/) { return true; }
+bool HasSucceeded(const NodeStatistics& statistics) { return statistics.is_listed(); }
+
+bool IsTooLarge(const HeldShards& /*listing*/) { return false; }
+bool IsTooLarge(const NodeStatistics& statistics) { return statistics.handoff.is_too_large; }
+
+Duration PauseAfter(const HeldShards& /*listing*/, Duration cost) {
+  return std::min<Duration>(cost * kPausePerCall, kListingPauseMax);
+}
+Duration PauseAfter(const NodeStatistics& statistics, Duration cost) {
+  return std::max<Duration>(cost * kPausePerCall,
+                            statistics.handoff.queues.empty() ? Duration() : kPauseWithQueues);
+}
+
+}  // namespace
+
+std::unique_ptr<Connection> NetworkNodeCalls::Connect(const std::string& tcp_address) {
+  // After this byte, the node keeps the idle connection open indefinitely.
+  const std::string header(1, wire::data_node::kHeaderByte);
+  auto connection = client_.Send(tcp_address, header, std::chrono::milliseconds(500));
+  return connection ? std::move(*connection) : nullptr;
+}
+
+NodeObserver::NodePtr NodeObserver::NodeAt(const std::string& address) {
+  NodePtr& node = nodes_[address];
+  if (!node) node = std::make_shared<Node>();
+  return node;
+}
+
+NodeRun NodeObserver::CheckLink(Node& node) {
+  if (!node.link) return {};
+  std::array<char, 1> unused{};
+  const auto read = node.link->ReadSome(unused, Duration::zero());
+  if (!read && read.error().code == ErrorCode::kTimeout) return node.run;
+  node.link = nullptr;
+  return node.run = {};
+}
+
+template <typename T>
+const Observed<T>* NodeObserver::Find(Node& node, const Slot<T>& slot, Instant since) const {
+  const NodeRun run = CheckLink(node);
+  if (since == kThisRun && run == NodeRun()) return nullptr;
+  if (slot.last.asked_at > since && slot.last.run == run) return &slot.last;
+  const bool has_failed = slot.failed.asked_at > since && slot.failed.run == run;
+  return has_failed && clock_.Now() < slot.failed_until ? &slot.failed : nullptr;
+}
+
+template <typename T, typename Call>
+Result<Observed<T>> NodeObserver::Get(const NodePtr& node, Slot<T> Node::* which, Instant since,
+                                      const std::stop_token& stop, const Call& call) {
+  std::unique_lock lock(mutex_);
+  Slot<T>& slot = (*node).*which;
+  const Instant arrived = clock_.Now();
+  since = std::min(since, arrived);
+  for (;;) {
+    if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+    if (const Observed<T>* known = Find(*node, slot, since)) return *known;
+    // Requests that arrived before a listing began share its failure.
+    if (!slot.failed.value && slot.failed.asked_at > arrived) return tl::unexpected(slot.error);
+    const Instant now = clock_.Now();
+    const std::uint64_t awaited = slot.running;
+    if (awaited == 0 || now - slot.began > 2 * slot.took + kOverdueAfterExtra) break;
+    static_cast<void>(
+        ended_.WaitUntil(lock, now + kCallPollInterval, [&] { return slot.running != awaited; }));
+  }
+  const std::uint64_t number = slot.running = ++last_call_;
+  Observed<T> seen{nullptr, slot.began = clock_.Now(), clock_.WallNow(), {}, node->run};
+  lock.unlock();
+  Result<T> response = call();
+  seen.received = clock_.WallNow();
+  seen.took = clock_.Now() - seen.asked_at;
+  if (response) seen.value = std::make_shared<const T>(std::move(*response));
+  lock.lock();
+  if (slot.running == number) slot.running = 0;
+  ended_.NotifyAll();
+  if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+  const Instant now = clock_.Now();
+  if (!response || !HasSucceeded(*seen.value)) {
+    slot.failed = seen;
+    slot.failed_until = Instant::min();
+    if (!response) return tl::unexpected(slot.error = response.error());
+    if (IsTooLarge(*seen.value)) slot.rests_until = now + seen.took * kPausePerCall;
+    slot.failed_until = std::max<Instant>(now + kFailedReadLife, slot.rests_until);
+  } else if (seen.asked_at >= slot.last.asked_at) {
+    // One slow call may only have met a pause of the node.
+    const Duration cost = slot.last.value ? std::min(seen.took, slot.took) : seen.took;
+    slot.took = seen.took;
+    slot.rests_until = now + PauseAfter(*seen.value, cost);
+    slot.last = seen;
+  }
+  return seen;
+}
+
+Result<Observed<HeldShards>> NodeObserver::List(const std::string& address, Instant since,
+                                                const std::stop_token& stop, Duration patience) {
+  std::unique_lock lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  lock.unlock();
+  return Get(node, &Node::listing, since, stop,
+             [&] { return calls_.List(address, patience, stop); });
+}
+
+Result<Observed<NodeStatistics>> NodeObserver::Read(const std::string& address, Instant since,
+                                                    const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  const Observed<NodeStatistics> before = node->statistics.last;
+  const std::shared_ptr<const HeldShards> listed = node->listing.last.value;
+  lock.unlock();
+  auto seen = Get(node, &Node::statistics, since, stop, [&]() -> Result<NodeStatistics> {
+    const std::vector<NodeAddresses> all = directory_();
+    const auto found = std::ranges::find(all, address, &NodeAddresses::tcp);
+    if (found == all.end()) {
+      return NodeStatistics{
+          {HandoffQueues::State::kHidden, {}, address + " is not a data node of the cluster"}};
+    }
+    const auto shards = listed ? std::ssize(*listed) : 0;
+    return calls_.Read(found->http, kStatisticsPatience + shards * kPatiencePerShard, stop);
+  });
+  if (seen && before.value && seen->value->is_listed() && seen->run == before.run &&
+      StartOf(*seen->value) != StartOf(*before.value)) {
+    Unlink(address);  // The connection has outlived the process.
+  }
+  return seen;
+}
+
+NodeRun NodeObserver::Link(const std::string& address) {
+  if (const NodeRun run = RunOf(address); run != NodeRun()) return run;
+  std::unique_ptr<Connection> link = calls_.Connect(address);
+  const std::lock_guard lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  if (link && !node->link) {
+    node->certificate_expiry = link->certificate_expiry();
+    node->link = std::move(link);
+    node->run = last_run_ = last_run_.Next();
+  }
+  return node->run;
+}
+
+bool NodeObserver::Knows(Report report, const std::string& address, Instant since) {
+  const std::lock_guard lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  return report == Report::kListing ? Find(*node, node->listing, since) != nullptr
+                                    : Find(*node, node->statistics, since) != nullptr;
+}
+
+Duration NodeObserver::PauseBefore(Report report, const std::string& address, Instant since) {
+  if (Knows(report, address, since)) return {};
+  const std::lock_guard lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  const Turns& turns =
+      report == Report::kListing ? static_cast<Turns&>(node->listing) : node->statistics;
+  const Instant now = clock_.Now();
+  // A request would otherwise follow the running call at once.
+  const bool is_running = turns.running != 0 && turns.began <= since &&
+                          now - turns.began <= 2 * turns.took + kOverdueAfterExtra;
+  return std::max<Duration>(std::max(turns.rests_until, now) - now,
+                            is_running ? kCallPollInterval : Duration());
+}
+
+Observed<NodeStatistics> NodeObserver::LastStatistics(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  return NodeAt(address)->statistics.last;
+}
+
+NodeRun NodeObserver::RunOf(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  return CheckLink(*NodeAt(address));
+}
+
+void NodeObserver::Unlink(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  const NodePtr node = NodeAt(address);
+  node->link = nullptr;
+  node->run = {};
+}
+
+std::optional<WallTime> NodeObserver::CertificateExpiry(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  return NodeAt(address)->certificate_expiry;
+}
+
+void NodeObserver::ForgetDeparted() {
+  std::set<std::string> addresses;
+  for (NodeAddresses& node : directory_()) addresses.insert(std::move(node.tcp));
+  const std::lock_guard lock(mutex_);
+  std::erase_if(nodes_, [&](const auto& entry) { return !addresses.contains(entry.first); });
+}
+
+}  // namespace almanac::datanode

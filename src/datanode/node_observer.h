@@ -1,0 +1,191 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The one source of what the data nodes say about themselves: the run of each, its list of shards,
+// and its statistics with its handoff queues. Both reports grow with the node's shards. So a caller
+// asks for one that is newer than some moment, and callers share their calls.
+//
+// Layer: datanode. Blocking: for worker threads.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "base/os/waiting.h"
+#include "datanode/client.h"
+#include "datanode/handoff.h"
+
+namespace almanac::datanode {
+
+struct NodeAddresses {
+  std::string tcp;
+  std::string http;
+};
+
+/// Returns the cluster's present data nodes. Thread-safe.
+using NodeDirectory = std::function<std::vector<NodeAddresses>()>;
+
+using HeldShards = std::map<ShardId, HeldShard>;
+
+/// A number that changes with each start of a node, or 0 while it is unknown. The observer keeps an
+/// idle connection to the node, and takes a new number for each such connection. A fault of the
+/// network can therefore change the number too.
+using NodeRun = StrongId<struct NodeRunTag>;
+
+/// The observer's effects. Thread-safe.
+class NodeCalls {
+ public:
+  virtual ~NodeCalls() = default;
+
+  [[nodiscard]] virtual Result<HeldShards> List(const std::string& tcp_address, Duration patience,
+                                                const std::stop_token& stop) = 0;
+  [[nodiscard]] virtual NodeStatistics Read(const std::string& http_address, Duration patience,
+                                            const std::stop_token& stop) = 0;
+  /// Returns a connection that stays open until the node's process ends, or null.
+  [[nodiscard]] virtual std::unique_ptr<Connection> Connect(const std::string& /*tcp_address*/) {
+    return nullptr;
+  }
+};
+
+class NetworkNodeCalls final : public NodeCalls {
+ public:
+  /// `probe` must outlive this object.
+  NetworkNodeCalls(Client client, const HandoffProbe& probe)
+      : client_(std::move(client)), probe_(probe) {}
+
+  [[nodiscard]] Result<HeldShards> List(const std::string& tcp_address, Duration patience,
+                                        const std::stop_token& stop) override {
+    return client_.With(stop).ListShards(tcp_address, patience);
+  }
+  [[nodiscard]] NodeStatistics Read(const std::string& http_address, Duration patience,
+                                    const std::stop_token& stop) override {
+    return probe_.ReadStatistics(http_address, stop, patience);
+  }
+  [[nodiscard]] std::unique_ptr<Connection> Connect(const std::string& tcp_address) override;
+
+ private:
+  const Client client_;
+  const HandoffProbe& probe_;
+};
+
+/// A value for `since` that asks for a report from after the request.
+inline constexpr Instant kNow = Instant::max();
+/// A value for `since` that accepts any report of the node's present run.
+inline constexpr Instant kThisRun = Instant::min();
+
+template <typename T>
+struct Observed {
+  std::shared_ptr<const T> value{};
+  Instant asked_at = Instant::min();
+  WallTime asked{};
+  WallTime received{};
+  NodeRun run{};
+  Duration took{};
+};
+
+/// Nodes are named by their TCP addresses. No report from an earlier run is returned. Thread-safe.
+class NodeObserver {
+ public:
+  enum class Report : std::uint8_t { kListing, kStatistics };
+
+  /// `clock` and `calls` must outlive this object.
+  NodeObserver(const Clock& clock, NodeCalls& calls, NodeDirectory directory)
+      : clock_(clock), calls_(calls), directory_(std::move(directory)) {}
+
+  /// Returns a listing that was requested after `since`. Errors are those of Client::ListShards().
+  [[nodiscard]] Result<Observed<HeldShards>> List(const std::string& address, Instant since,
+                                                  const std::stop_token& stop,
+                                                  Duration patience = kSilenceMax);
+
+  /// Returns statistics that were requested after `since`. Their `handoff.state` says whether the
+  /// node sent them. The only error is kClosed.
+  [[nodiscard]] Result<Observed<NodeStatistics>> Read(const std::string& address, Instant since,
+                                                      const std::stop_token& stop);
+
+  /// Returns the node's run, and connects to the node if that is unknown.
+  NodeRun Link(const std::string& address);
+
+  // The methods below never block.
+
+  /// Whether List() or Read() would return without a call.
+  [[nodiscard]] bool Knows(Report report, const std::string& address, Instant since);
+
+  /// How long a caller that can wait should do so before it asks. If all such callers do, the node
+  /// spends at most a tenth of its time on that report. It is zero if Knows() holds.
+  [[nodiscard]] Duration PauseBefore(Report report, const std::string& address, Instant since);
+
+  /// The newest statistics that the node has sent. The value is null if there are none.
+  [[nodiscard]] Observed<NodeStatistics> LastStatistics(const std::string& address);
+
+  /// It looks at the node's connection now, and at no other.
+  [[nodiscard]] NodeRun RunOf(const std::string& address);
+
+  /// Ends the node's run. Call it after an outage, because a host that crashes closes no
+  /// connection.
+  void Unlink(const std::string& address);
+
+  /// When the certificates expire that the node has presented in this run. It loads them only when
+  /// it starts.
+  [[nodiscard]] std::optional<WallTime> CertificateExpiry(const std::string& address);
+
+  /// Drops what it knows of addresses that are no longer in the directory.
+  void ForgetDeparted();
+
+  [[nodiscard]] std::vector<NodeAddresses> nodes() const { return directory_(); }
+
+ private:
+  /// The calls for one report of one node.
+  struct Turns {
+    std::uint64_t running = 0;  ///< The number of the newest call while it runs, otherwise 0.
+    Instant began{};            ///< Of the newest call.
+    Instant rests_until = Instant::min();
+    Duration took{};  ///< By the last call that succeeded.
+  };
+  template <typename T>
+  struct Slot : Turns {
+    Observed<T> last{};  ///< The newest success.
+    /// The newest failure. Statistics describe theirs in a value; a listing has `error`.
+    Observed<T> failed{};
+    Error error{};
+    Instant failed_until = Instant::min();  ///< It answers requests until then.
+  };
+  struct Node {
+    std::unique_ptr<Connection> link;  ///< Null while `run` is 0.
+    NodeRun run;
+    std::optional<WallTime> certificate_expiry;
+    Slot<HeldShards> listing;
+    Slot<NodeStatistics> statistics;
+  };
+  using NodePtr = std::shared_ptr<Node>;
+
+  // These need mutex_.
+  [[nodiscard]] NodePtr NodeAt(const std::string& address);
+  [[nodiscard]] static NodeRun CheckLink(Node& node);
+  /// Null if no known outcome is new enough.
+  template <typename T>
+  [[nodiscard]] const Observed<T>* Find(Node& node, const Slot<T>& slot, Instant since) const;
+
+  /// Returns a known outcome, that of a running call, or else that of `call`.
+  template <typename T, typename Call>
+  [[nodiscard]] Result<Observed<T>> Get(const NodePtr& node, Slot<T> Node::* which, Instant since,
+                                        const std::stop_token& stop, const Call& call);
+
+  const Clock& clock_;
+  NodeCalls& calls_;
+  const NodeDirectory directory_;
+
+  std::mutex mutex_;  ///< Guards the rest.
+  Condition ended_;
+  std::map<std::string, NodePtr> nodes_;
+  NodeRun last_run_;
+  std::uint64_t last_call_ = 0;
+};
+
+}  // namespace almanac::datanode

@@ -1,0 +1,27 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the record of the copies that have files (model::NodeDisk::flushed), and finds those that a
+// node has opened without them.
+//
+// Layer: server/shards. Pure.
+#pragma once
+
+#include <optional>
+
+#include "datanode/handoff.h"
+#include "model/disks.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+
+/// Returns the change that `statistics` imply, if any. They must come from the node's present run,
+/// on the recorded disk.
+[[nodiscard]] std::optional<model::NoteFiles> PlanFileNotes(
+    const model::NodeDisk& disk, const datanode::NodeStatistics& statistics);
+
+/// Whether `listing` suggests a first flush that is newer than `statistics`.
+[[nodiscard]] bool MayHaveNewFiles(const model::NodeDisk& disk, const ShardListing& listing,
+                                   const datanode::NodeStatistics& statistics);
+
+}  // namespace almanac::server
