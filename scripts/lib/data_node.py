@@ -292,7 +292,7 @@ class DataNode:
         return int(count)
 
     def listings(self) -> int:
-        """How often a real node has listed its shards since its start; 0 for the fake."""
+        """How often the node has listed its shards since its start."""
         return sum(entry["values"].get("listShardsReq", 0) for entry in self._debug_vars().values()
                    if isinstance(entry, dict) and entry.get("name") == "coordinator")
 
@@ -309,7 +309,7 @@ class DataNode:
         return {shard: entry for shard, entry in self._listing(timeout).items() if shard < FIRST_MARKER}
 
     def markers(self) -> set[int]:
-        """The ids of the empty shards by which the leader knows this disk."""
+        """The ids of the tiny shards by which the leader knows this disk."""
         return {shard for shard in self._listing(20) if shard >= FIRST_MARKER}
 
     def _listing(self, timeout: float) -> dict[int, dict[str, Any]]:

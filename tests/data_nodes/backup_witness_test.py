@@ -93,14 +93,30 @@ class CutStreams(unittest.TestCase):
             self.assertTrue(list(saved.doubts) == [shard] or saved.values() == expected)
             self.assertEqual(back_up(cluster).values(), expected)
 
-    def test_a_copy_that_has_opened_without_its_files_is_saved_whole(self) -> None:
+    def test_a_copy_that_has_opened_without_its_files_is_a_doubt_until_a_restart(self) -> None:
         with cluster_with_files() as cluster:
             (node,), (shard,) = cluster.data, cluster.shards("db")
             for number in (4, 5):  # The directory's first backup, and a later one.
                 add_file(cluster, number)
                 expected = owned_values(cluster, "db")
+                cluster.wait_files_recorded(node, shard)
                 restart_without_files(node, shard)
+                self.assertRegex(" ".join(back_up(cluster, status=WITH_DOUBTS).doubts[shard]),
+                                 "without its files.*restart it")
+                disk_kit.restart(node)
                 self.assertEqual(back_up(cluster).values(), expected)
+
+    def test_the_other_owner_is_read_instead_and_the_copy_is_not_flushed(self) -> None:
+        with cluster_with_files(nodes=2) as cluster:
+            (sound, faulty), (shard,) = cluster.data, cluster.shards("db")
+            cluster.wait_files_recorded(faulty, shard)
+            restart_without_files(faulty, shard)
+            for node in cluster.data:
+                node.write_shard("db", shard, data_node.points(1, START + 1, measurement="m1"))
+            saved = back_up(cluster, status=None)
+            disk_kit.restart(faulty)
+            self.assertEqual(saved.values(), sound.read_shard("db", shard))
+            self.assertEqual(faulty.read_shard("db", shard), sound.read_shard("db", shard))
 
 
 class HiddenStatistics(unittest.TestCase):

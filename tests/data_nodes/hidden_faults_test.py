@@ -73,7 +73,7 @@ class CutStreams(job_kit.JobCase):
 
 
 class MissedFiles(job_kit.JobCase):
-    def test_a_move_finds_the_files_that_the_node_missed_at_its_start(self):
+    def test_a_move_waits_for_the_restart_of_a_node_that_has_missed_its_files(self):
         only_with_the_fake()
         for unflushed in (0, 50):
             with self.subTest(unflushed=unflushed):
@@ -82,8 +82,15 @@ class MissedFiles(job_kit.JobCase):
                 source.flush_shard(1)
                 if unflushed:
                     source.write(DATABASE, lines(range(1000, 1000 + unflushed)))
+                self.cluster.wait_files_recorded(source, 1)
                 disk_kit.restart(source, lambda source=source: disk_kit.miss_files_once(source))
                 self.assertEqual(source.count(DATABASE), unflushed)
+                self.cluster.let_the_leader_see()
+                refused = self.cluster.ctl("move-shard", source.tcp, destination.tcp, "1", "-y", "-wait", "60s")
+                self.assertEqual(refused.returncode, 1, refused)
+                self.assertIn("restart it", " ".join((refused.stdout + refused.stderr).split()))
+                disk_kit.restart(source)
+                self.cluster.let_the_leader_see()
                 self.assert_ends(self.start_move(source, destination))
                 self.assert_only_on([destination], range(1000 + unflushed))
 

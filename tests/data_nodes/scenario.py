@@ -92,6 +92,14 @@ class Cluster(harness.Cluster):
         time.sleep(2)
         are_marked()
 
+    def wait_files_recorded(self, node: data_node.DataNode, shard: int) -> None:
+        """Waits until the leader has recorded that the copy has files. A dry run makes it read the statistics."""
+        def is_recorded() -> bool:
+            self.ctl("maintenance", "start", node.tcp, "-dry-run")
+            return any(entry["address"] == node.tcp and shard in entry["flushed"]
+                       for entry in self.leader().get_json("/shard-health?files=true")["files"])
+        pc.wait_for("the leader records the files", is_recorded, 60, 0.5)
+
     def metadata(self) -> dict[str, Any]:
         """The metadata on the leader."""
         return dict(harness.state_of(self.leader([node for node in self.nodes if node.alive()])))
