@@ -636,6 +636,11 @@ paths:
           description: Asks every data node first, instead of using what this server saw last.
           schema: {type: boolean, default: false}
           example: true
+        - name: files
+          in: query
+          description: Adds the key `files`.
+          schema: {type: boolean, default: false}
+          example: true
       responses:
         "200":
           description: As this server sees it.
@@ -1875,6 +1880,18 @@ components:
       type: object
       required: [total, under-replicated, unavailable, ownerless, shards]
       properties:
+        files:
+          type: array
+          description: For each data node, the copies that the leader has seen with files. It is filled from feature level 8 on.
+          items:
+            type: object
+            required: [address, started, flushed, unloaded]
+            additionalProperties: false
+            properties:
+              address: {type: string}
+              started: {type: integer, description: "When the process that the lists describe started, in Unix nanoseconds; 0 before the first record."}
+              flushed: {type: array, items: {type: integer}}
+              unloaded: {type: array, items: {type: integer}, description: Those that this process has opened without their files.}
         total: {type: integer}
         under-replicated: {type: integer}
         unavailable: {type: integer}
