@@ -65,7 +65,7 @@ struct Witness::Copy {
 Result<UploadGate::Lease> Witness::BlockUploadsFor(NodeObserver::Report report,
                                                    const Client& client, const std::string& address,
                                                    Instant since) {
-  nodes_.Link(address);
+  if (since == kThisRun) nodes_.Link(address);
   if (nodes_.Knows(report, address, since)) return nullptr;
   return uploads_.BlockUploads(client, address);
 }
@@ -87,12 +87,12 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client
 
 Result<std::shared_ptr<const NodeStatistics>> Witness::ReadOfThisRun(const Client& client,
                                                                      const std::string& address,
-                                                                     ShardId shard) {
+                                                                     ShardId shard, Instant since) {
   auto statistics = Read(client, address, kThisRun);
   if (!statistics || !(*statistics)->is_listed() || (*statistics)->Find(shard) != nullptr) {
     return statistics;
   }
-  return Read(client, address, kNow);
+  return Read(client, address, since);
 }
 
 Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {

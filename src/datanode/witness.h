@@ -108,9 +108,10 @@ class Witness {
   [[nodiscard]] Status ReopenIfInDoubt(const Client& client, const std::string& address,
                                        ShardId shard, Instant since);
 
-  /// Returns statistics of the node's present run, which have the shard if the node has a copy.
+  /// Returns any statistics of the node's present run that have the shard, or else statistics from
+  /// after `since`.
   [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadOfThisRun(
-      const Client& client, const std::string& address, ShardId shard);
+      const Client& client, const std::string& address, ShardId shard, Instant since);
 
   /// As in NodeObserver, but these go between this process's uploads to the node.
   [[nodiscard]] Result<std::shared_ptr<const HeldShards>> List(const Client& client,

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Disks that look like the recorded one and are not, and the reverse."""
+import glob
 import os
 import shutil
 import time
@@ -102,7 +103,7 @@ class SurvivingLogs(Case):
                 emptied.start()
                 self.assertIn("strays delete", self.assert_ends(self.wait_for_job(), "refused"))
                 self.assertEqual(kept.count(DATABASE, "dropped"), 0)
-                self.cluster.must("strays", "delete", emptied.tcp, "-y", "-wait", "60s")
+                self.cluster.must("strays", "delete", emptied.tcp, "1", "-y", "-wait", "60s")
                 self.cluster.must("heal", "-y", "-wait", "60s")
                 self.assertEqual([node.count(DATABASE, "dropped") for node in (kept, emptied)], [0, 0])
                 self.assertEqual(numbers_on(emptied), list(range(1100)))
@@ -121,7 +122,7 @@ class ReplacedMetadata(Case):
                 self.wait_disk_event("new")
                 code = "shards-lost" if copies == 1 else "shards-under-replicated"
                 wait_status(self.cluster, code, lambda found, code=code: code in codes(found), 60)
-                self.cluster.must("restore", "-meta-only-overwrite-force", "-y", saved)
+                self.cluster.must("restore", "-meta-only-overwrite-force", "-y", *glob.glob(saved + "/*.meta"))
                 time.sleep(4)  # The leader reviews the disks meanwhile.
                 self.assertIn(code, codes(status(self.cluster)))
                 self.assertEqual(self.readiness(emptied.tcp), "ok" if copies == 1 else "incomplete")

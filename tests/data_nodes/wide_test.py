@@ -7,7 +7,7 @@ import unittest
 import scenario
 import wide_kit
 from scenario import data_node, pc
-from status_kit import codes, wait_status
+from status_kit import wait_status
 
 QUICK = data_node.Settings(quick_handoff=True, index="tsi1")
 
@@ -58,7 +58,7 @@ class Statistics(unittest.TestCase):
             nodes = cluster.join_data(1, QUICK)
             with wide_kit.relays(cluster, nodes) as (relay,):
                 relay.padding = wide_kit.invented_shards(300_001, size=0)
-                found = wait_status(cluster, "the warning", lambda found: "handoff-unknown" in codes(found), 90, 1)
+                found = wait_status(cluster, "the warning", lambda found: "exceeds the limit" in str(found), 90, 1)
                 (reason,) = [reason for reason in found["reasons"] if reason["code"] == "handoff-unknown"]
                 self.assertIn("exceeds the limit", str(reason))
                 self.assertNotIn("password", str(reason))

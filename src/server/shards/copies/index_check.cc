@@ -22,6 +22,9 @@ constexpr std::size_t kCountedSeriesMin = 64;
 /// Reading the series starts again if a compaction removes a file before it is read, up to this
 /// many attempts in all.
 constexpr int kSeriesReadAttemptsMax = 4;
+/// A check takes statistics of this age even if they lack the copy, so that checks share them.
+constexpr std::chrono::seconds kStatisticsAgeMax{30};
+
 /// A set of series, as 64-bit digests. A collision only makes it smaller.
 class SeriesDigests {
  public:
@@ -144,7 +147,8 @@ class IndexCheck {
   Attempt<IndexKind> KindOfIndex() {
     // The type of an index changes only during a restart.
     const auto statistics = operation_.shared.witness.ReadOfThisRun(
-        operation_.client, reader_.node(), operation_.shard.id);
+        operation_.client, reader_.node(), operation_.shard.id,
+        operation_.client.clock().Now() - kStatisticsAgeMax);
     if (!statistics) return ReadFailure(statistics.error(), Side::kSource);
     const datanode::ShardCounters* counters = (*statistics)->Find(operation_.shard.id);
     if (counters == nullptr) return IndexKind::kUnknown;
