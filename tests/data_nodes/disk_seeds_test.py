@@ -14,7 +14,7 @@ from scenario import START, data_node, harness, pc
 from status_kit import codes, status, wait_status
 from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
 
-STEPS = 14
+STEPS = 16
 
 
 class Mixed(VolumeCase):
@@ -52,6 +52,28 @@ class Mixed(VolumeCase):
         self.volumes[node].append(save_volume(node))
         node.start()
         pc.wait_for("a new epoch", lambda: not node.markers() & markers, 60, 0.2)
+
+    def restart_unseen(self):
+        """The node starts before the server does."""
+        node, server = self.random.choice(self.nodes), self.cluster.nodes[0]
+        markers = node.markers()
+        server.kill()
+        node.kill()
+        self.volumes[node].append(save_volume(node))
+        node.start(wait=False)
+        server.start()
+        node.wait_up()
+        pc.wait_for("a new epoch", lambda: not node.markers() & markers, 60, 0.2)
+
+    def snapshot_before_maintenance(self):
+        node = self.random.choice(self.nodes)
+        node.pause()
+        volume = save_volume(node)
+        node.resume()
+        # After a step that left a replica incomplete, the node may not stop.
+        if self.cluster.ctl("maintenance", "start", node.tcp, "-delay", "0s", "-wait", "5s").returncode == 0:
+            self.volumes[node].append(volume)
+            self.cluster.must("maintenance", "end", node.tcp)
 
     def restart_server(self):
         self.cluster.nodes[0].kill()
@@ -119,7 +141,8 @@ class Mixed(VolumeCase):
                 self.volumes = {node: [] for node in self.nodes}
                 self.cluster.let_the_leader_see()
                 kinds = [self.write, self.delete, self.failed_delete, self.restart_node, self.restart_server,
-                         self.empty_disk, self.old_volume, self.leave_all_volumes]
+                         self.empty_disk, self.old_volume, self.leave_all_volumes, self.restart_unseen,
+                         self.snapshot_before_maintenance]
                 repeated = [self.delete, self.empty_disk, self.old_volume]
                 steps = kinds + self.random.choices(repeated, k=STEPS - len(kinds))
                 self.random.shuffle(steps)

@@ -232,6 +232,12 @@ void DumpDisksAndMaintenance(const Cluster& cluster, std::vector<std::string>& l
       lines.push_back("displaced" + node + Shown("shard", copy.shard.value()) +
                       Shown("epoch", copy.epoch));
     }
+    for (const ShardId shard : disk.flushed) {
+      const bool is_unloaded = std::ranges::count(disk.unloaded, shard) > 0;
+      lines.push_back("flushed" + node + Shown("shard", shard.value()) +
+                      Shown("started", static_cast<std::uint64_t>(disk.started)) +
+                      (is_unloaded ? " unloaded=true" : ""));
+    }
   }
   for (const MaintenanceMark& mark : MaintenanceOf(cluster).marks) {
     lines.push_back("maintenance" + Shown("node", mark.node.value()));

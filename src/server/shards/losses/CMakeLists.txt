@@ -3,4 +3,4 @@
 almanac_library(server_losses SOURCES file_notes.cc refill_plan.cc return_watch.cc
   DEPS almanac_server_census almanac_server_shards)
 almanac_test(losses_test PROGRAM shard_tests
-  SOURCES losses_test.cc DEPS almanac_server_losses almanac_sim_shards LABELS sim)
+  SOURCES file_notes_test.cc losses_test.cc DEPS almanac_server_losses almanac_sim_shards LABELS sim)
