@@ -190,6 +190,76 @@ class Selection(MergeCase):
             self.assertEqual({line.split()[0] for line in b"".join(received).splitlines()}, {b"before", b"after"})
 
 
+class MisplacedPoints(MergeCase):
+    """A data node would now send these points to another shard than the one that has them."""
+
+    def fill_three_shards(self, cluster: scenario.Cluster) -> dict:
+        cluster.join_data(3, kit.index_settings("inmem"))
+        cluster.must("placement", "spread")
+        kit.fill(cluster, "db", copies=1, days=1, hosts=30)
+        self.assertEqual(len(cluster.shards("db")), 3)
+        return kit.values_of(cluster, "db")
+
+    def check_each_exists_once(self, cluster: scenario.Cluster, saved: dict) -> None:
+        self.assertEqual(kit.values_of(cluster, "db"), saved)
+        points: dict[Any, set[int]] = {}
+        for (series, _, when), shards in shards_of_series(cluster).items():
+            points.setdefault((series, when), set()).update(shards)
+        self.assertEqual({len(shards) for shards in points.values()}, {1})
+
+    def remove_shard(self, cluster: scenario.Cluster, position: int) -> None:
+        shard, (owner,) = sorted(cluster.shards("db").items())[position]
+        cluster.must("remove-shard", "-force", owner.tcp, str(shard))
+
+    def test_no_point_is_doubled_after_a_group_has_lost_a_shard(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            saved, directory = self.fill_three_shards(cluster), kit.back_up(cluster)
+            self.remove_shard(cluster, 1)
+            _, (owner,) = min(cluster.shards("db").items())
+            (series, field, when), _ = min(only(owner.read_shard("db", min(cluster.shards("db"))), b"cpu").items())
+            owner.write_shard("db", min(cluster.shards("db")), [b"%s %s=-1 %d" % (series, field, when)])
+            self.assertIn("Will read 2 live shards", cluster.must(*merge(directory)))
+            self.check_each_exists_once(cluster, saved)
+            if scenario.REAL:
+                (row,) = owner.query("SELECT sum(usage_idle) FROM cpu", "db")
+                self.assertAlmostEqual(row["sum"], sum(value for (name, key, _), value in saved.items()
+                                                       if name.startswith(b"cpu") and key == b"usage_idle"), 3)
+
+            # The group of this backup has the same shards as the live one, and a restore gives them other ids.
+            later = kit.back_up(cluster, name="later")
+            kit.drop(cluster, "db")
+            cluster.must("restore", "-y", later)
+            for each in (later, directory):
+                cluster.must(*merge(each))
+                self.check_each_exists_once(cluster, saved)
+
+    def test_it_is_refused_while_a_shard_that_may_have_the_points_cannot_be_read(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            self.fill_three_shards(cluster)
+            cluster.data[0].write("db", f"single v=1 {START}")
+            directory, placed = kit.back_up(cluster), shards_of_series(cluster)
+            _, (owner,) = next(each for each in cluster.shards("db").items()
+                               if each[0] not in placed[b"single", b"v", START])
+            owner.stop()
+            self.refused(cluster, 1, f"cannot exclude that the merge doubles points: .*{owner.tcp}.*nothing was written",
+                         *merge(directory, "-measurement", "single"))
+
+    def test_points_beyond_a_truncation_stay_in_their_group(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            (node,) = cluster.join_data(1)
+            kit.fill(cluster, "db", copies=1)
+            saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
+            cluster.write_command("TruncateShardGroups", Timestamp=START + DAY + 10**11)
+            self.assertNotIn("live shard", cluster.must(*merge(directory, "-end", "2023-11-14T23:00:00Z")))
+            node.query("DROP MEASUREMENT system", "db")
+            for _ in range(2):
+                cluster.must(*merge(directory))
+                self.check_each_exists_once(cluster, saved)
+            successor = node.read_shard("db", max(cluster.shards("db")))
+            self.assertEqual({(series.split(b",")[0], when) for series, _, when in successor},
+                             {(b"system", START + DAY + n * 10**10) for n in range(10, TIMES)})
+
+
 class Rejections(MergeCase):
     def rejected(self, cluster: scenario.Cluster, *words: str) -> tuple[int, list[tuple[str, str, str, int]]]:
         done = cluster.ctl(*words[:-1], "-o", "json", words[-1])
@@ -283,17 +353,6 @@ class Obstacles(MergeCase):
             pc.wait_for("the job has ended", lambda: cluster.leader().get_json(f"/jobs?id={job}")["finished"], 90, 0.2)
             cluster.must(*merge(directory))
             self.assertEqual(kit.values_of(cluster, "db"), saved)
-
-    def test_it_warns_of_a_truncated_group(self) -> None:
-        with scenario.Cluster(size=1).form() as cluster:
-            (node,) = cluster.join_data(1)
-            kit.fill(cluster, "db", copies=1)
-            directory = kit.back_up(cluster)
-            cluster.write_command("TruncateShardGroups", Timestamp=START + DAY + 10**11)
-            self.assertEqual(cluster.ctl(*merge(directory, "-end", "2023-11-14T23:00:00Z")).stderr, "")
-            self.assertRegex(cluster.ctl(*merge(directory)).stderr, "truncated shard group 2; .* twice")
-            successor = node.read_shard("db", max(cluster.shards("db")))
-            self.assertEqual({when for _, _, when in successor}, {START + DAY + n * 10**10 for n in range(10, TIMES)})
 
     def test_with_tls_and_authentication_it_needs_an_admin(self) -> None:
         with scenario.Cluster(size=1) as cluster:

@@ -38,11 +38,6 @@ Status AddToMergePlan(MergeReader& reader, const MergeSource& source,
       }
       previous = group;
     }
-    if (live_policy == nullptr) return Status();
-    model::ForEachGroupIn(live_policy->shard_groups, times.front(), times.back(),
-                          [&](const model::ShardGroup& group) {
-                            if (group.truncated_at) plan->truncated_groups.insert(group.id);
-                          });
     return Status();
   });
   if (plan->values + plan->rejections.total() > seen_before) plan->sources.push_back(source);

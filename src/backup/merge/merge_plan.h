@@ -33,7 +33,6 @@ struct MergePlan {
   std::map<ShardId, ValueCounts> counts;  ///< By shard of the backup.
   std::map<std::string, PolicyMerge> policies;
   std::set<ShardId> shards;                 ///< The live shards that receive values.
-  std::set<ShardGroupId> truncated_groups;  ///< Live truncated groups that overlap the values.
   Rejections rejections;                    ///< The rejections that are known before any write.
   std::uint64_t values = 0;                 ///< The count excludes rejected values.
 };

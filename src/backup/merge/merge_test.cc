@@ -9,6 +9,7 @@
 #include <libdeflate.h>
 
 #include "backup/merge/merge_plan.h"
+#include "backup/merge/misplaced_points.h"
 #include "backup/merge/shard_values.h"
 #include "backup/store/directory_store.h"
 #include "base/check.h"
@@ -153,7 +154,31 @@ TEST_F(MergeTest, PlansNewGroupsForValuesAfterATruncation) {
   EXPECT_EQ(plan.values, 4U);
   EXPECT_EQ(plan.policies.at("rp").values_without_group, 1U);
   EXPECT_THAT(plan.shards, ElementsAre(ShardId(5)));
-  EXPECT_THAT(plan.truncated_groups, ElementsAre(ShardGroupId(5)));
+}
+
+TEST_F(MergeTest, FindsEachMisplacedPointOnceAndWithinItsLimit) {
+  // "a" hashes to the first of two shards, and "b" to the second.
+  model::ShardGroup group = MergedGroup(5, 0, 10);
+  group.shards.push_back({ShardId(6), {}, {}});
+  group.truncated_at = 3;
+  live_ = MergedState({group, MergedGroup(7, 3, 10), MergedGroup(8, 10, 20)});
+  MergePlan plan;
+  plan.policies["rp"].times = {2, 15};
+  SpooledFile file(options_);
+  ASSERT_TRUE(file.Append(MergedFile({"a#!~#v", "b#!~#v", "b#!~#w", "d#!~#v"}, 7)));
+  selection_.measurements = {"a", "b"};
+
+  MisplacedPoints misplaced(live_, selection_, plan);
+  EXPECT_EQ(misplaced.Candidates().size(), 2U);
+  ASSERT_TRUE(misplaced.AddFile(ShardId(5), file));
+  EXPECT_THAT(misplaced.HoldersOf("rp", "a").at(0).times, ElementsAre(3, 4));
+  EXPECT_THAT(misplaced.HoldersOf("rp", "b").at(0).times, ElementsAre(2, 3, 4));
+  EXPECT_TRUE(misplaced.HoldersOf("rp", "d").empty());
+  EXPECT_THAT(misplaced.shards(), ElementsAre(ShardId(5)));
+
+  const Status limited = MisplacedPoints(live_, selection_, plan, 300).AddFile(ShardId(5), file);
+  ASSERT_FALSE(limited);
+  EXPECT_EQ(limited.error().code, ErrorCode::kExhausted);
 }
 
 TEST(MergeRouting, HashesTheSeriesWithFnv1a) {

@@ -43,6 +43,8 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
   const std::uint64_t batch_bytes_max =
       rate == 0 ? kMergeBatchBytesMax
                 : std::min<std::uint64_t>(kMergeBatchBytesMax, rate / kMergeBatchesPerSecond);
+  const std::vector<MisplacedPoints::Holder>& holders = misplaced_.HoldersOf(policy, values.series);
+  const model::Shard* previous_holder = nullptr;
   Target* target = nullptr;
   FieldPoints* part = nullptr;
   for (std::size_t i = 0; i < column.size(); ++i) {
@@ -54,10 +56,17 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
                       point.error().message);
       continue;
     }
-    const Result<const model::ShardGroup*> group = FindOrCreateGroup(policy, column.times[i]);
+    const auto found = std::ranges::find_if(holders, [&](const MisplacedPoints::Holder& each) {
+      return std::ranges::binary_search(each.times, column.times[i]);
+    });
+    const model::Shard* holder = found == holders.end() ? nullptr : found->shard;
+    const Result<const model::ShardGroup*> group =
+        holder != nullptr ? found->group : FindOrCreateGroup(policy, column.times[i]);
     if (!group) return tl::unexpected(group.error());
-    if (target == nullptr || target->group != (*group)->id) {
-      const Result<Target*> opened = Open(policy, **group, values.series);
+    if (target == nullptr || target->group != (*group)->id || holder != previous_holder) {
+      previous_holder = holder;
+      const Result<Target*> opened = Open(
+          policy, **group, holder != nullptr ? *holder : ShardOfSeries(**group, values.series));
       if (!opened) return tl::unexpected(opened.error());
       target = *opened;
       part = nullptr;
@@ -88,14 +97,16 @@ Status MergeWriter::Flush() {
 
 Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::string& policy,
                                                                 model::UnixNanos time) {
-  const auto find = [&] {
-    return FindGroupToWrite(FindLivePolicy(live_, database_, policy), time);
+  const auto find = [&](const model::PublicState& state) {
+    return FindGroupToWrite(FindLivePolicy(state, database_, policy), time);
   };
-  if (const model::ShardGroup* group = find()) return group;
+  // A group may have been truncated, or lost a shard, since the search for misplaced points.
+  if (const model::ShardGroup* group = find(misplaced_.live())) return group;
+  if (const model::ShardGroup* group = find(live_)) return group;
   Result<model::PublicState> live = create_group_(policy, time);
   if (!live) return tl::unexpected(live.error());
   live_ = std::move(*live);
-  if (const model::ShardGroup* group = find()) return group;
+  if (const model::ShardGroup* group = find(live_)) return group;
   return Fail(ErrorCode::kPrecondition, "the cluster has no shard in " + database_ + "." + policy +
                                             " for " + FormatGoTime(WallTime{time}) +
                                             ", and did not create one");
@@ -103,8 +114,7 @@ Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::strin
 
 Result<MergeWriter::Target*> MergeWriter::Open(const std::string& policy,
                                                const model::ShardGroup& group,
-                                               std::string_view series) {
-  const model::Shard& shard = ShardOfSeries(group, series);
+                                               const model::Shard& shard) {
   if (const auto open = targets_.find(shard.id); open != targets_.end()) return &open->second;
   Target target{{database_, policy, shard.id}, group.id, shard.owners};
   const std::vector<model::Node>& nodes = live_.data_nodes->nodes;

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Routes the values of a merge as a data node would, and writes them to every owner of their shard.
+// Writes each value of a merge to every owner of its shard. That is the shard that has its point,
+// or else the one that a data node would choose.
 //
 // Layer: backup. Blocking. It writes to port 8088, which bypasses subscriptions and hinted handoff.
 #pragma once
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "backup/merge/merge_reader.h"
+#include "backup/merge/misplaced_points.h"
 #include "datanode/client.h"
 #include "datanode/throttle.h"
 
@@ -29,11 +31,13 @@ class MergeWriter {
       std::function<Result<model::PublicState>(const std::string& policy, model::UnixNanos time)>;
 
   /// `bytes_per_second` limits the rate of writes to each replica; 0 means no limit.
-  MergeWriter(datanode::Client client, std::string database, model::PublicState live,
+  /// `misplaced` must outlive the writer.
+  MergeWriter(datanode::Client client, std::string database, const MisplacedPoints& misplaced,
               std::uint64_t bytes_per_second, GroupCreator create_group)
       : client_(std::move(client)),
         database_(std::move(database)),
-        live_(std::move(live)),
+        misplaced_(misplaced),
+        live_(misplaced.live()),
         create_group_(std::move(create_group)),
         throttle_(client_.clock(), bytes_per_second) {}
 
@@ -81,10 +85,9 @@ class MergeWriter {
 
   [[nodiscard]] Result<const model::ShardGroup*> FindOrCreateGroup(const std::string& policy,
                                                                    model::UnixNanos time);
-  /// Returns the shard of `group` that holds `series`. The first call for a shard creates its
-  /// copies on the owners.
+  /// The first call for a shard creates its copies on the owners.
   [[nodiscard]] Result<Target*> Open(const std::string& policy, const model::ShardGroup& group,
-                                     std::string_view series);
+                                     const model::Shard& shard);
   [[nodiscard]] Status Send(Target& target);
   /// Returns one entry for each field of the batch, or none if the owner has stored everything.
   [[nodiscard]] Result<std::vector<Dropped>> SendTo(const std::string& owner,
@@ -96,7 +99,8 @@ class MergeWriter {
 
   const datanode::Client client_;
   const std::string database_;
-  model::PublicState live_;
+  const MisplacedPoints& misplaced_;
+  model::PublicState live_;  ///< Also has the groups that the merge has created.
   const GroupCreator create_group_;
   datanode::Throttle throttle_;
   std::map<ShardId, Target> targets_;

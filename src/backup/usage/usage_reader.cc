@@ -2,135 +2,34 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "backup/usage/usage_reader.h"
 
-#include <memory>
-#include <optional>
-#include <utility>
+#include <functional>
 
 #include "backup/archive.h"
 #include "backup/field_types.h"
 #include "backup/shard_files.h"
-#include "datanode/fan_out.h"
 
 namespace almanac::backup {
-namespace {
-
-/// A node's copy of a shard, if it lists one with points.
-struct OfferedCopy {
-  std::optional<ChosenCopy> copy{};
-  bool is_busy = false;
-  std::string failure{};  ///< Why it is unknown whether the node has a copy.
-};
-
-OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::Witness& witness,
-                              Instant since, const std::string& address,
-                              const datanode::HeldShards& listing,
-                              const datanode::ShardPath& shard) {
-  const auto listed = listing.find(shard.id);
-  if (listed == listing.end()) return {};
-  const datanode::HeldShard& held = listed->second;
-  if (!held.error.empty()) return {.failure = address + ": " + held.error};
-  if (held.size_bytes <= datanode::kBytesWithoutAPointMax) return {};
-  const ChosenCopy copy{shard, address, held.size_bytes, held.state == "cold"};
-  if (copy.is_cold) return {copy};
-  // A copy is listed as hot until it is fully compacted, even if its cache is empty. Only the
-  // node's statistics show the size of the cache.
-  const auto statistics = witness.Read(client, address, since);
-  const bool is_flushed = statistics && (*statistics)->shards.contains(shard.id) &&
-                          (*statistics)->shards.at(shard.id).cache_bytes == 0;
-  return {copy, !is_flushed};
-}
-
-}  // namespace
-
-ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& witness,
-                          const std::vector<model::Node>& nodes,
-                          const std::vector<ShardWork>& shards, bool may_flush) {
-  const Instant since = client.clock().Now();
-  const auto listings = datanode::AskEach(nodes, [&](const model::Node& node) {
-    return witness.List(client, node.tcp_address, since);
-  });
-  std::map<NodeId, std::size_t> positions;
-  for (std::size_t i = 0; i < nodes.size(); ++i) positions[nodes[i].id] = i;
-
-  ChosenCopies chosen;
-  for (const ShardWork& shard : shards) {
-    OfferedCopy best;
-    std::string failure;
-    const auto rank = [may_flush](const OfferedCopy& offer) {
-      return offer.copy ? std::pair(may_flush || !offer.is_busy, offer.copy->bytes)
-                        : std::pair(false, std::uint64_t{0});
-    };
-    for (const NodeId owner : shard.owners) {
-      if (!positions.contains(owner)) continue;
-      const std::string& address = nodes[positions[owner]].tcp_address;
-      const auto& listing = listings[positions[owner]];
-      OfferedCopy offer =
-          listing ? InspectListedCopy(client, witness, since, address, **listing, shard.path)
-                  : OfferedCopy{.failure = address + ": " + listing.error().message};
-      if (!offer.failure.empty()) failure = offer.failure;
-      if (rank(offer) > rank(best)) best = std::move(offer);
-    }
-    if (best.copy) {
-      (best.is_busy && !may_flush ? chosen.busy : chosen.copies).push_back(*best.copy);
-    } else if (!failure.empty()) {
-      chosen.unread[shard.path.id] = failure;
-    }
-  }
-  return chosen;
-}
 
 Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& witness,
                              const ChosenCopy& copy) {
-  const ShardId id = copy.shard.id;
-  const auto stream = witness.EnsureSafeToFlush(client, copy.address, id).and_then([&] {
-    return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
-  });
-  if (!stream) return tl::unexpected(stream.error());
-  datanode::StreamToConfirm claim{.since = datanode::kThisRun};
-  // A compaction can replace the files of a hot copy during a long stream.
-  if (!copy.is_cold && copy.bytes > options_.memory_bytes_max) {
-    claim.counters = witness.ReadCounters(client, copy.address, id);
-  }
-  while (true) {
-    const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
-    if (!next) return tl::unexpected(next.error());
-    const std::optional<datanode::ShardFile>& file = *next;
-    if (!file) break;
-    Status added =
-        tsm::Tombstones::Parse(file->tombstones).and_then([&](const tsm::Tombstones& deleted) {
-          return AddFile(file->name, file->size, **stream, deleted);
-        });
-    if (!added) return added;
-  }
-  claim.files = (*stream)->tally();
-  return witness.Confirm(client, copy.address, id, claim)
-      .and_then([](const datanode::StreamConfirmation& confirmation) -> Status {
-        if (confirmation.is_contradicted())
-          return Fail(ErrorCode::kUnavailable, confirmation.reason());
-        return {};
-      });
+  return ReadCopyFiles(client, witness, copy, options_, on_read_,
+                       std::bind_front(&UsageReader::AddFile, this));
 }
 
 Status UsageReader::ReadSaved(Store& store, const ShardArchives& archives) {
   const auto add = [this](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
-    return AddFile(name, size, content, {});
+    tsm::FunctionSource counted = MeterReads(content, on_read_);
+    return CheckAndFilterFile(name, size, counted, {}, options_,
+                              std::bind_front(&UsageReader::AddFile, this));
   };
   NewerArchives seen;
   return ReadArchives(store, archives, options_, add, &seen);
 }
 
-Status UsageReader::AddFile(const tsm::FileName& name, std::uint64_t size, tsm::Source& content,
-                            const tsm::Tombstones& deleted) {
-  tsm::FunctionSource counted([&](std::span<char> out) {
-    return content.Read(out).and_then(
-        [this](std::size_t read) { return on_read_(read).map([read] { return read; }); });
+Status UsageReader::AddFile(const SpooledFile& file) {
+  return ForEachKey(file, [this](const tsm::IndexReader& index) {
+    breakdown_.Add(index.key(), index.entries());
   });
-  return CheckAndFilterFile(name, size, counted, deleted, options_,
-                            [this](const SpooledFile& file) {
-                              return ForEachKey(file, [this](const tsm::IndexReader& index) {
-                                breakdown_.Add(index.key(), index.entries());
-                              });
-                            });
 }
 
 }  // namespace almanac::backup

@@ -6,11 +6,14 @@
 #include <utility>
 
 #include "backup/merge/merge_writer.h"
+#include "backup/nodes.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
 #include "ctl/backup/location.h"
+#include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
+#include "ctl/backup/statistics_access.h"
 #include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/merge_claim.h"
@@ -60,7 +63,7 @@ class MergeRun {
     CommandResult planned = Plan(reader, sources);
     if (planned) planned = CheckSelection(reader, sources);
     if (!planned) return NothingMerged(planned.error());
-    auto obstacles = FindObstacles();
+    const auto obstacles = FindObstacles();
     if (!obstacles) return NothingMerged(obstacles.error());
     if (!flags.dry_run && !obstacles->empty()) return NothingMerged(obstacles->front());
     const std::vector<std::string> would = ShowPlan(flags);
@@ -69,11 +72,13 @@ class MergeRun {
       if (!invocation_.Confirm("Merge these values of " + saved_.manifest.name + "?")) {
         return NothingMerged({false, "not confirmed", ""});
       }
-      obstacles = FindObstacles();
-      if (!obstacles) return NothingMerged(obstacles.error());
-      if (!obstacles->empty()) return NothingMerged(obstacles->front());
+      if (CommandResult clear = CheckObstacles(); !clear) return NothingMerged(clear.error());
     }
-    return Merge(reader);
+    MergeClaim claim(invocation_, selection_.database);
+    claim.Take();
+    backup::MisplacedPoints misplaced(target_.state, selection_, plan_);
+    if (CommandResult found = Search(flags, misplaced); !found) return NothingMerged(found.error());
+    return Merge(reader, misplaced);
   }
 
  private:
@@ -145,11 +150,63 @@ class MergeRun {
     return FindMergeObstacles(invocation_, selection_, plan_, target_);
   }
 
-  std::vector<std::string> ShowPlan(const CommandFlags& flags) {
-    if (const std::string warning = TruncatedGroupsWarning(plan_); !warning.empty()) {
-      invocation_.Warn(warning);
+  CommandResult CheckObstacles() {
+    return FindObstacles().and_then([](const std::vector<CommandError>& found) -> CommandResult {
+      if (found.empty()) return {};
+      return tl::unexpected(found.front());
+    });
+  }
+
+  /// Finds the misplaced points, and checks that their shards can take values too.
+  CommandResult Search(const CommandFlags& flags, backup::MisplacedPoints& misplaced) {
+    const std::vector<backup::ShardWork> candidates = misplaced.Candidates();
+    if (candidates.empty()) return {};
+    auto access = OpenStatisticsAccess(invocation_, flags);
+    if (!access) return OperationError(access.error().message);
+    const datanode::HandoffProbe probe(clock_, *access->sender, std::move(access->credentials));
+    const auto current = ReadCurrentMetadata(invocation_);
+    if (!current) return tl::unexpected(current.error());
+    datanode::NetworkNodeCalls calls(client_, probe);
+    datanode::NodeObserver observer(clock_, calls, [&misplaced] {
+      return backup::AddressesOf(misplaced.live().data_nodes->nodes);
+    });
+    datanode::Witness witness(observer, ReadFileHistories(invocation_, *current));
+    std::uint64_t listed = 0;
+    for (const backup::ShardWork& shard : candidates) {
+      for (const auto& [id, node] : target_.nodes) {
+        if (const datanode::HeldShard* copy = node.Find(shard.path.id)) listed += copy->size_bytes;
+      }
     }
+    ProgressReport report(invocation_, {});
+    datanode::Throttle throttle(clock_, bytes_per_second_);
+    std::uint64_t read = 0;
+    const auto on_read = [&](std::uint64_t bytes) {
+      read += bytes;
+      if (report.is_due()) {
+        report.Show({PercentOf(read, listed), "Read " + FormatBytes(read) + " of the live shards"});
+      }
+      return throttle.Take(bytes, client_.stop());
+    };
+    if (const Status found = misplaced.Search(client_, witness, file_options_, on_read); !found) {
+      return tl::unexpected(CommandError{
+          false, "cannot exclude that the merge doubles points: " + found.error().message,
+          found.error().code == ErrorCode::kExhausted
+              ? "merge the backup in parts, with -measurement, or with -start and -end"
+              : "remove the cause, and repeat the command; see: " + invocation_.RunHere("status")});
+    }
+    const std::size_t checked = plan_.shards.size();
+    plan_.shards.insert(misplaced.shards().begin(), misplaced.shards().end());
+    return plan_.shards.size() == checked ? CommandResult() : CheckObstacles();
+  }
+
+  std::vector<std::string> ShowPlan(const CommandFlags& flags) {
     std::vector<std::string> would = DescribeMergePlan(selection_, plan_);
+    const std::size_t searched =
+        backup::MisplacedPoints(target_.state, selection_, plan_).Candidates().size();
+    if (searched > 0) {
+      would.insert(would.begin(), "read " + FormatCount(searched, "live shard") +
+                                      ", so that no point is written to a second shard");
+    }
     would.insert(would.begin(), "read backup " + saved_.manifest.name + " with " +
                                     DescribeMergeSelection(selection_));
     const RejectionReport rejected = DescribeRejections(selection_.database, plan_.rejections);
@@ -190,14 +247,12 @@ class MergeRun {
     return VerdictOfMerge(plan_.rejections);
   }
 
-  CommandResult Merge(backup::MergeReader& reader) {
+  CommandResult Merge(backup::MergeReader& reader, const backup::MisplacedPoints& misplaced) {
     MergeRecord record{
         selection_.database, saved_.manifest.name,    DescribeMergeSelection(selection_), false,
         plan_.values,        plan_.rejections.total()};
-    MergeClaim claim(invocation_, selection_.database);
-    claim.Take();
     if (CommandResult begun = meta_.Record(record); !begun) return NothingMerged(begun.error());
-    backup::MergeWriter writer(client_, selection_.database, target_.state, bytes_per_second_,
+    backup::MergeWriter writer(client_, selection_.database, misplaced, bytes_per_second_,
                                std::bind_front(&MergeRun::CreateGroup, this));
     if (const Status written = Write(reader, writer); !written) {
       CommandError error = meta_failure_.value_or(CommandError{false, written.error().message, ""});

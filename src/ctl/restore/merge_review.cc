@@ -151,14 +151,6 @@ std::vector<std::string> DescribeMergePlan(const backup::MergeSelection& selecti
   return would;
 }
 
-std::string TruncatedGroupsWarning(const backup::MergePlan& plan) {
-  if (plan.truncated_groups.empty()) return "";
-  return "the selection spans the truncated " +
-         NameList("shard group", plan.truncated_groups, kMergeNamesShownMax) +
-         "; a point that still exists there may be written to another group too, and queries would "
-         "then return it twice";
-}
-
 std::vector<CommandError> FindMergeObstacles(const Invocation& invocation,
                                              const backup::MergeSelection& selection,
                                              const backup::MergePlan& plan,

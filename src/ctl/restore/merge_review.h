@@ -38,10 +38,6 @@ struct MergeTarget {
 /// Describes the plan in phrases that the caller prints after "Would" or "Will".
 [[nodiscard]] std::vector<std::string> DescribeMergePlan(const backup::MergeSelection& selection,
                                                          const backup::MergePlan& plan);
-/// Returns a warning that points may be duplicated, or an empty string if the plan touches no
-/// truncated shard group.
-[[nodiscard]] std::string TruncatedGroupsWarning(const backup::MergePlan& plan);
-
 /// Returns the reasons why the merge could not write to every replica now.
 [[nodiscard]] std::vector<CommandError> FindMergeObstacles(const Invocation& invocation,
                                                            const backup::MergeSelection& selection,
