@@ -54,6 +54,7 @@ class FinalMetadataCheck {
     for (ShardWork& shard : shards_) {
       if (!moved_.contains(shard.path.id)) continue;
       shard.doubts.emplace_back("its owners changed during the backup");
+      shard.is_disturbed = true;
     }
     return std::vector(deleted_.begin(), deleted_.end());
   }

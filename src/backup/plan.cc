@@ -100,6 +100,7 @@ std::vector<std::string> AssessListedCopies(const Listings& listings, ShardWork*
     if (!std::ranges::binary_search(shard->owners, node)) {
       if (copy == listing.copies.end() && broken == listing.broken.end()) continue;
       doubts.push_back(listing.address + " has a copy, but is not an owner");
+      shard->is_disturbed = true;
     } else if (copy != listing.copies.end()) {
       shard->copies[node] = copy->second;
     } else if (!listing.failure.empty() || broken != listing.broken.end()) {

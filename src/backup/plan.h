@@ -67,6 +67,9 @@ struct ShardWork {
   bool was_copied = false;
   /// Doubts are the reasons why the backup may lack acknowledged points of this shard.
   std::vector<std::string> doubts = {};
+  /// One of the doubts may pass by itself: the owners have changed, another node has a copy, or an
+  /// owner has stopped during the backup.
+  bool is_disturbed = false;
   /// The owners that could not confirm that they had sent all files.
   std::set<NodeId> unconfirmed = {};
 };

@@ -278,13 +278,23 @@ Status Repository::ReplaceMeta(std::string_view meta_file, std::uint64_t metadat
 Status Repository::WriteArchive(
     ArchiveEntry* entry,
     const std::function<Result<datanode::StreamConfirmation>(ShardWriter&)>& fill) {
-  ShardWriter writer(*store_, stamp_,
+  std::string stem = stamp_ + ".s" + std::to_string(entry->shard.value());
+  {
+    // The journal describes the earlier archive, so that file must not be replaced.
+    const std::lock_guard lock(mutex_);
+    if (const unsigned earlier = written_[entry->shard]) stem += "." + std::to_string(earlier + 1);
+  }
+  ShardWriter writer(*store_, std::move(stem),
                      {entry->database, entry->policy, entry->shard, "", 0, entry->copied_at});
   const Result<datanode::StreamConfirmation> confirmation = fill(writer);
   if (!confirmation) return tl::unexpected(confirmation.error());
   CHECK(!confirmation->is_contradicted());
   Result<ArchiveEntry> written = writer.Finish();
   if (!written) return tl::unexpected(written.error());
+  {
+    const std::lock_guard lock(mutex_);
+    ++written_[entry->shard];
+  }
   written->proof = confirmation->is_whole() ? Proof::kStream : Proof::kNone;
   for (ArchiveEntry& part : written->set_aside) part.proof = written->proof;
   if (confirmation->is_whole() && written->set_aside.empty()) written->copies = entry->copies;

@@ -106,6 +106,7 @@ class Repository {
   std::vector<Manifest> records_;
   std::mutex mutex_;
   std::unique_ptr<JournalWriter> journal_;  ///< Guarded by mutex_.
+  std::map<ShardId, unsigned> written_;     ///< The archives of this run. Guarded by mutex_.
 };
 
 }  // namespace almanac::backup

@@ -14,8 +14,8 @@ struct ShardWriter::Part {
   ArchiveWriter writer{[this](std::string_view bytes) { return file->Append(bytes); }, &entry};
 };
 
-ShardWriter::ShardWriter(Store& store, std::string stamp, ArchiveEntry blank)
-    : store_(store), stamp_(std::move(stamp)), blank_(std::move(blank)) {}
+ShardWriter::ShardWriter(Store& store, std::string stem, ArchiveEntry blank)
+    : store_(store), stem_(std::move(stem)), blank_(std::move(blank)) {}
 
 ShardWriter::~ShardWriter() = default;
 
@@ -23,8 +23,7 @@ Result<ShardWriter::Part*> ShardWriter::Open(std::optional<tsm::ValueType> type)
   if (const auto open = parts_.find(type); open != parts_.end()) return open->second.get();
   ArchiveEntry entry = blank_;
   entry.type = type;
-  entry.file_name = stamp_ + ".s" + std::to_string(entry.shard.value()) +
-                    (type ? "." + NameOfType(*type) : "") + ".tar.gz";
+  entry.file_name = stem_ + (type ? "." + NameOfType(*type) : "") + ".tar.gz";
   return store_.Create(entry.file_name).map([&](std::unique_ptr<StoreWriter> file) {
     std::unique_ptr<Part> part(new Part{std::move(entry), std::move(file)});
     return (parts_[type] = std::move(part)).get();

@@ -23,9 +23,9 @@ namespace almanac::backup {
 /// Thread-compatible. Its destructor deletes the unfinished files.
 class ShardWriter {
  public:
-  /// The files' names begin with `stamp`. `blank` is the template for their manifest entries, with
+  /// The files' names begin with `stem`. `blank` is the template for their manifest entries, with
   /// the shard and the time filled in.
-  ShardWriter(Store& store, std::string stamp, ArchiveEntry blank);
+  ShardWriter(Store& store, std::string stem, ArchiveEntry blank);
   ~ShardWriter();
   ShardWriter(const ShardWriter&) = delete;
   ShardWriter& operator=(const ShardWriter&) = delete;
@@ -42,7 +42,7 @@ class ShardWriter {
   [[nodiscard]] Result<Part*> Open(std::optional<tsm::ValueType> type);
 
   Store& store_;
-  const std::string stamp_;
+  const std::string stem_;
   const ArchiveEntry blank_;
   std::map<std::optional<tsm::ValueType>, std::unique_ptr<Part>> parts_;
 };

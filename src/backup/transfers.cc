@@ -119,6 +119,8 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
       failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
                          written.error().message);
       std::erase(copies, node);
+      const bool has_hung_up = written.error().code == ErrorCode::kUnavailable;
+      if (has_hung_up && !attempt.is_contradicted) shard.is_disturbed = true;
       // The comparison that found the copies equal may also have read an incomplete stream.
       if (attempt.is_contradicted) shard.are_copies_equal = false;
     } else if (attempt.is_contradicted) {

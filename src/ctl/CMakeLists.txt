@@ -19,7 +19,7 @@ almanac_library(ctl
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc
           jobs/shard_change.cc output/live_line.cc output/progress_report.cc status/command.cc status/screen.cc
           backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
-          backup/location.cc backup/statistics_access.cc
+          backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc
           commands/maintenance.cc commands/placement.cc
           usage/measurements.cc usage/usage_command.cc usage/usage_text.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify

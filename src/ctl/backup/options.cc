@@ -125,7 +125,7 @@ FlagTable<CommandFlags> BackupFlags() {
        &CommandFlags::estimate},
       {"rate", "bytes", "read at most this much a second from all nodes together, such as 50MiB",
        &CommandFlags::backup_rate},
-      {"wait", "duration", "wait this long for handoff queues and comparisons (default 2m)",
+      {"wait", "duration", "wait this long for handoff, comparisons, moves and restarts (default 2m)",
        &CommandFlags::wait},
       {"keep", "count", "then delete all but this many backups, and the newest without doubts",
        &CommandFlags::keep},

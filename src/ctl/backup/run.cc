@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -19,6 +20,7 @@
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/comparison.h"
+#include "ctl/backup/disturbed_shards.h"
 #include "ctl/backup/location.h"
 #include "ctl/backup/metadata.h"
 #include "ctl/backup/node_access.h"
@@ -31,6 +33,9 @@ namespace {
 
 constexpr std::string_view kHowToResume =
     "earlier backups are intact; fix the cause, and repeat the command to resume";
+
+/// How often a shard is read again. Each time, only another move or restart can disturb it.
+constexpr int kRepetitionsMax = 3;
 
 std::string PortableMetaOf(const CurrentMetadata& metadata) {
   return wire::EncodePortableMeta(metadata.bytes, metadata.state.max_node_id);
@@ -70,8 +75,8 @@ class PointBackup {
         sender_(std::move(access.sender)),
         probe_(clock_, *sender_, std::move(access.credentials)),
         throttle_(clock_, options.bytes_per_second),
-        nodes_(datanode::Client(clock_, dialer_, stop_.get_token()), probe_,
-               metadata.state.data_nodes->nodes, ReadFileHistories(invocation, metadata)),
+        client_(clock_, dialer_, stop_.get_token()),
+        nodes_(std::make_unique<backup::Nodes>(client_, probe_, metadata.state.data_nodes->nodes, ReadFileHistories(invocation, metadata))),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
   /// Gives the shards their archives from an earlier run. A later call replaces those of this one.
@@ -88,7 +93,7 @@ class PointBackup {
   }
 
   tl::expected<BackupSummary, CommandError> Estimate() {
-    const backup::Listings listings = nodes_.List();
+    const backup::Listings listings = nodes_->List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return tl::unexpected(any.error());
     WarnOfSilentNodes(listings);
     BackupSummary summary;
@@ -106,36 +111,75 @@ class PointBackup {
   tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository,
                                                 CurrentMetadata* saved) {
     BackupSummary summary;
-    AwaitHandoff(&summary.manifest);
-    if (CommandResult ready = FindShardsToCopy(); !ready) return tl::unexpected(ready.error());
-    const Result<std::uint64_t> bytes = CopyChanged(repository);
-    if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
-    AddDoubtsForLostShards(*saved);
-    const auto deleted = CheckAgainstMetadata(repository, saved);
-    if (!deleted) return tl::unexpected(deleted.error());
-    for (backup::ShardWork& shard : shards_) {
-      if (shard.has_conflicts) {
-        shard.doubts.emplace_back("its replicas have different values for the same points");
-      }
+    std::map<ShardId, backup::ShardWork> done;
+    for (int pass = 0; pass == 0 || (pass <= kRepetitionsMax && SelectDisturbed(done, *saved)); ++pass) {
+      const CommandResult passed = RunPass(repository, saved, &summary);
+      if (!passed) return tl::unexpected(passed.error());
+      for (backup::ShardWork& shard : shards_) done.insert_or_assign(shard.path.id, shard);
+      for (const ShardId id : summary.deleted) done.erase(id);
+    }
+    for (const auto& [id, shard] : done) {
       if (shard.archive) summary.manifest.files.push_back(*shard.archive);
-      if (!shard.doubts.empty()) summary.manifest.doubts[shard.path.id] = shard.doubts;
-      if (shard.was_copied) ++summary.copied;
-      for (const NodeId node : shard.unconfirmed) {
-        summary.unconfirmed[nodes_.AddressOf(node)].push_back(shard.path.id);
-      }
+      if (!shard.doubts.empty()) summary.manifest.doubts[id] = shard.doubts;
+      if (copied_.contains(id)) ++summary.copied;
+      for (const NodeId node : shard.unconfirmed) summary.unconfirmed[addresses_[node]].push_back(id);
     }
     for (const auto& node : summary.unconfirmed)
       summary.manifest.unconfirmed_nodes.push_back(node.first);
     if (Status done = repository.Commit(&summary.manifest); !done) {
       return BackupError(done.error(), std::string(kHowToResume));
     }
-    summary.shards = shards_.size();
-    summary.bytes = *bytes;
-    summary.deleted = *deleted;
+    summary.shards = done.size();
     return summary;
   }
 
  private:
+  /// Backs up `shards_`, and removes from it those that were deleted meanwhile.
+  CommandResult RunPass(backup::Repository& repository, CurrentMetadata* saved,
+                        BackupSummary* summary) {
+    AwaitHandoff(&summary->manifest);
+    if (CommandResult ready = FindShardsToCopy(); !ready) return ready;
+    const Result<std::uint64_t> bytes = CopyChanged(repository);
+    if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
+    summary->bytes += *bytes;
+    AddDoubtsForLostShards(*saved);
+    const auto deleted = CheckAgainstMetadata(repository, saved);
+    if (!deleted) return tl::unexpected(deleted.error());
+    summary->deleted.insert(summary->deleted.end(), deleted->begin(), deleted->end());
+    for (backup::ShardWork& shard : shards_) {
+      if (shard.has_conflicts) {
+        shard.doubts.emplace_back("its replicas have different values for the same points");
+      }
+      if (shard.was_copied) copied_.insert(shard.path.id);
+      for (const NodeId node : shard.unconfirmed) addresses_[node] = nodes_->AddressOf(node);
+    }
+    return {};
+  }
+
+  /// Prepares a pass over the disturbed shards of the last one, with their present owners. It
+  /// leaves out those that would have a doubt again, and returns whether any remain.
+  bool SelectDisturbed(const std::map<ShardId, backup::ShardWork>& done, const CurrentMetadata& saved) {
+    Disturbance disturbance{{}, absent_};
+    for (const backup::ShardWork& shard : shards_) {
+      if (shard.is_disturbed && !shard.doubts.empty()) disturbance.shards.insert(shard.path.id);
+    }
+    if (disturbance.shards.empty()) return false;
+    const std::optional<model::PublicState> state = AwaitRest(
+        invocation_, client_, options_.selection, disturbance, clock_.Now() + options_.patience);
+    if (!state) return false;
+    std::vector<model::Node> present = state->data_nodes->nodes;
+    std::erase_if(present, [&](const model::Node& node) { return absent_.contains(node.id); });
+    nodes_ = std::make_unique<backup::Nodes>(client_, probe_, present, ReadFileHistories(invocation_, saved));
+    const backup::Listings listings = nodes_->List();
+    shards_.clear();
+    for (backup::ShardWork& shard : backup::SelectShards(*state, options_.selection)) {
+      if (!disturbance.shards.contains(shard.path.id)) continue;
+      shard.archive = done.at(shard.path.id).archive;
+      if (backup::AssessListedCopies(listings, &shard).empty()) shards_.push_back(std::move(shard));
+    }
+    return !shards_.empty();
+  }
+
   void WarnOfSilentNodes(const backup::Listings& listings) {
     for (const auto& [id, listing] : listings) {
       if (listing.failure.empty()) continue;
@@ -154,19 +198,31 @@ class PointBackup {
         std::erase_if(*ids, [&live](ShardId id) { return !live.contains(id); });
       }
     };
-    queues_ = nodes_.AwaitQueues(IdsOf(shards_), options_.patience, on_wait);
-    for (const auto& [address, reason] : queues_.unseen) manifest->unseen_queues.push_back(address);
+    queues_ = nodes_->AwaitQueues(IdsOf(shards_), options_.patience, on_wait);
+    std::vector<std::string>& unseen = manifest->unseen_queues;
+    std::erase_if(queues_.unseen,
+                  [&](const auto& node) { return std::ranges::count(unseen, node.first) > 0; });
+    for (const auto& [address, reason] : queues_.unseen) unseen.push_back(address);
   }
 
   CommandResult FindShardsToCopy() {
-    backup::Listings listings = nodes_.List();
+    backup::Listings listings = nodes_->List();
     if (auto any = CheckAnyListed(invocation_, listings); !any) return any;
-    WarnOfSilentNodes(backup::FindShardsToCopy(nodes_, std::move(listings), shards_, throttle_));
+    for (const auto& [id, listing] : listings) {
+      if (!listing.failure.empty()) absent_.insert(id);
+    }
+    listings = backup::FindShardsToCopy(*nodes_, std::move(listings), shards_, throttle_);
+    WarnOfSilentNodes(listings);
+    const auto has_stopped = [&](NodeId owner) {
+      return listings.contains(owner) && !listings.at(owner).failure.empty() &&
+             !absent_.contains(owner);
+    };
     for (const auto& [address, reason] : queues_.unseen) {
       invocation_.Warn("the backup may lack writes that are queued on data node " + address + ": " +
                        ReplaceSettingsWithFlags(reason));
     }
     for (backup::ShardWork& shard : shards_) {
+      if (std::ranges::any_of(shard.owners, has_stopped)) shard.is_disturbed = true;
       const auto queued = queues_.doubts.find(shard.path.id);
       if (queued == queues_.doubts.end()) continue;
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
@@ -196,7 +252,7 @@ class PointBackup {
     const std::string scratch = repository.store().is_local()
                                     ? repository.store().location()
                                     : ScratchDirectory(invocation_.environment());
-    backup::Transfers transfers({nodes_,
+    backup::Transfers transfers({*nodes_,
                                  repository,
                                  {*invocation_.environment().files, scratch,
                                   tsm::CheckDepth::kChecksums, options_.selection.times},
@@ -230,7 +286,7 @@ class PointBackup {
       return current->state;
     };
     auto deleted =
-        backup::CheckAgainstMetadata({nodes_, options_.selection, read,
+        backup::CheckAgainstMetadata({*nodes_, options_.selection, read,
                                       std::min<Duration>(options_.patience, backup::kDropPatience)},
                                      shards_);
     if (!deleted) return tl::unexpected(current.error());
@@ -249,9 +305,13 @@ class PointBackup {
   const std::unique_ptr<http::Sender> sender_;
   const datanode::HandoffProbe probe_;
   datanode::Throttle throttle_;
-  backup::Nodes nodes_;
-  std::vector<backup::ShardWork> shards_;
+  const datanode::Client client_;
+  std::unique_ptr<backup::Nodes> nodes_;
+  std::vector<backup::ShardWork> shards_;  ///< Those of the current pass.
+  std::set<NodeId> absent_;                ///< The nodes that failed the first listing of a pass.
   backup::QueueDoubts queues_;
+  std::set<ShardId> copied_;
+  std::map<NodeId, std::string> addresses_;  ///< Of the nodes that could not confirm a stream.
 };
 
 }  // namespace

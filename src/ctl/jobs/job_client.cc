@@ -3,6 +3,7 @@
 #include "ctl/jobs/job_client.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/go/go_duration.h"
@@ -80,6 +81,29 @@ JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size
     }
     offset = next;
   }
+}
+
+tl::expected<std::map<ShardId, std::uint64_t>, CommandError> JobClient::FindHolders(
+    const std::set<ShardId>& shards) {
+  const JsonReply list = Get("/jobs");
+  if (!list) return tl::unexpected(list.error());
+  std::map<ShardId, std::uint64_t> holders;
+  for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
+    // Comparisons are ignored: they change no copy, and the leader can start one at any time.
+    if (!http::JsonText(listed, "finished").empty() ||
+        http::JsonText(listed, "kind") == "compare") {
+      continue;
+    }
+    const std::uint64_t id = http::JsonNumber(listed, "id");
+    const JsonReply job = GetJob(id, "all", std::numeric_limits<std::size_t>::max());
+    if (!job) return tl::unexpected(job.error());
+    for (const boost::json::object& task : http::JsonObjects(*job, "tasks")) {
+      const ShardId shard(http::JsonNumber(task, "shard"));
+      const std::string state = http::JsonText(task, "state");
+      if (shards.contains(shard) && (state == "queued" || state == "running")) holders[shard] = id;
+    }
+  }
+  return holders;
 }
 
 JsonReply JobClient::Await(const Watch& watch) {

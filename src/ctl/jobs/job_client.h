@@ -8,11 +8,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include <boost/json.hpp>
 
+#include "base/strong_id.h"
 #include "ctl/connection/leader_client.h"
 #include "ctl/errors.h"
 #include "http/json_fields.h"
@@ -43,6 +46,11 @@ class JobClient {
 
   /// The job with its tasks that pass `filter`: at most `limit`, read in pages.
   [[nodiscard]] JsonReply GetJob(std::uint64_t id, std::string_view filter, std::size_t limit);
+
+  /// Returns those of `shards` that a job still has to copy, repair or remove, each with the job's
+  /// id.
+  [[nodiscard]] tl::expected<std::map<ShardId, std::uint64_t>, CommandError> FindHolders(
+      const std::set<ShardId>& shards);
 
   /// Polls the job, with `query` added, and prints its progress until `is_over` holds. Fails after
   /// `patience`.

@@ -14,6 +14,7 @@
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
+#include "ctl/jobs/job_client.h"
 #include "ctl/output/progress_report.h"
 #include "ctl/output/table.h"
 #include "ctl/restore/merge_claim.h"
@@ -141,7 +142,7 @@ class MergeRun {
   }
 
   tl::expected<std::vector<CommandError>, CommandError> FindObstacles() {
-    auto jobs = meta_.FindJobs(plan_.shards);
+    auto jobs = JobClient(invocation_).FindHolders(plan_.shards);
     if (!jobs) return tl::unexpected(jobs.error());
     auto live = meta_.ReadMetadata();
     if (!live) return tl::unexpected(live.error());

@@ -5,7 +5,6 @@
 #include <limits>
 #include <utility>
 
-#include "ctl/jobs/job_client.h"
 #include "ctl/output/table.h"
 #include "model/commands.h"
 #include "wire/command_codec.h"
@@ -58,30 +57,6 @@ MergeClient::Reply<model::PublicState> MergeClient::ReadMetadata() {
   auto state = wire::DecodeData(*body);
   if (!state) return OperationError("the response is not metadata: " + state.error().message);
   return std::move(*state);
-}
-
-MergeClient::Reply<std::map<ShardId, std::uint64_t>> MergeClient::FindJobs(
-    const std::set<ShardId>& shards) {
-  JobClient jobs(invocation_);
-  const JsonReply list = jobs.Get("/jobs");
-  if (!list) return tl::unexpected(list.error());
-  std::map<ShardId, std::uint64_t> holders;
-  for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
-    // Comparisons are ignored: they change no copy, and the leader can start one at any time.
-    if (!http::JsonText(listed, "finished").empty() ||
-        http::JsonText(listed, "kind") == "compare") {
-      continue;
-    }
-    const std::uint64_t id = http::JsonNumber(listed, "id");
-    const JsonReply job = jobs.GetJob(id, "all", std::numeric_limits<std::size_t>::max());
-    if (!job) return tl::unexpected(job.error());
-    for (const boost::json::object& task : http::JsonObjects(*job, "tasks")) {
-      const ShardId shard(http::JsonNumber(task, "shard"));
-      const std::string state = http::JsonText(task, "state");
-      if (shards.contains(shard) && (state == "queued" || state == "running")) holders[shard] = id;
-    }
-  }
-  return holders;
 }
 
 CommandResult MergeClient::CreateGroup(const std::string& database, const std::string& policy,

@@ -38,9 +38,6 @@ class MergeClient {
   /// Fails unless the caller has the rights of a restore.
   [[nodiscard]] CommandResult CheckRights();
   [[nodiscard]] Reply<model::PublicState> ReadMetadata();
-  /// Returns those of `shards` that a job still has to copy, repair or remove, each with the job's
-  /// id.
-  [[nodiscard]] Reply<std::map<ShardId, std::uint64_t>> FindJobs(const std::set<ShardId>& shards);
   /// Creates the shard group for `time`. It also succeeds if a group already covers that time.
   [[nodiscard]] CommandResult CreateGroup(const std::string& database, const std::string& policy,
                                           model::UnixNanos time);

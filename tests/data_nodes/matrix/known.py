@@ -14,19 +14,7 @@ class Known:
     reason: str
 
 
-_CHANGING_OWNERS = ("copy-shard", "drain", "jobs-cancel", "kill-copy-shard", "move-shard*", "rebalance*", "remove-data",
-                    "remove-shard*")
-
-KNOWN = [
-    Known(tuple(f"{command}/during-backup/*" for command in (*_CHANGING_OWNERS, "maintenance")), "other-command",
-          "nothing waits for a backup, so it has a doubt if the owners of a shard change or one of them stops"),
-    Known(("jobs-cancel/hung/*", "jobs-cancel/writes-failing/*", "kill-copy-shard/hung/*",
-           "kill-copy-shard/writes-failing/*"), "effect",
-          "a cancelled move does not end while an owner of its shard hangs or cannot flush"),
-    Known(("update-data/missing/owner",), "advice",
-          "a shard that one owner lacks, while the other has a new disk, is reported as unavailable instead of lost, "
-          "and no printed command ends that"),
-]
+KNOWN: list[Known] = []
 
 
 def reason_for(cell: str, rule: str) -> str:
