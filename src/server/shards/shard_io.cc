@@ -11,6 +11,7 @@
 #include "datanode/throttle.h"
 #include "model/lookups.h"
 #include "model/observation_commands.h"
+#include "server/fitness/judge.h"
 #include "server/placement/capacity.h"
 #include "server/shards/best_donor.h"
 #include "server/shards/removal_window.h"
@@ -57,6 +58,24 @@ ShardObservation Observed(OperationCode code, std::string reason) {
 std::vector<model::ShardOwner> OwnersOfTask(const model::Cluster& cluster, ShardId id) {
   const model::ShardView shard = model::FindShard(cluster, id);
   return shard && shard.is_live ? shard.owners->list() : std::vector<model::ShardOwner>();
+}
+
+/// Undoing a task is optional work that the sweep can finish, so it does not wait for the timeout
+/// of an operation that the census shows to be hopeless. Empty if the operation may succeed.
+std::string WhyUndoingFails(const TaskInCluster& at, const ShardOperation& operation,
+                            const CensusReport& census) {
+  using enum fitness::Condition;
+  const fitness::Judge judge(fitness::Evidence{census, at.cluster});
+  for (const NodeId id : {operation.node, operation.target}) {
+    const model::Node* node = DataNodeWithId(at.cluster, id);
+    if (node == nullptr) continue;
+    const fitness::Conditions is = judge.OfNode(id);
+    if (is.Has(kHung)) return Describe(kHung, node->tcp_address);
+    if (is.Has(kWritesFailing) && operation.kind == OperationKind::kMerge) {
+      return Describe(kWritesFailing, node->tcp_address);
+    }
+  }
+  return "";
 }
 
 copies::ShardIdentity IdentityOfTask(const TaskInCluster& at) {
@@ -112,7 +131,11 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
   const OperationKind kind = operation.kind;
   const model::Node* node = DataNodeWithId(at.cluster, operation.node);
   ShardObservation seen;
-  if (kind == OperationKind::kBarrier) {
+  const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census;
+  if (std::string why = is_undoing ? WhyUndoingFails(at, operation, *env_.census()) : "";
+      !why.empty()) {
+    seen = Observed(OperationCode::kFailed, std::move(why));
+  } else if (kind == OperationKind::kBarrier) {
     seen = probes_.Barrier(at, operation.reach, freshness.index, stop);
   } else if (kind == OperationKind::kHandoff) {
     seen = probes_.Handoff(at, operation, freshness, stop);
