@@ -119,6 +119,45 @@ class LostShards(job_kit.JobCase):
         self.assertIn("warning: the points of shard 1 are lost", moved.stderr)
         self.assertEqual(job_kit.numbers_on(other), list(range(1000, 1010)))
 
+    def begin_replicated(self):
+        nodes = self.begin(2, {"move-grace": "1s"})
+        self.assertEqual(status(self.cluster)["verdict"], "ok")
+        time.sleep(4)
+        return nodes
+
+    def test_a_loss_ends_when_a_removed_node_is_added_again_with_the_points(self):
+        emptied, removed = self.begin_replicated()
+        removed.stop()
+        disk_kit.restart(emptied, emptied.wipe)
+        self.cluster.must("remove-data", "-force", removed.tcp)
+        self.wait_lost()
+        self.cluster.must("add-data", removed.start().tcp)
+        wait_status(self.cluster, "it is adopted", lambda found: codes(found) == {"shards-under-replicated"}, 60)
+        self.assertEqual(job_kit.numbers_on(removed), list(range(1000)))
+
+    def test_no_heal_ends_a_loss(self):
+        nodes = self.begin_replicated()
+        for step in ("stop", "wipe", "start"):
+            for node in nodes:
+                getattr(node, step)()
+        self.wait_lost()
+        self.write(nodes[0], range(1000, 4000))
+        for _ in range(2):
+            self.cluster.must("heal", "-y", "-wait", "60s")
+            status(self.cluster)
+            time.sleep(5)
+            self.assertIn("shards-lost", codes(status(self.cluster)))
+
+    def test_a_shard_is_lost_if_one_owner_lacks_it_and_the_other_has_a_new_disk(self):
+        lacking, emptied = self.begin_replicated()
+        emptied.stop()
+        disk_kit.restart(lacking, lambda: lacking.lose_shards(DATABASE))
+        emptied.wipe()
+        emptied.start()
+        self.assertIn("influxd-ctl give-up-shards 1", self.wait_lost()["commands"])
+        self.cluster.must("give-up-shards", "1")
+        self.wait_ok()
+
     def test_a_dry_run_of_a_copy_from_an_emptied_owner_agrees_with_the_command(self):
         emptied, full = self.begin(2)
         empty = self.add()

@@ -270,7 +270,9 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
       "the files of " + NameShards(lost) + " (" +
           NameList("database", databases, kLostDatabasesNamed) +
           ") are gone from every owner, or fail to open" + disks,
-      way_back + "otherwise restore the points from a backup, and give the shards up"};
+      way_back +
+          "otherwise merge the points from a backup or a stray copy, and then give the shards up, "
+          "which ends this report"};
   reason.hides_points = true;
   reason.dangerous.push_back({std::move(command), "gives up the points that " +
                                                       FormatCount(lost.size(), "shard") +

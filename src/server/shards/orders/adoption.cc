@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "model/copy_records.h"
 #include "model/lookups.h"
+#include "model/observations.h"
 #include "model/shard_jobs.h"
 #include "server/shards/removal_window.h"
 #include "server/shards/steps/next_action.h"
@@ -287,6 +288,12 @@ void Adopter::Commit(Decision decision, const Survey& survey) {
                                  .remove = i < empty.size() ? empty[i] : NodeId(),
                                  .required = std::exchange(required, Nodes{holder}),
                                  .is_unknown_copy = i < empty.size()});
+  }
+  const model::ShardNote* note = model::ObservationsOf(*current).notes.Find(shard);
+  if (note != nullptr && note->presence == model::ShardPresence::kLost) {
+    model::NoteShards found{{*note}};
+    found.notes.front().presence = model::ShardPresence::kWritten;
+    commands.emplace_back(std::move(found));
   }
   for (const model::Command& command : commands) {
     const auto executed = store::ExecuteAndWait(env_.store, env_.clock, command);

@@ -45,8 +45,12 @@ OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,
   seen.is_complete = !shard.owners.empty() && judge.census().ListingsOf(shard).has_value();
   for (const model::ShardOwner& owner : shard.owners) {
     const fitness::JudgedCopy* held = judged.Find(owner.node_id);
-    seen.is_displaced =
-        seen.is_displaced && model::DisksOf(cluster).IsDisplaced(shard.id, owner.node_id);
+    const bool is_displaced = model::DisksOf(cluster).IsDisplaced(shard.id, owner.node_id);
+    seen.is_displaced = seen.is_displaced && is_displaced;
+    // This owner is known to lack the points, so the others decide.
+    if (is_displaced && held != nullptr && !held->conditions.HasAny({kStarting, kDiskUnknown})) {
+      continue;
+    }
     if (held == nullptr || !held->node->listing ||
         held->conditions.HasAny({kStarting, kDisplaced, kOtherDisk})) {
       seen.is_complete = false;
@@ -69,6 +73,7 @@ OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,
     const datanode::NodeStatistics& statistics = node->activity->statistics;
     seen.started_at = std::max(seen.started_at, statistics.started.value_or(WallTime()).unix_nanos);
   }
+  seen.is_complete = seen.is_complete && !seen.is_displaced;
   return seen;
 }
 
@@ -84,7 +89,8 @@ enum class NoteChange : std::uint8_t { kNone, kAbsent, kJumped };
 NoteChange ChangeOf(const model::ShardNote& note, const OwnersView& seen) {
   if (!seen.is_complete || note.bytes <= datanode::kBytesWithoutAPointMax) return NoteChange::kNone;
   if (note.presence == ShardPresence::kWritten && !seen.is_listed) return NoteChange::kAbsent;
-  const bool has_jumped = seen.is_listed && seen.bytes > 2 * note.new_bytes + note.bytes / 2;
+  const bool has_jumped = seen.is_listed && note.modified_at > 0 &&
+                          seen.bytes > 2 * note.new_bytes + note.bytes / 2;
   return note.presence == ShardPresence::kLost && has_jumped ? NoteChange::kJumped
                                                              : NoteChange::kNone;
 }
@@ -111,10 +117,13 @@ model::ShardNote UpdatedShardNote(model::ShardNote note, const OwnersView& seen,
   const bool has_changed = std::exchange(note.presence, presence) != presence;
   if (presence == ShardPresence::kLost) {
     if (has_changed) note.modified_at = std::max(note.modified_at, seen.started_at);
+    // The files are on other disks. A repair makes the present copies count again, and neither
+    // their age nor their size may then pass for the return of those files.
+    if (seen.is_displaced) note.modified_at = 0;
     if (seen.is_complete && (has_changed || IsFarFrom(note.new_bytes, seen.bytes)))
       note.new_bytes = seen.bytes;
   } else if (presence == ShardPresence::kWritten && seen.is_listed &&
-             (has_changed || (IsFarFrom(note.bytes, seen.bytes) &&
+             (has_changed || note.modified_at == 0 || (IsFarFrom(note.bytes, seen.bytes) &&
                               (seen.is_complete || seen.bytes > note.bytes)))) {
     note.bytes = seen.bytes;
     note.modified_at = seen.modified_at;
@@ -154,8 +163,12 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   LedgerChanges changes;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
     const OwnersView seen = ViewOfOwners(judge, shard, note);
-    if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced)
-      return UpdatedShardNote(note, seen, ShardPresence::kWritten);
+    // An unowned copy prevents a loss, but ends one only when it is adopted: it may hold nothing
+    // but later points.
+    if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced) {
+      const bool is_lost = note.presence == ShardPresence::kLost;
+      return is_lost ? note : UpdatedShardNote(note, seen, ShardPresence::kWritten);
+    }
     const NoteChange change = ChangeOf(note, seen);
     const auto known = waited.find(shard.id);
     const Instant since = known == waited.end() ? now : known->second;
