@@ -196,7 +196,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           data_nodes.census(),
           [this] { return OwnAnnouncement(options, environment); },
           config.shards.capacity_percent,
-          [this] { return leases.querier_silence(); }};
+          [this] { return leases.querier_silence(); },
+          config.shards.verify_interval != Duration::zero()};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

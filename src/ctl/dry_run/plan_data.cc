@@ -172,9 +172,7 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
     plan.loses.push_back("any points in " + Count(preview->doubtful_count, "shard") +
                          " that the other owners hold empty; they may never have been written");
   }
-  if (flags.force) return plan;
-  CheckUp(invocation, address, &plan);
-  return WithRefusal(plan, *preview);
+  return flags.force ? plan : WithRefusal(plan, *preview);
 }
 
 PlanResult PlanUpdateData(Invocation& invocation, const CommandFlags& /*flags*/,

@@ -56,14 +56,18 @@ std::size_t SpareDataNodes(const CensusReport& census) {
   return std::max<std::size_t>(census.shards->fewest_replicas.value_or(up), 1) - 1;
 }
 
-/// False for an announcement that the node may have sent before it learned of its removal.
+/// False for an announcement that the node may have sent before it learned of its removal, or
+/// before update-data gave its place to another node.
 bool WasHeardSinceRemoval(const model::Cluster& cluster, const Announcement& heard) {
   const std::int64_t heard_at = heard.time.value_or(WallTime()).unix_nanos;
+  const auto& events = model::EventsOf(cluster.private_state());
   const auto removals =
-      model::EventsOf(cluster.private_state())
-          .Select({.since = heard_at - kLeavingTime.count(), .action = "data-node.remove"});
-  return std::ranges::none_of(
-      removals, [&](const model::Event* event) { return event->object == heard.tcp_address; });
+      events.Select({.since = heard_at - kLeavingTime.count(), .action = "data-node.remove"});
+  // The event of an update names the new address. Any other node announces itself again at once.
+  return events.Select({.since = heard_at, .action = "data-node.update"}).empty() &&
+         std::ranges::none_of(removals, [&](const model::Event* event) {
+           return event->object == heard.tcp_address;
+         });
 }
 
 /// Reports nodes that announce themselves but are not in the metadata, as after a restore.

@@ -38,6 +38,7 @@ struct ClusterFacts {
   std::uint64_t capacity_percent = 100;  ///< A data node that is fuller gets a warning.
   /// For how long continuous queries have existed, and no data node has asked for their lease.
   Duration querier_silence{};
+  bool verifies = false;  ///< Whether the leader compares replicas by itself.
 };
 
 struct ServerStatus {

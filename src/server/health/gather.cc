@@ -112,6 +112,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   facts.capacity_percent = sources.capacity_percent;
   if (sources.querier_silence) facts.querier_silence = sources.querier_silence();
   facts.instant = sources.clock.Now();
+  facts.verifies = sources.verifies;
   facts.watches_activity = sources.census.watches_activity();
   return facts;
 }

@@ -11,9 +11,8 @@
 #include <utility>
 
 #include "base/text/quantities.h"
+#include "model/disks.h"
 #include "model/observations.h"
-#include "model/shard_jobs.h"
-#include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/judge.h"
 #include "server/health/capacity_reason.h"
@@ -146,22 +145,28 @@ void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonLis
                  "disk of this node, and start the nodes that are down"});
 }
 
-/// A refilled copy counts as a replica before its task has ended, and its node gets no clients yet.
-void AddRunningRefill(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
-  if (census.shards->under_replicated + census.shards->unavailable > 0) return;
-  for (const auto& job : model::JobsOf(*census.cluster).jobs) {
-    bool refills = false;
-    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      refills = IsRefillOfLostCopy(task) && task.destination == node.node.id;
-      return refills;
-    });
-    if (!refills || job->kind != model::JobKind::kHeal) continue;
-    return out->Add(node.node.id,
-                    {.code = "data-node-refilling",
-                     .text = DataNodeName(node) +
-                             " is on a new or old disk, and gets no clients until it is refilled",
-                     .advice = "wait for job " + std::to_string(job->id.value())});
-  }
+/// Reports a node that has lost its write-ahead logs, until its copies are compared or repaired.
+void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeReasonList* out) {
+  const model::Cluster& cluster = judge.cluster();
+  const NodeId id = node.node.id;
+  const model::NodeDisk* disk = model::DisksOf(cluster).Find(id);
+  if (disk == nullptr || disk->log_lost_at == 0) return;
+  std::size_t count = 0;
+  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+    if (shard.id > disk->log_lost_shard || !shard.owners.Contains(id)) return;
+    // A finding has a reason of its own.
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
+    if (verdict != nullptr && verdict->compared_at >= disk->log_lost_at) return;
+    const fitness::JudgedShard judged = judge.OfShard(shard);
+    const fitness::JudgedCopy* copy = judged.Find(id);
+    if (copy != nullptr && copy->conditions.Has(kLogLost)) ++count;
+  });
+  if (count == 0) return;
+  out->Add(id, {.code = "data-node-log-lost",
+                .text = DataNodeName(node) + " has lost its wal-dir, and may lack recent writes to " +
+                        FormatCount(count, "shard"),
+                .advice = "wait until verification has compared the replicas, or merge them now",
+                .commands = {"influxd-ctl heal"}});
 }
 
 /// Formats the failures per second, as in "0.03", "2.5" or "120".
@@ -310,7 +315,16 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
     const fitness::Conditions is = judge.OfNode(node.node.id);
     AddListing(facts, node, is, is_leader, &list);
     AddReturn(node, is, &list);
-    if (is.Has(kRefilling)) AddRunningRefill(census, node, &list);
+    // A refilled copy counts as a replica before its task has ended.
+    if (is.Has(kRefilling) && census.shards->under_replicated + census.shards->unavailable == 0) {
+      list.Add(node.node.id,
+               {.code = "data-node-refilling",
+                .text = DataNodeName(node) +
+                        " is on a new or old disk, and gets no clients until it is refilled",
+                .advice = "wait for the job that refills it",
+                .commands = {"influxd-ctl jobs"}});
+    }
+    if (facts.verifies) AddLostLog(judge, node, &list);
     if (auto filling = CapacityReason(facts, node)) list.Add(node.node.id, std::move(*filling));
     if (is.Has(kFull)) {
       list.Add(

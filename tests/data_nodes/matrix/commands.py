@@ -158,6 +158,7 @@ def _has_saved_points(database: str) -> Effect:
 def _leave_stray(world: World) -> None:
     lines = [f"stray,s=0 v=1 {when}" for _, when in world.ledgers[MAIN].points("recent")]
     world.destination.write_shard(MAIN, world.shard, lines)
+    world.destination.flush_shard(world.shard)  # Otherwise a lost log would destroy its points.
     world.wait_reason("stray-copies")
 
 

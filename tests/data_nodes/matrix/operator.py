@@ -53,6 +53,6 @@ def _next_steps(world: World, found: dict[str, Any]) -> list[str]:
             command = line.removeprefix("influxd-ctl ")
             is_accepted = line not in dangerous or command.startswith(tuple(world.consents))
             must_wait = found["jobs"] and command.startswith(_JOBS)
-            if is_accepted and not must_wait and command != "strays" and not command.startswith(_READING):
+            if is_accepted and not must_wait and command not in ("strays", "jobs") and not command.startswith(_READING):
                 steps.append(command)
     return steps

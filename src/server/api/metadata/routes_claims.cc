@@ -24,8 +24,8 @@ namespace {
 
 constexpr std::chrono::minutes kClaimHoldMax{10};
 
-/// Takes the slot that `claim.owner` holds, or else a free one.
-Status HoldClaim(const CallPtr& call, const std::string& database, model::AcquireLease claim) {
+/// Takes the slot that `claim.owner` holds, or else a free one. Returns whether the claim is new.
+Result<bool> HoldClaim(const CallPtr& call, const std::string& database, model::AcquireLease claim) {
   store::Store& store = call->context().store;
   const auto cluster = store.view()->cluster;
   for (const bool wants_own : {true, false}) {
@@ -35,7 +35,7 @@ Status HoldClaim(const CallPtr& call, const std::string& database, model::Acquir
       const bool is_held = lease != nullptr && model::IsHeld(*lease, store.ClusterTimeNow());
       if (wants_own ? !is_held || lease->owner != claim.owner : is_held) continue;
       const auto taken = store::ExecuteAndWait(store, call->context().clock, claim, call->origin());
-      if (taken) return {};
+      if (taken) return !wants_own;
       // Rejected: another merge has just taken the slot.
       if (taken.error().code != ErrorCode::kRejected) return tl::unexpected(taken.error());
     }
@@ -76,12 +76,12 @@ void ClaimForMerge(const CallPtr& call) {
   if (!parameters.Accept()) return;
   OnDataWorker(call, [call, database = std::move(database), runner, hold] {
     // A lease cannot be ended, but it can be renewed for a nanosecond.
-    const Status held =
+    const Result<bool> is_new =
         HoldClaim(call, database, {"", runner, std::max<std::int64_t>(hold.count(), 1)});
-    if (!held) return FailJobRequest(call, held.error());
+    if (!is_new) return FailJobRequest(call, is_new.error());
     // Claim first and check afterwards, so that a concurrent `maintenance start` either is seen
     // here, or sees the claim.
-    WarnOfMarkedOwner(call, database);
+    if (*is_new) WarnOfMarkedOwner(call, database);
     call->Empty(204);
   });
 }

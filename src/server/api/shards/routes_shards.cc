@@ -9,11 +9,13 @@
 #include "base/go/go_duration.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
+#include "model/homes.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -82,6 +84,29 @@ Completion WarnOfCutPoints(Census& census, const model::Cluster& before, std::in
   return {CutPointsText(FormatCount(static_cast<std::uint64_t>(written), "truncated shard group"))};
 }
 
+/// Why truncating at `at` would make queries hang that work now; empty if it would not. The new
+/// groups of a spread database have shards on every node that is not draining.
+std::string WhyNotTruncate(const fitness::Judge& judge, std::int64_t at) {
+  using enum fitness::Condition;
+  std::string why;
+  for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
+    const fitness::Conditions is = judge.OfNode(node.id);
+    if (!is.Has(kHung) || is.Has(kDraining)) continue;
+    const auto owns = [&](const model::Shard& shard) { return shard.owners.Contains(node.id); };
+    ForEachKeptGroup(judge.cluster(), [&](const model::Database& database, const auto&,
+                                          const model::ShardGroup& group) {
+      if (!why.empty() || group.effective_end() <= std::max(at, group.start_time) ||
+          model::RulesOf(judge.cluster()).IsTogether(database.name) ||
+          std::ranges::any_of(group.shards, owns)) {
+        return;
+      }
+      why = Describe(kHung, node.tcp_address) + ", and would get new shards of database " +
+            database.name + ", whose queries would then hang; restart the node first";
+    });
+  }
+  return why;
+}
+
 }  // namespace
 
 void CopyShard(const CallPtr& call) {
@@ -127,8 +152,11 @@ void TruncateShards(const CallPtr& call) {
   if (!delay) return call->Fail(400, delay.error().message);
   if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
   const std::int64_t at = ClampedSum(call->context().clock.WallNow().unix_nanos, delay->count());
-  const auto on_truncated = [call, at, before = call->context().store.view()->cluster](
-                                const Result<store::Executed>& executed) {
+  const auto before = call->context().store.view()->cluster;
+  const auto report = call->context().data.census.report();
+  const std::string refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *before}), at);
+  if (!refusal.empty()) return call->Fail(400, refusal);
+  const auto on_truncated = [call, at, before](const Result<store::Executed>& executed) {
     if (!executed) return call->Fail(executed.error());
     if (!executed->outcome.ok()) return call->Fail(500, executed->outcome.error);
     // The truncation has succeeded, so a busy server must not report a failure.

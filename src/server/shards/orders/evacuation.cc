@@ -357,7 +357,9 @@ Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force 
   if (!may && may.error().code == ErrorCode::kNotLeader) return tl::unexpected(may.error());
   if (!may) preview.refusal = may.error().message;
   preview.merged = survey->holdings.tasks.size();
-  preview.keeps_files_because = survey->keeps_files_because;
+  preview.keeps_files_because =
+      survey->unreachable ? "it does not respond, so the command exits with 1 after the removal"
+                          : survey->keeps_files_because;
   return preview;
 }
 
