@@ -83,7 +83,8 @@ tsm::FunctionSource MeterReads(tsm::Source& source, const ReadMeter& on_read) {
 }
 
 Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
-                             const ChosenCopy& copy, const ShardFileOptions& options, const ReadMeter& on_read, const SpooledFileVisitor& visit) {
+                     const ChosenCopy& copy, const ShardFileOptions& options,
+                     const ReadMeter& on_read, const SpooledFileVisitor& visit) {
   const ShardId id = copy.shard.id;
   const auto stream = witness.EnsureSafeToFlush(client, copy.address, id).and_then([&] {
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});

@@ -197,7 +197,7 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return OwnAnnouncement(options, environment); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
-          config.shards.verify_interval != Duration::zero()};
+          config.shards.verifies()};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

@@ -54,6 +54,15 @@ class Conditions(VolumeCase):
         self.cluster.must("heal", *kit.TO_THE_END)
         self.assert_only_on([dead, emptied], range(1010))
 
+    def test_the_dry_run_accepts_a_dead_owner_that_the_command_removes(self):
+        dead, _ = self.begin(2)
+        wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
+        dead.stop()
+        planned = self.cluster.must("remove-data", "-dry-run", dead.tcp)
+        self.assertIn("leave the node's files in place: it does not respond", planned)
+        self.assertEqual(self.cluster.ctl("remove-data", dead.tcp).returncode, 1)
+        self.assertNotIn(dead.tcp, self.cluster.must("show"))
+
     def test_no_owner_stops_after_dropped_handoff_until_a_repair(self):
         self.cluster = self.enterContext(kit.Cluster(1, {"verify-interval": "0s", "node-statistics": "on"}))
         small = data_node.Settings(quick_handoff=True, extra={"hinted-handoff": {"max-size": 20000}})

@@ -141,7 +141,7 @@ class LostShards(job_kit.JobCase):
             for node in nodes:
                 getattr(node, step)()
         self.wait_lost()
-        self.write(nodes[0], range(1000, 4000))
+        pc.wait_for("a write", lambda: not nodes[0].write(DATABASE, job_kit.bulk()))
         for _ in range(2):
             self.cluster.must("heal", "-y", "-wait", "60s")
             status(self.cluster)

@@ -170,6 +170,14 @@ class Findings(job_kit.JobCase):
         found = wait_status(self.cluster, "it is heard", lambda found: codes(found) == {"data-node-unregistered"})
         self.assertEqual([reason["commands"] for reason in found["reasons"]], [[f"influxd-ctl add-data {forced.tcp}"]])
 
+    def test_an_address_that_update_data_has_replaced_is_not_reported(self):
+        self.begin(1)
+        old, new = self.add(), self.cluster.new_data(self.settings).start()
+        time.sleep(2)  # It announces itself several times.
+        old.stop()
+        self.cluster.must("update-data", old.tcp, new.tcp)
+        self.assertNotIn("data-node-unregistered", codes(status(self.cluster)))
+
     def test_handoff_that_a_running_node_refuses_is_a_warning(self):
         full, sender = self.begin(2, QUICK, small_disks=1)
         wait_verified(self.cluster)

@@ -32,9 +32,9 @@ struct MergePlan {
   std::vector<MergeSource> sources;       ///< The backup's shards that have selected values.
   std::map<ShardId, ValueCounts> counts;  ///< By shard of the backup.
   std::map<std::string, PolicyMerge> policies;
-  std::set<ShardId> shards;                 ///< The live shards that receive values.
-  Rejections rejections;                    ///< The rejections that are known before any write.
-  std::uint64_t values = 0;                 ///< The count excludes rejected values.
+  std::set<ShardId> shards;  ///< The live shards that receive values.
+  Rejections rejections;     ///< The rejections that are known before any write.
+  std::uint64_t values = 0;  ///< The count excludes rejected values.
 };
 
 /// Reads and checks the archives of `source`, and adds its values to `*plan`.

@@ -51,7 +51,8 @@ MisplacedPoints::MisplacedPoints(model::PublicState live, const MergeSelection& 
 std::vector<ShardWork> MisplacedPoints::Candidates() const {
   std::vector<ShardWork> shards;
   for (const auto& [id, place] : candidates_) {
-    ShardWork& work = shards.emplace_back(ShardWork{{selection_.database, place.policy->name, id}, {}});
+    ShardWork& work =
+        shards.emplace_back(ShardWork{{selection_.database, place.policy->name, id}, {}});
     for (const model::ShardOwner owner : place.shard->owners) work.owners.push_back(owner.node_id);
   }
   return shards;
@@ -141,7 +142,8 @@ Status MisplacedPoints::Record(const Candidate& place, std::string_view series,
   }
   bytes_ += (known.capacity() - capacity) * sizeof(std::int64_t);
   if (bytes_ <= bytes_max_) return {};
-  return Fail(ErrorCode::kExhausted, "too many points are not in the shard that a write would choose");
+  return Fail(ErrorCode::kExhausted,
+              "too many points are not in the shard that a write would choose");
 }
 
 const std::vector<MisplacedPoints::Holder>& MisplacedPoints::HoldersOf(

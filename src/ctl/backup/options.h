@@ -25,7 +25,7 @@ struct BackupOptions {
   NodeId preferred_node;               ///< Of -from, once the metadata is known; 0: none.
   std::size_t keep = 0;                ///< 0: do not prune.
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
-  Duration patience{};                 ///< For handoff, a move or a restart, and for a comparison to advance.
+  Duration patience{};  ///< For handoff, a move or a restart, and for a comparison to advance.
 };
 
 /// -db, -rp, -shard, -start and -end.

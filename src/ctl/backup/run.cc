@@ -122,12 +122,13 @@ class PointBackup {
       if (shard.archive) summary.manifest.files.push_back(*shard.archive);
       if (!shard.doubts.empty()) summary.manifest.doubts[id] = shard.doubts;
       if (copied_.contains(id)) ++summary.copied;
-      for (const NodeId node : shard.unconfirmed) summary.unconfirmed[addresses_[node]].push_back(id);
+      for (const NodeId node : shard.unconfirmed)
+        summary.unconfirmed[addresses_[node]].push_back(id);
     }
     for (const auto& node : summary.unconfirmed)
       summary.manifest.unconfirmed_nodes.push_back(node.first);
-    if (Status done = repository.Commit(&summary.manifest); !done) {
-      return BackupError(done.error(), std::string(kHowToResume));
+    if (Status written = repository.Commit(&summary.manifest); !written) {
+      return BackupError(written.error(), std::string(kHowToResume));
     }
     summary.shards = done.size();
     return summary;

@@ -37,7 +37,7 @@ struct HealthSources {
   std::function<Announcement()> own_announcement;
   std::uint64_t capacity_percent = 100;
   std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.
-  bool verifies = false;  ///< As in ClusterFacts.
+  bool verifies = false;                                ///< As in ClusterFacts.
 };
 
 /// Never blocks.

@@ -162,11 +162,12 @@ void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeRea
     if (copy != nullptr && copy->conditions.Has(kLogLost)) ++count;
   });
   if (count == 0) return;
-  out->Add(id, {.code = "data-node-log-lost",
-                .text = DataNodeName(node) + " has lost its wal-dir, and may lack recent writes to " +
-                        FormatCount(count, "shard"),
-                .advice = "wait until verification has compared the replicas, or merge them now",
-                .commands = {"influxd-ctl heal"}});
+  out->Add(id,
+           {.code = "data-node-log-lost",
+            .text = DataNodeName(node) + " has lost its wal-dir, and may lack recent writes to " +
+                    FormatCount(count, "shard"),
+            .advice = "wait until verification has compared the replicas, or merge them now",
+            .commands = {"influxd-ctl heal"}});
 }
 
 /// Formats the failures per second, as in "0.03", "2.5" or "120".

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 
 import backup_kit
 from job_kit import Node
-from scenario import pc
+from scenario import DAY, pc
 
 from matrix import ledger, operator, oracle
 from matrix.ledger import Point
@@ -155,6 +155,19 @@ def _has_saved_points(database: str) -> Effect:
     return check
 
 
+def _save_and_truncate(world: World) -> None:
+    """The saved points lie beyond the cut, so a data node would now write them to another group."""
+    world.ledgers[MAIN].write(world.source, "saved", POINTS, "all", -DAY // 24)
+    world.must("backup -db main {root}/saved")
+    world.must("truncate-shards -delay 0s")
+
+
+def _has_saved_points_once(world: World, _: Before) -> str:
+    shards = [set().union(*copies.values()) for copies in oracle.copies_of(world, MAIN).values()]
+    found = sum(name == "saved" for points in shards for name, _ in points)
+    return "" if found == POINTS else f"the shards have {found} instead of {POINTS} saved points"
+
+
 def _leave_stray(world: World) -> None:
     lines = [f"stray,s=0 v=1 {when}" for _, when in world.ledgers[MAIN].points("recent")]
     world.destination.write_shard(MAIN, world.shard, lines)
@@ -238,6 +251,8 @@ COMMANDS = [
             _save_and_drop),
     Command("restore-merge", ("restore -merge -y -db main -measurement saved {root}/saved",), _OTHERS,
             _has_saved_points(MAIN), _save_and_drop),
+    Command("restore-merge-truncated", ("restore -merge -y -db main -measurement saved {root}/saved",), (OWNER,),
+            _has_saved_points_once, _save_and_truncate, rule="together"),
     Command("truncate-shards", ("truncate-shards -delay 1s",), (DESTINATION,), _is_truncated,
             then=lambda _: time.sleep(3)),
     Command("jobs-cancel", ("jobs cancel {job}",), (SOURCE, DESTINATION), _has_job_ended, _pause_move,

@@ -25,7 +25,8 @@ namespace {
 constexpr std::chrono::minutes kClaimHoldMax{10};
 
 /// Takes the slot that `claim.owner` holds, or else a free one. Returns whether the claim is new.
-Result<bool> HoldClaim(const CallPtr& call, const std::string& database, model::AcquireLease claim) {
+Result<bool> HoldClaim(const CallPtr& call, const std::string& database,
+                       model::AcquireLease claim) {
   store::Store& store = call->context().store;
   const auto cluster = store.view()->cluster;
   for (const bool wants_own : {true, false}) {

@@ -154,7 +154,8 @@ void TruncateShards(const CallPtr& call) {
   const std::int64_t at = ClampedSum(call->context().clock.WallNow().unix_nanos, delay->count());
   const auto before = call->context().store.view()->cluster;
   const auto report = call->context().data.census.report();
-  const std::string refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *before}), at);
+  const std::string refusal =
+      WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *before}), at);
   if (!refusal.empty()) return call->Fail(400, refusal);
   const auto on_truncated = [call, at, before](const Result<store::Executed>& executed) {
     if (!executed) return call->Fail(executed.error());

@@ -89,8 +89,8 @@ enum class NoteChange : std::uint8_t { kNone, kAbsent, kJumped };
 NoteChange ChangeOf(const model::ShardNote& note, const OwnersView& seen) {
   if (!seen.is_complete || note.bytes <= datanode::kBytesWithoutAPointMax) return NoteChange::kNone;
   if (note.presence == ShardPresence::kWritten && !seen.is_listed) return NoteChange::kAbsent;
-  const bool has_jumped = seen.is_listed && note.modified_at > 0 &&
-                          seen.bytes > 2 * note.new_bytes + note.bytes / 2;
+  const bool has_jumped =
+      seen.is_listed && note.modified_at > 0 && seen.bytes > 2 * note.new_bytes + note.bytes / 2;
   return note.presence == ShardPresence::kLost && has_jumped ? NoteChange::kJumped
                                                              : NoteChange::kNone;
 }
@@ -123,8 +123,9 @@ model::ShardNote UpdatedShardNote(model::ShardNote note, const OwnersView& seen,
     if (seen.is_complete && (has_changed || IsFarFrom(note.new_bytes, seen.bytes)))
       note.new_bytes = seen.bytes;
   } else if (presence == ShardPresence::kWritten && seen.is_listed &&
-             (has_changed || note.modified_at == 0 || (IsFarFrom(note.bytes, seen.bytes) &&
-                              (seen.is_complete || seen.bytes > note.bytes)))) {
+             (has_changed || (note.modified_at == 0 && seen.modified_at > 0) ||
+              (IsFarFrom(note.bytes, seen.bytes) &&
+               (seen.is_complete || seen.bytes > note.bytes)))) {
     note.bytes = seen.bytes;
     note.modified_at = seen.modified_at;
     note.new_bytes = 0;
