@@ -574,14 +574,15 @@ paths:
   /dry-run:
     get:
       operationId: dryRun
-      summary: What copy-shard, remove-shard or remove-data would find now. Asks the data nodes and changes nothing.
+      summary: What the command would find now. Asks the data nodes and changes nothing.
       x-right: authenticated
       parameters:
-        - {name: command, in: query, required: true, schema: {enum: [copy-shard, remove-shard, remove-data]}, example: remove-data}
+        - {name: command, in: query, required: true, schema: {enum: [copy-shard, remove-shard, remove-data, truncate-shards]}, example: remove-data}
         - {name: src, in: query, description: TCP address of the source or of the node to remove., schema: {type: string}}
         - {name: dest, in: query, schema: {type: string}}
         - {name: shard, in: query, schema: {type: integer}}
         - {name: force, in: query, schema: {type: boolean, default: false}}
+        - {name: delay, in: query, description: For truncate-shards., schema: {type: string}}
       responses:
         "200":
           description: Also if the command would be refused.

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "ctl/dry_run/plans.h"
@@ -266,7 +267,10 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
   if (!visited) return tl::unexpected(visited.error());
   facts->plan.would.push_back("end " + Count(groups.size(), "shard group") + " at " +
                               FormatGoTime(when) + "; a group that starts later ends at its start");
-  return facts->plan;
+  // Servers of version 0.4.0 and earlier have no preview, and never refuse the command.
+  const auto preview = AskPreview(
+      invocation, {{"command", "truncate-shards"}, {"delay", FormatGoDuration(flags.delay)}});
+  return preview ? WithRefusal(facts->plan, *preview) : facts->plan;
 }
 
 }  // namespace almanac::ctl

@@ -233,6 +233,26 @@ std::vector<std::string> Exposure::Explain(const std::string& before,
   return texts;
 }
 
+std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at) {
+  std::string why;
+  for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
+    const Conditions is = judge.OfNode(node.id);
+    if (!is.Has(kHung) || is.Has(kDraining)) continue;
+    const auto owns = [&](const model::Shard& shard) { return shard.owners.Contains(node.id); };
+    ForEachKeptGroup(judge.cluster(), [&](const model::Database& database, const auto&,
+                                          const model::ShardGroup& group) {
+      if (!why.empty() || group.effective_end() <= std::max(at, group.start_time) ||
+          model::RulesOf(judge.cluster()).IsTogether(database.name) ||
+          std::ranges::any_of(group.shards, owns)) {
+        return;
+      }
+      why = Describe(kHung, node.tcp_address) + ", and would get new shards of database " +
+            database.name + ", whose queries would then hang; restart the node first";
+    });
+  }
+  return why;
+}
+
 std::string DescribeMark(const model::Cluster& cluster, NodeId node, const std::string& address) {
   constexpr std::int64_t kSecond = 1'000'000'000;
   std::string text = Describe(kMaintenance, address);

@@ -53,6 +53,10 @@ class Exposure {
   std::map<std::string, Group> by_cause_;
 };
 
+/// Why truncating at `at` would make queries hang that work now; empty if it would not. The new
+/// groups of a spread database have shards on every node that is not draining.
+[[nodiscard]] std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at);
+
 /// As in "a:8088 is in maintenance until 2027-01-01T10:00:00Z, marked by user:ann from 10.0.0.7".
 /// The node may be a meta server.
 [[nodiscard]] std::string DescribeMark(const model::Cluster& cluster, NodeId node,

@@ -10,6 +10,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "model/lookups.h"
@@ -19,6 +20,7 @@
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -141,6 +143,18 @@ void ReplyFromCensus(const CallPtr& call,
   });
 }
 
+void PreviewTruncation(const CallPtr& call) {
+  const auto delay = ParseGoDuration(call->Parameter("delay"));
+  if (!delay) return call->Fail(400, delay.error().message);
+  const ApiContext& context = call->context();
+  const auto cluster = context.store.view()->cluster;
+  const auto report = context.data.census.report();
+  Preview preview;
+  preview.refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *cluster}),
+                                   ClampedSum(context.clock.WallNow().unix_nanos, delay->count()));
+  call->Json(boost::json::serialize(PreviewJson(preview, *cluster, ShardId())));
+}
+
 }  // namespace
 
 void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
@@ -201,8 +215,10 @@ void ShowUsage(const CallPtr& call) {
 
 void DryRun(const CallPtr& call) {
   const std::string command = call->Parameter("command");
+  if (command == "truncate-shards") return PreviewTruncation(call);
   if (command != "copy-shard" && command != "remove-shard" && command != "remove-data") {
-    return call->Fail(400, "command must be copy-shard, remove-shard or remove-data");
+    return call->Fail(400,
+                      "command must be copy-shard, remove-shard, remove-data or truncate-shards");
   }
   const ShardId shard(ParseUnsigned(call->Parameter("shard")).value_or(0));
   OnDataWorker(call, [call, command, shard, from = call->Parameter("src"),

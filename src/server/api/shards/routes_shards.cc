@@ -9,13 +9,12 @@
 #include "base/go/go_duration.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
-#include "model/homes.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
-#include "server/fitness/judge.h"
+#include "server/fitness/standing.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -82,29 +81,6 @@ Completion WarnOfCutPoints(Census& census, const model::Cluster& before, std::in
   });
   if (written == 0) return {};
   return {CutPointsText(FormatCount(static_cast<std::uint64_t>(written), "truncated shard group"))};
-}
-
-/// Why truncating at `at` would make queries hang that work now; empty if it would not. The new
-/// groups of a spread database have shards on every node that is not draining.
-std::string WhyNotTruncate(const fitness::Judge& judge, std::int64_t at) {
-  using enum fitness::Condition;
-  std::string why;
-  for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
-    const fitness::Conditions is = judge.OfNode(node.id);
-    if (!is.Has(kHung) || is.Has(kDraining)) continue;
-    const auto owns = [&](const model::Shard& shard) { return shard.owners.Contains(node.id); };
-    ForEachKeptGroup(judge.cluster(), [&](const model::Database& database, const auto&,
-                                          const model::ShardGroup& group) {
-      if (!why.empty() || group.effective_end() <= std::max(at, group.start_time) ||
-          model::RulesOf(judge.cluster()).IsTogether(database.name) ||
-          std::ranges::any_of(group.shards, owns)) {
-        return;
-      }
-      why = Describe(kHung, node.tcp_address) + ", and would get new shards of database " +
-            database.name + ", whose queries would then hang; restart the node first";
-    });
-  }
-  return why;
 }
 
 }  // namespace
