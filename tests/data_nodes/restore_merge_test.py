@@ -241,7 +241,7 @@ class MisplacedPoints(MergeCase):
             _, (owner,) = next(each for each in cluster.shards("db").items()
                                if each[0] not in placed[b"single", b"v", START])
             owner.stop()
-            self.refused(cluster, 1, f"cannot exclude that the merge doubles points: .*{owner.tcp}.*nothing was written",
+            self.refused(cluster, 1, f"cannot exclude that .* doubles points: .*{owner.tcp}.*nothing was written",
                          *merge(directory, "-measurement", "single"))
 
     def test_points_beyond_a_truncation_stay_in_their_group(self) -> None:
