@@ -37,8 +37,7 @@ struct ChosenCopies {
 
 /// Chooses the largest replica of each shard. Unless `may_flush` is set, it considers only replicas
 /// without cached points. It skips the shards that were never written.
-[[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client,
-                                        datanode::Witness& witness,
+[[nodiscard]] ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& witness,
                                         const std::vector<model::Node>& nodes,
                                         const std::vector<ShardWork>& shards, bool may_flush);
 

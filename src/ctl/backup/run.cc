@@ -76,7 +76,8 @@ class PointBackup {
         probe_(clock_, *sender_, std::move(access.credentials)),
         throttle_(clock_, options.bytes_per_second),
         client_(clock_, dialer_, stop_.get_token()),
-        nodes_(std::make_unique<backup::Nodes>(client_, probe_, metadata.state.data_nodes->nodes, ReadFileHistories(invocation, metadata))),
+        nodes_(std::make_unique<backup::Nodes>(client_, probe_, metadata.state.data_nodes->nodes,
+                                               ReadFileHistories(invocation, metadata))),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
   /// Gives the shards their archives from an earlier run. A later call replaces those of this one.
@@ -112,7 +113,8 @@ class PointBackup {
                                                 CurrentMetadata* saved) {
     BackupSummary summary;
     std::map<ShardId, backup::ShardWork> done;
-    for (int pass = 0; pass == 0 || (pass <= kRepetitionsMax && SelectDisturbed(done, *saved)); ++pass) {
+    for (int pass = 0; pass == 0 || (pass <= kRepetitionsMax && SelectDisturbed(done, *saved));
+         ++pass) {
       const CommandResult passed = RunPass(repository, saved, &summary);
       if (!passed) return tl::unexpected(passed.error());
       for (backup::ShardWork& shard : shards_) done.insert_or_assign(shard.path.id, shard);
@@ -159,7 +161,8 @@ class PointBackup {
 
   /// Prepares a pass over the disturbed shards of the last one, with their present owners. It
   /// leaves out those that would have a doubt again, and returns whether any remain.
-  bool SelectDisturbed(const std::map<ShardId, backup::ShardWork>& done, const CurrentMetadata& saved) {
+  bool SelectDisturbed(const std::map<ShardId, backup::ShardWork>& done,
+                       const CurrentMetadata& saved) {
     Disturbance disturbance{{}, absent_};
     for (const backup::ShardWork& shard : shards_) {
       if (shard.is_disturbed && !shard.doubts.empty()) disturbance.shards.insert(shard.path.id);
@@ -170,7 +173,8 @@ class PointBackup {
     if (!state) return false;
     std::vector<model::Node> present = state->data_nodes->nodes;
     std::erase_if(present, [&](const model::Node& node) { return absent_.contains(node.id); });
-    nodes_ = std::make_unique<backup::Nodes>(client_, probe_, present, ReadFileHistories(invocation_, saved));
+    nodes_ = std::make_unique<backup::Nodes>(client_, probe_, present,
+                                             ReadFileHistories(invocation_, saved));
     const backup::Listings listings = nodes_->List();
     shards_.clear();
     for (backup::ShardWork& shard : backup::SelectShards(*state, options_.selection)) {

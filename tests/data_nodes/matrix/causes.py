@@ -261,8 +261,12 @@ def fail_writes(world: World, node: Node) -> None:
         with contextlib.suppress(*ledger.ERRORS):
             _book(world, node).write(_peer(world, node), ledger.LIVE, 300)
         return "writes-failing" in {reason["code"] for reason in world.status()["reasons"]}
+    def is_back() -> bool:
+        is_ready, reason = world.readiness(node)
+        return is_ready or reason == "draining"
+
     # The advice for this fault ends with heal, and is printed only while the fault lasts.
-    world.endings.append(lambda: (pc.wait_for("the node is back", lambda: world.readiness(node)[0], PATIENCE, 1),
+    world.endings.append(lambda: (pc.wait_for("the node is back", is_back, PATIENCE, 1),
                                   world.run("heal -y -wait 60s")) if node in world.members() else None)
     _fill_disk(world, node)
     pc.wait_for("the node fails writes", is_out, PATIENCE, 2)
