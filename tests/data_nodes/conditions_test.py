@@ -68,14 +68,16 @@ class Conditions(VolumeCase):
         owner.write(DATABASE, "m v=1i")
         hung = self.add()
         hung.write_shard(DATABASE, 1, lines([0]))
-        with hung.upload(1):
-            wait_status(self.cluster, "it hangs", lambda found: "data-node-hung" in codes(found), 90)
-            for flags in (["-dry-run"], []):
-                code, output = self.ctl("truncate-shards", *flags)
-                self.assertEqual(code, 1, output)
-                self.assertIn(f"would get new shards of database {DATABASE}", output)
-            self.cluster.must("placement", "together", "-db", DATABASE, "-on", owner.tcp)
-            self.cluster.must("truncate-shards")
+        upload = hung.upload(1)  # It never ends.
+        self.addCleanup(upload.__enter__().close)
+        self.addCleanup(hung.kill)
+        wait_status(self.cluster, "it hangs", lambda found: "data-node-hung" in codes(found), 90)
+        for flags in (["-dry-run"], []):
+            code, output = self.ctl("truncate-shards", *flags)
+            self.assertEqual(code, 1, output)
+            self.assertIn(f"would get new shards of database {DATABASE}", output)
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", owner.tcp)
+        self.cluster.must("truncate-shards")
 
     def test_no_owner_stops_after_dropped_handoff_until_a_repair(self):
         self.cluster = self.enterContext(kit.Cluster(1, {"verify-interval": "0s", "node-statistics": "on"}))
