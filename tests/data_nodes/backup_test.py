@@ -87,7 +87,7 @@ class Backups(unittest.TestCase):
                     (1, "matches -db nope", ["-db", "nope"]), (1, "matches -shard 999", ["-shard", "999"]),
                     (2, "-db must not be empty", ["-db", ""]), (2, "-rp needs -db", ["-rp", "rp"]),
                     (2, "invalid -keep", ["-keep", "0"]), (2, "invalid -rate", ["-rate", "fast"]),
-                    (2, "invalid -end", ["-end", "now"]), (2, "with -keep", ["-verify", "-keep", "1"]),
+                    (2, "invalid -end", ["-end", "soon"]), (2, "with -keep", ["-verify", "-keep", "1"]),
                     (2, "takes none of", ["-strategy", "only-meta", "-db", "db"]),
                     (1, absent, ["-only-prune", "-keep", "1"]), (1, absent, ["-verify"])):
                 self.refused(cluster, status, text, "backup", *flags, absent)

@@ -145,8 +145,8 @@ class OtherDisks(Case):
         job = self.wait_for_job()
         found = wait_status(self.cluster, "the refill", lambda found: any(
             reason["code"] == "data-node-refilling" and f"{emptied.tcp} is on a new or old disk" in reason["text"]
-            and f"wait for job {job}" in reason["do"] for reason in found["reasons"]))
-        self.assertEqual(found["verdict"], "warning")
+            and reason["commands"] == ["influxd-ctl jobs"] for reason in found["reasons"]))
+        self.assertEqual((found["verdict"], [each["id"] for each in found["jobs"]]), ("warning", [job]))
 
     def test_heal_does_not_replace_a_down_owner_from_an_emptied_one(self):
         down, emptied = self.begin_marked()
