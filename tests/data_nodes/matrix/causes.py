@@ -261,6 +261,7 @@ def fail_writes(world: World, node: Node) -> None:
         with contextlib.suppress(*ledger.ERRORS):
             _book(world, node).write(_peer(world, node), ledger.LIVE, 300)
         return "writes-failing" in {reason["code"] for reason in world.status()["reasons"]}
+
     def is_back() -> bool:
         is_ready, reason = world.readiness(node)
         return is_ready or reason == "draining"
