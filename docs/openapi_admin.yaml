@@ -52,7 +52,7 @@ paths:
           in: query
           required: true
           description: The GET route of that name; `rebalance` is always a dry run.
-          schema: {enum: [cluster-status, data-nodes, databases, events, health, jobs, meta-nodes, rebalance, role, shard-map, shard-map/cell, status, usage, user, workload]}
+          schema: {enum: [cluster-status, data-nodes, databases, events, health, jobs, meta-nodes, placement, rebalance, role, shard-map, shard-map/cell, status, usage, user, workload]}
           example: health
       responses:
         "200": &forwarded {description: The route's response., content: {application/json: {schema: {type: object}}}}

@@ -26,8 +26,8 @@ constexpr std::string_view kLoginHeader = "Almanac-Console-Token";
 
 /// Each is the GET route of that name. None changes anything or returns a secret.
 constexpr auto kViews = std::to_array<std::string_view>(
-    {"cluster-status", "data-nodes", "databases", "events", "health", "jobs", "meta-nodes", "role",
-     "shard-map", "shard-map/cell", "status", "usage", "user", "workload"});
+    {"cluster-status", "data-nodes", "databases", "events", "health", "jobs", "meta-nodes",
+     "placement", "role", "shard-map", "shard-map/cell", "status", "usage", "user", "workload"});
 
 std::string_view ContentTypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";

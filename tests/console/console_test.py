@@ -198,6 +198,24 @@ class Console(unittest.TestCase):
                 page.click(".tabs a", "Overview")
                 page.wait_text(".danger button", "Show the last resort")
 
+    def test_the_placement_of_databases(self):
+        with with_consoles(1) as cluster:
+            first, second, third = cluster.form().join_data(3)
+            fill(cluster, "wide", 2, 3)
+            cluster.create_database("whole", 2)
+            cluster.must("placement", "together", "-db", "whole", "-on", f"{third.tcp},{second.tcp}")
+            first.write("whole", data_node.points(40, START), consistency="all")
+            with self.shown(cluster.nodes[0]) as page:
+                def placements():
+                    names = [text.split()[0] for text in page.texts('td[data-label="Database"]')]
+                    cells = [" ".join(text.split()) for text in page.texts('td[data-label="Placement"]')]
+                    return dict(zip(names, cells, strict=False))
+                page.click(".tabs a", "Databases")
+                page.wait("both rules", lambda: placements() == {
+                    "whole": f"together {third.tcp} {second.tcp}", "wide": "spread ▲ split"})
+                cluster.must("placement", "together", "-db", "whole", "-on", f"{first.tcp},{second.tcp}")
+                page.wait_text('td[data-label="Placement"]', "together", "not on its homes", first.tcp)
+
     def test_a_replica_that_lacks_points(self):
         with with_consoles(1) as cluster:
             cluster.nodes[0].environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "1s"

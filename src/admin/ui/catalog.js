@@ -14,6 +14,7 @@ import {
  *            groups: number, bytes: number, subscriptions: number, unavailable: number, 'under-replicated': number}} Policy
  */
 /** @typedef {{name: string, bytes: number, 'continuous-queries': number, 'policy-count': number, policies: Policy[]}} Database */
+/** @typedef {{name: string, rule: string, homes: string[], split: boolean, 'needs-rebalance': boolean}} Placement */
 /** @typedef {{name: string, admin?: boolean, permissions?: Record<string, string[]>, roles?: string[], users?: string[]}} Grantee */
 /**
  * @typedef {{id: number, time: string, index: number, action: string, database: string, object: string,
@@ -37,14 +38,27 @@ export const faults = (policies) => /** @type {const} */ (['unavailable', 'under
   return shards > 0 && [' ', badge(toneOf(word), `${count(shards)} ${word}`)];
 });
 
-/** @type {(database: Database) => Child[][]} */
-const databaseRows = (database) => {
+/** @type {(items: Child[]) => Child} */
+const some = (items) => [items.slice(0, NAMES_SHOWN).map((item) => h('div', {}, item)),
+  items.length > NAMES_SHOWN && h('div.muted', {}, `and ${count(items.length - NAMES_SHOWN)} more`)];
+
+/** @type {(placement?: Placement) => Child} The rule, and below it the homes of a database that is kept together. */
+const placementCell = (placement) => placement && [
+  placement.rule,
+  placement.split && [' ', badge('warn', 'split')],
+  !placement.split && placement['needs-rebalance'] && [' ', badge('idle', 'not on its homes')],
+  h('div.muted', {}, some(placement.homes.map(name))),
+];
+
+/** @type {(database: Database, placement?: Placement) => Child[][]} */
+const databaseRows = (database, placement) => {
   const heading = [h('strong', {}, name(database.name)), database['policy-count'] > database.policies.length &&
     h('div.muted', {}, `first ${database.policies.length} of ${count(database['policy-count'])} policies`)];
   const queries = count(database['continuous-queries']);
-  if (database.policies.length === 0) return [[heading, h('span.muted', {}, 'none'), '', '', '', '', '', '', queries]];
+  const placed = placementCell(placement);
+  if (database.policies.length === 0) return [[heading, placed, h('span.muted', {}, 'none'), '', '', '', '', '', '', queries]];
   return database.policies.map((policy, i) => [
-    i === 0 && heading,
+    i === 0 && heading, i === 0 && placed,
     [h('a', { href: linkTo('shards', { database: database.name, policy: policy.name }) }, name(policy.name)),
       policy.default && h('span.muted', {}, ' default'),
       faults([policy])],
@@ -54,19 +68,22 @@ const databaseRows = (database) => {
 };
 
 /** @type {() => Child} */
-export const databases = () => [
-  searchBox('Search databases'),
-  section('Databases', use('databases', { search: place().query.search, offset: offsetOf() }),
-    (/** @type {{total: number, databases: Database[]}} */ page) => [
-      table(['Database', 'Retention policy', '#Keeps', '#Shard span', '#Replication', '#Groups', '#Size', '#Subscriptions', '#CQs'],
-        page.databases.flatMap(databaseRows), whyEmpty(page.total, 'This server knows no databases yet.')),
-      pager(page.total, DATABASES_PER_PAGE),
-    ]),
-];
-
-/** @type {(items: Child[]) => Child} */
-const some = (items) => [items.slice(0, NAMES_SHOWN).map((item) => h('div', {}, item)),
-  items.length > NAMES_SHOWN && h('div.muted', {}, `and ${count(items.length - NAMES_SHOWN)} more`)];
+export const databases = () => {
+  // The server visits every shard group for this view, so the page asks for it less often.
+  /** @type {{databases: Placement[]}} */
+  const all = use('placement', {}, { every: 5000 }).data || { databases: [] };
+  const placements = new Map(all.databases.map((placement) => [placement.name, placement]));
+  return [
+    searchBox('Search databases'),
+    section('Databases', use('databases', { search: place().query.search, offset: offsetOf() }),
+      (/** @type {{total: number, databases: Database[]}} */ page) => [
+        table(['Database', 'Placement', 'Retention policy', '#Keeps', '#Shard span', '#Replication', '#Groups', '#Size',
+          '#Subscriptions', '#CQs'], page.databases.flatMap((database) => databaseRows(database, placements.get(database.name))),
+        whyEmpty(page.total, 'This server knows no databases yet.')),
+        pager(page.total, DATABASES_PER_PAGE),
+      ]),
+  ];
+};
 
 /** @type {(grantee: Grantee) => Child} */
 const permissions = (grantee) => (grantee.admin ? h('strong', {}, 'admin: every permission') :
