@@ -124,7 +124,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "409":
-          description: Somebody else has it; the body is that one's lease.
+          description: Another node holds it, or continuous queries are paused. The body is the current lease.
           headers: *leased
           content: *lease
         "500": {$ref: "#/components/responses/Error"}
@@ -1383,13 +1383,16 @@ paths:
                       properties:
                         code:
                           type: string
-                          enum: [no-evidence, catching-up, last-replica, job, own-queues, not-ready, concurrent, unreplicated,
-                                 quorum, few-voters]
+                          enum: [no-evidence, catching-up, last-replica, job, own-queues, not-ready, concurrent,
+                                 continuous-queries, unreplicated, quorum, few-voters]
                         text: {type: string}
                         needs-force: {type: boolean}
                         permanent: {type: boolean}
                       additionalProperties: false
                   outages: *stop-obstacles
+                  warnings:
+                    type: array
+                    items: {type: object, required: [text], properties: {text: {type: string}}, additionalProperties: false}
                 additionalProperties: false
   /live:
     get:

@@ -98,6 +98,7 @@ almanac_data_node_test(catching_up_test 900 long)
 almanac_data_node_test(placement_test 900 long)
 almanac_data_node_test(index_test 900 long)
 almanac_data_node_test(maintenance_test 900 long)
+almanac_data_node_test(continuous_queries_test 1200 long)
 # The fake computes no query results, and has no TLS.
 foreach(name answers_test reboot_test)
   add_test(NAME real_nodes_${name}

@@ -27,6 +27,7 @@ import scenario  # noqa: E402
 
 # isort: split
 import auth_test  # noqa: E402
+import downsample_kit  # noqa: E402
 import network_test  # noqa: E402
 import shell_blocks  # noqa: E402
 import status_kit  # noqa: E402
@@ -36,7 +37,8 @@ from tls_test import Authority  # noqa: E402
 
 METAS, DATAS, BALANCER = ("meta1", "meta2", "meta3"), ("data1", "data2", "data3"), "lb"
 SECRET, USER, PASSWORD = "the secret of the whole cluster", "admin", "the password of the admin"
-DOWNTIME = 60
+#: A data node stays down for longer than the lease for continuous queries lasts, and its handoff backs off fully.
+DOWNTIME = dict.fromkeys(METAS, 60) | dict.fromkeys(DATAS, 180)
 #: A host is up while the file with its boot id exists.
 SSH = """#!/bin/sh
 case $2 in
@@ -63,7 +65,10 @@ def query(statements):
 
 
 class Client(threading.Thread):
-    """Writes ten points and counts, five times a second, without retries. Point n has the time `epoch` + n."""
+    """Writes ten points and counts, five times a second, without retries. Point n has the time `epoch` + n.
+
+    Each write also has one current point for the continuous query.
+    """
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -79,7 +84,7 @@ class Client(threading.Thread):
 
     def step(self):
         lines = data_node.points(10, self.epoch + self.acknowledged, 1)
-        request("/write", "\n".join(lines), db="db", consistency="one")
+        request("/write", "\n".join([*lines, downsample_kit.line()]), db="db", consistency="one")
         # The other replica may still be storing the newest write.
         settled, before_loop = self.acknowledged, self.before_loop
         self.acknowledged += 10
@@ -151,7 +156,7 @@ class Reboot(unittest.TestCase):
                 order.unlink()
                 (folder / order.stem).unlink()
                 self.hosts[order.stem].stop()
-                time.sleep(DOWNTIME)
+                time.sleep(DOWNTIME[order.stem])
                 (folder / order.stem).write_text(uuid.uuid4().hex)
                 self.hosts[order.stem].start(wait=False)
                 self.booted_at[order.stem] = time.monotonic()
@@ -185,10 +190,19 @@ class Reboot(unittest.TestCase):
 
     def print_gaps(self, client):
         for name, booted_at in self.booted_at.items():
-            short = [at - booted_at for at in client.short_at if 0 <= at - booted_at < DOWNTIME]
+            short = [at - booted_at for at in client.short_at if 0 <= at - booted_at < DOWNTIME[name]]
             print(f"{name}: {len(short)} counts lacked newer points" +
                   (f", from {short[0]:.1f} s to {short[-1]:.1f} s after its start" if short else ""), file=sys.stderr)
         print(f"{client.acknowledged} points; {len(client.short_at)} of {client.counts} counts short", file=sys.stderr)
+
+    def assert_downsampled(self, start):
+        def rows(statement):
+            return [row for series in query(statement)[0].get("series", []) for row in series["values"]]
+        end = downsample_kit.next_boundary()
+        pc.wait_for("the continuous query has run", lambda: rows(f"SELECT * FROM counts WHERE time >= {end}"), 60, 1)
+        self.assertEqual(downsample_kit.bad_intervals(rows, start, end), {})
+        self.assertNotIn("continuous-query.gap", self.cluster.must("events"))
+        print(f"all {(end - start) // downsample_kit.INTERVAL} downsampled intervals are right", file=sys.stderr)
 
     def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
         self.start_cluster()
@@ -198,6 +212,9 @@ class Reboot(unittest.TestCase):
         client = Client()
         client.start()
         self.addCleanup(client.ending.set)
+        query(downsample_kit.create_statement("autogen"))
+        pc.wait_for("the continuous query runs", lambda: "series" in query("SELECT * FROM counts")[0], 60, 1)
+        first_interval = downsample_kit.next_boundary()
         pc.wait_for("the client writes", lambda: client.acknowledged >= 200, 60, 0.1)
         client.before_loop = client.acknowledged - 10
 
@@ -205,6 +222,7 @@ class Reboot(unittest.TestCase):
         self.print_gaps(client)
         self.assertEqual(list(self.booted_at), list(self.hosts))
         self.assertEqual(client.failures, [])
+        self.assert_downsampled(first_interval)
         client.before_loop = client.acknowledged - 10
 
         (owners,) = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}

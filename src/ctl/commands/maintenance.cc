@@ -182,6 +182,13 @@ class MaintenanceRun {
                                       kMaintenanceStepPause, is_over);
     is_refused_ = step && !obstacles.empty() && !step->contains("until");
     if (!step || obstacles.empty()) return step;
+    // The server turns this obstacle into a warning after a minute; a shorter -wait does so sooner.
+    if (std::ranges::all_of(http::JsonObjects(*step, "obstacles"), [](const auto& each) {
+          return http::JsonText(each, "code") == "continuous-queries";
+        })) {
+      invocation_.Warn(obstacles + "; its stop can leave a gap in their results");
+      return step;
+    }
     CommandError error{false, action == "end" ? "" : MaintainedName(*step) + " must not stop: ",
                        "see: " + invocation_.RunHere("status")};
     error.message += obstacles;

@@ -48,6 +48,11 @@ Result<LeaseAnswer> FromOutcome(const store::View& view, const model::Outcome& o
   return Fail(is_full ? ErrorCode::kExhausted : ErrorCode::kInvalid, outcome.error);
 }
 
+bool HasContinuousQueries(const model::Cluster& cluster) {
+  return cluster.public_state().databases.ForEachUntil(
+      [](model::Ordinal, const model::Database& each) { return !each.continuous_queries.empty(); });
+}
+
 }  // namespace
 
 void Leases::Tick() {
@@ -56,11 +61,13 @@ void Leases::Tick() {
   next_tick_ = now + std::chrono::seconds(2);
   const auto consensus = store_.consensus();
   const auto view = store_.view();
-  const bool expects_requests = consensus != nullptr && consensus->leadership().is_serving &&
-                                view->cluster->public_state().databases.ForEachUntil(
-                                    [](model::Ordinal, const model::Database& each) {
-                                      return !each.continuous_queries.empty();
-                                    });
+  const bool has_queries = HasContinuousQueries(*view->cluster);
+  if (!has_queries) {
+    const std::lock_guard lock(mutex_);
+    if (Querier* querier = CurrentQuerier()) querier->rule.NoteNoQueries(now);
+  }
+  const bool expects_requests =
+      consensus != nullptr && consensus->leadership().is_serving && has_queries;
   if (!expects_requests || querier_silent_since_.load() == Instant::max()) {
     querier_silent_since_ = expects_requests ? now : Instant::max();
   }
@@ -90,7 +97,90 @@ void Leases::Acquire(std::string name, NodeId owner, Done done) {
     return done(Fail(ErrorCode::kInvalid, "node " + std::to_string(owner.value()) +
                                               " was removed from the cluster, and gets no lease"));
   }
-  if (name == model::kContinuousQuerier) querier_silent_since_ = clock_.Now();
+  if (name != model::kContinuousQuerier) {
+    return AcquirePlainly(std::move(name), owner, std::move(done));
+  }
+  querier_silent_since_ = clock_.Now();
+  AcquireQuerier(owner, std::move(done));
+}
+
+Leases::Querier* Leases::CurrentQuerier() {
+  const auto replica = store_.consensus();
+  const consensus::Leadership leadership =
+      replica ? replica->leadership() : consensus::Leadership();
+  if (!leadership.is_serving || !report_) return nullptr;
+  if (!querier_ || querier_->term != leadership.term) {
+    querier_ = Querier{leadership.term, QuerierRule(clock_.Now())};
+  }
+  return &*querier_;
+}
+
+std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
+  const model::Cluster& cluster = *view.cluster;
+  const model::Lease* lease =
+      model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
+  Querier* querier = CurrentQuerier();
+  if (querier == nullptr || lease == nullptr ||
+      cluster.feature_level() < model::PassLease::kLevel || !HasContinuousQueries(cluster)) {
+    return std::nullopt;
+  }
+  const WallTime wall_now = clock_.WallNow();
+  auto report = report_();
+  const std::vector<model::MaintenanceMark>& marks = model::MaintenanceOf(cluster).marks;
+  if (report != querier->report || marks != querier->marks) {
+    querier->facts = GatherQuerierFacts(fitness::Judge({*report, cluster, wall_now}));
+    querier->report = std::move(report);
+    querier->marks = marks;
+    std::erase_if(querier->waiting_since, [&](const auto& each) {
+      return !model::IsInMaintenance(cluster, each.first, wall_now);
+    });
+  }
+  return QuerierSituation{*lease, model::IsHeld(*lease, store_.ClusterTimeNow()), querier->facts,
+                          clock_.Now(), wall_now};
+}
+
+QuerierClearance Leases::CheckStop(NodeId node) {
+  const std::lock_guard lock(mutex_);
+  const auto view = store_.view();
+  const std::optional<QuerierSituation> at = Observe(*view);
+  if (!at || !querier_) return {};
+  const QuerierStop stop = querier_->rule.CheckStop(*at, node);
+  if (stop == QuerierStop::kHarmless) {
+    querier_->waiting_since.erase(node);
+    return {};
+  }
+  return {stop, at->now - querier_->waiting_since.try_emplace(node, at->now).first->second};
+}
+
+void Leases::AcquireQuerier(NodeId owner, Done done) {
+  std::unique_lock lock(mutex_);
+  const auto view = store_.view();
+  const std::optional<QuerierSituation> at = Observe(*view);
+  const QuerierStep step = at && querier_ ? querier_->rule.Ask(*at, owner) : QuerierStep();
+  lock.unlock();
+  std::string name(model::kContinuousQuerier);
+  if (!at || step.kind == QuerierStep::Kind::kAcquire) {
+    return AcquirePlainly(std::move(name), owner, std::move(done));
+  }
+  if (step.kind == QuerierStep::Kind::kRefuse) return done(LeaseAnswer{false, at->lease});
+  if (step.kind == QuerierStep::Kind::kPause) {
+    return AcquirePlainly(std::move(name), owner,
+                          [done = std::move(done)](Result<LeaseAnswer> answer) {
+                            if (answer) answer->is_granted = false;
+                            done(std::move(answer));
+                          });
+  }
+  const model::PassLease command{at->lease.owner, step.to, duration_.count(),
+                                 step.idle_since.unix_nanos};
+  store_.ExecuteOwn(
+      command, [this, owner, done = std::move(done)](const Result<store::Executed>& executed) {
+        if (!executed) return done(tl::unexpected(executed.error()));
+        done(FromOutcome(*store_.view(), executed->outcome, model::kContinuousQuerier, owner));
+      });
+}
+
+void Leases::AcquirePlainly(std::string name, NodeId owner, Done done) {
+  const auto view = store_.view();
   const auto known = FromMemory(*view, store_.ClusterTimeNow(), clock_.WallNow(), name, owner);
   if (!known) return Order(std::move(name), owner, std::move(done));
   if (!known->is_granted) return done(*known);

@@ -5,16 +5,24 @@
 // does.
 //
 // Layer: server/leases. A refusal, and a renewal in the first half of a lease, cost no log entry
-// (contracts 27).
+// (contracts 27). The lease for continuous queries also follows querier_rule.h.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "model/lease.h"
+#include "model/maintenance.h"
+#include "server/leases/querier_rule.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -25,16 +33,23 @@ struct LeaseAnswer {
   model::Lease lease;
 };
 
+struct QuerierClearance {
+  QuerierStop stop = QuerierStop::kHarmless;
+  Duration waited{};  ///< Since the first check that found `stop` harmful.
+};
+
 /// Thread-safe; never blocks. What is answered from memory is what was replicated: a member that
 /// leads no longer without knowing it can't make anybody a holder.
 class Leases {
  public:
   using Done = std::function<void(Result<LeaseAnswer>)>;
 
-  /// `duration`: how long a grant lasts, more than 0. `store` outlives this.
-  /// So does `clock`.
-  Leases(store::Store& store, Duration duration, const Clock& clock)
-      : store_(store), duration_(duration), clock_(clock) {}
+  using Report = std::function<std::shared_ptr<const CensusReport>()>;
+
+  /// `duration`: how long a grant lasts, more than 0. `store` and `clock` outlive this. `report`
+  /// must not block; without it, the lease for continuous queries is like any other.
+  Leases(store::Store& store, Duration duration, const Clock& clock, Report report = nullptr)
+      : store_(store), duration_(duration), clock_(clock), report_(std::move(report)) {}
 
   /// `done` runs once, on any thread. kNotLeader, kUnavailable: ask the leader; kInvalid: the name;
   /// kExhausted: too many leases are held.
@@ -46,13 +61,35 @@ class Leases {
   /// their lease. Zero on a follower.
   [[nodiscard]] Duration querier_silence() const;
 
+  /// What the stop of a data node in maintenance would do to the continuous queries now.
+  [[nodiscard]] QuerierClearance CheckStop(NodeId node);
+
  private:
+  /// What the leader of one term remembers for the lease for continuous queries.
+  struct Querier {
+    Term term;
+    QuerierRule rule;
+    QuerierFacts facts{};
+    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these two.
+    std::vector<model::MaintenanceMark> marks{};
+    std::map<NodeId, Instant> waiting_since{};
+  };
+
+  /// These two need mutex_. Null on a follower, and without `report_`.
+  [[nodiscard]] Querier* CurrentQuerier();
+  /// Nothing if the rule does not apply. The result refers to `view` and to `querier_`.
+  [[nodiscard]] std::optional<QuerierSituation> Observe(const store::View& view);
+  void AcquireQuerier(NodeId owner, Done done);
+  void AcquirePlainly(std::string name, NodeId owner, Done done);
   /// By an entry of the log.
   void Order(std::string name, NodeId owner, Done done);
 
   store::Store& store_;
   const Duration duration_;
   const Clock& clock_;
+  const Report report_;
+  std::mutex mutex_;
+  std::optional<Querier> querier_;  ///< Guarded by mutex_.
   /// Instant::max() while no request is expected.
   std::atomic<Instant> querier_silent_since_{Instant::max()};
   Instant next_tick_ = Instant::min();  ///< Confined to Tick().

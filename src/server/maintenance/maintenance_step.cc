@@ -11,6 +11,7 @@
 #include "server/census/census.h"
 #include "server/fitness/readiness.h"
 #include "server/fitness/standing.h"
+#include "server/maintenance/querier_wait.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/leadership_transfer.h"
 #include "store/execute_and_wait.h"
@@ -40,6 +41,7 @@ class MaintenanceStep {
 
  private:
   Status StartOrConfirm() {
+    AwaitQuerier(env_.leases, clock_, request_, &outcome_);
     if (Status checked = request_.is_server ? CheckServer() : CheckDataNode(); !checked) {
       return checked;
     }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "server/health/gather.h"
+#include "server/leases/leases.h"
 #include "server/maintenance/stop_check.h"
 
 namespace almanac::server {
@@ -48,6 +49,7 @@ struct MaintenanceEnvironment {
   Census& census;
   const HealthSources& health;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
+  Leases& leases;
 };
 
 /// kNotLeader on a follower. kPrecondition if a node that is to be confirmed has no mark.

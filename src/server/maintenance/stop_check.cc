@@ -134,9 +134,9 @@ void CheckQueuesOf(const Judge& judge, const DataNodeReport& node, bool are_targ
 }  // namespace
 
 std::string_view Name(ObstacleKind kind) {
-  static constexpr std::array<std::string_view, 10> kNames = {
-      "no-evidence", "catching-up", "last-replica", "job",    "own-queues",
-      "not-ready",   "concurrent",  "unreplicated", "quorum", "few-voters"};
+  static constexpr std::array<std::string_view, 11> kNames = {
+      "no-evidence", "catching-up",        "last-replica", "job",    "own-queues", "not-ready",
+      "concurrent",  "continuous-queries", "unreplicated", "quorum", "few-voters"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

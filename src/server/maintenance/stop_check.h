@@ -23,6 +23,7 @@ enum class ObstacleKind : std::uint8_t {
   kOwnQueues,     ///< The node's handoff queues hold points for other nodes.
   kNotReady,      ///< After maintenance: the node does not get clients yet.
   kConcurrent,    ///< Another node entered maintenance during the check.
+  kQueries,       ///< The node runs the continuous queries, or a run may be reading it.
   kUnreplicated,  ///< The node is the only owner of a shard.
   kQuorum,        ///< Too few other voters are running.
   kFewVoters,     ///< The cluster has so few voters that it needs all of them.

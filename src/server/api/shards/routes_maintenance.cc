@@ -37,9 +37,10 @@ boost::json::array ObstaclesJson(const StopObstacles& obstacles) {
 
 void AnswerMaintenance(const CallPtr& call, const MaintenanceRequest& request) {
   const ApiContext& context = call->context();
-  const auto outcome = RunMaintenanceStep(
-      {context.store, context.data.census, context.observed.health, context.data.renew_marker},
-      request);
+  const auto outcome =
+      RunMaintenanceStep({context.store, context.data.census, context.observed.health,
+                          context.data.renew_marker, context.data.leases},
+                         request);
   if (!outcome) return FailJobRequest(call, outcome.error());
   boost::json::object out{{"id", request.node.value()},
                           {"type", request.is_server ? "meta" : "data"},

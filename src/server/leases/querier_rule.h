@@ -1,0 +1,116 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides which data node runs the continuous queries, so that a reboot leaves no gap in their
+// results and no result is computed from a node that lacks points.
+//
+// Layer: server/leases. Pure.
+//
+// The rule rests on how a data node behaves:
+// - It asks for the lease before each run, so its next request proves that the run has ended.
+// - Its first run since its start computes nothing, and only notes the interval in progress.
+// - Each later run computes all intervals since its own previous run, however long ago that was.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "base/clock.h"
+#include "model/lease.h"
+#include "server/leases/querier_facts.h"
+
+namespace almanac::server {
+
+/// A pause delays every result, and its intervals are lost if the holder crashes.
+inline constexpr std::chrono::minutes kQuerierPauseMax{10};
+
+/// The referenced objects must outlive the call.
+struct QuerierSituation {
+  const model::Lease& lease;
+  bool is_held = false;
+  const QuerierFacts& facts;
+  Instant now;
+  WallTime wall_now;
+};
+
+struct QuerierStep {
+  enum class Kind : std::uint8_t {
+    kAcquire,  ///< Treat the request as one for any other lease.
+    kRefuse,
+    kPause,  ///< Renew the lease, but refuse its holder.
+    kPass,   ///< Give the lease to `to`. The request is granted if it came from that node.
+  };
+  Kind kind = Kind::kAcquire;
+  NodeId to{};
+  WallTime idle_since{};  ///< For kPass. Unless it is 0, results since then may be missing.
+};
+
+/// What the stop of a data node in maintenance would do to the queries now.
+enum class QuerierStop : std::uint8_t {
+  kHarmless,
+  kHandingOver,  ///< The node runs them, and another node is about to take over.
+  kRunning,      ///< The holder has not ended a run that may read the node.
+  kNoSuccessor,  ///< The node runs them, and no ready node asks for the lease.
+};
+
+/// The memory of one leader; a new leader starts with a new one. Thread-compatible.
+class QuerierRule {
+ public:
+  explicit QuerierRule(Instant leads_since) : leads_since_(leads_since) {}
+
+  /// Answers a request for the lease. If a kPass fails, a later request repeats it.
+  [[nodiscard]] QuerierStep Ask(const QuerierSituation& at, NodeId asker);
+  [[nodiscard]] QuerierStop CheckStop(const QuerierSituation& at, NodeId node) const;
+  /// Call it while no continuous query exists, so that this time does not count as a gap.
+  void NoteNoQueries(Instant now) { last_run_ = {now, WallTime()}; }
+
+ private:
+  struct Run {
+    Instant at;
+    WallTime wall;
+  };
+  /// `to` runs once, then `from` once more, and then `to` keeps the lease. Without that second
+  /// run, an interval that ends between the two nodes' runs would be skipped by both.
+  struct Handover {
+    NodeId from;
+    NodeId to;
+    Instant since;
+    bool has_to_run = false;
+    bool has_from_run = false;
+  };
+  struct Pause {
+    Instant since;
+    std::set<NodeId> awaited;
+  };
+
+  [[nodiscard]] QuerierStep TakeOver(const QuerierSituation& at, NodeId asker);
+  [[nodiscard]] QuerierStep Continue(const QuerierSituation& at);
+  [[nodiscard]] std::optional<QuerierStep> HandOver(const QuerierSituation& at);
+  [[nodiscard]] bool MustPause(const QuerierSituation& at, std::set<NodeId> awaited);
+  /// Notes a run of `node` that begins now.
+  void NoteRun(const QuerierSituation& at, NodeId node);
+  void NoteAbsences(const QuerierFacts& facts);
+
+  /// The nodes whose state could make a run of the holder store wrong results.
+  [[nodiscard]] std::set<NodeId> Hazards(const QuerierSituation& at) const;
+  /// The best ready node that has asked within `window`; the holder is none of them.
+  [[nodiscard]] std::optional<NodeId> Successor(const QuerierSituation& at, Duration window) const;
+  [[nodiscard]] bool HasRunSinceStart(const QuerierFacts& facts, NodeId node) const;
+
+  Instant leads_since_;
+  std::map<NodeId, Instant> asked_at_;
+  std::map<NodeId, Instant> ran_at_;
+  std::optional<Run> last_run_;  ///< Of any node.
+  std::optional<Handover> handover_;
+  std::optional<Pause> pause_;
+  bool is_catching_up_ = false;  ///< The holder's present run is the first after a pause.
+  /// The nodes that were in maintenance, and have not been ready since. `maintenance end` can
+  /// remove the mark while the node is still down.
+  std::set<NodeId> absent_;
+  std::set<NodeId> overdue_;  ///< A pause for these has timed out, and they were not ready since.
+};
+
+}  // namespace almanac::server
