@@ -119,13 +119,17 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                WatchesActivity(env.shards)}),
       verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
+      deletes_({env.clock, [&member = env.member] { return member.leadership().is_serving; },
+                [this] { return census_.report(); },
+                [this](const std::string& address) { return rpc_.ListDeletes(address); }}),
       verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
                              [this] { return census_.report(); }, [this] { census_.Hurry(); },
                              [this](Instant not_before, bool is_urgent) {
                                return census_.RefreshActivity(
                                    not_before, is_urgent ? server::Urgency::kAtOnce
                                                          : server::Urgency::kSparing);
-                             }}),
+                             },
+                             [this](Instant since) { return deletes_.FindDeleting(since); }}),
       losses_(env.shards.auto_refill, {job_store_, census_, observer_, rpc_, env.random}),
       shards_({env.store, rpc_, observer_, census_, files_, env.clock, stop_.get_token(),
                std::min<Duration>(server::kCommandGrace, env.shards.move_grace),
@@ -153,6 +157,7 @@ void DataNodeParts::Stop() {
   client_.Stop();
   census_.Stop();
   verifier_.Stop();
+  deletes_.Stop();
   adopter_.Stop();
   losses_.Stop();
   jobs_.Stop();

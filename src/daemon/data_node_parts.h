@@ -25,6 +25,7 @@
 #include "server/shards/losses/return_watch.h"
 #include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
+#include "server/shards/verify/delete_watch.h"
 #include "server/shards/verify/verifier.h"
 #include "server/watch/departed_hosts.h"
 
@@ -58,6 +59,7 @@ class DataNodeParts {
 
   [[nodiscard]] server::Census& census() { return census_; }
   [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
+  [[nodiscard]] server::DeleteWatch& deletes() { return deletes_; }
   [[nodiscard]] server::Verifier& verifier() { return verifier_; }
   [[nodiscard]] server::ReturnWatch& losses() { return losses_; }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
@@ -93,6 +95,7 @@ class DataNodeParts {
   server::Adopter adopter_;
   server::Census census_;
   server::copies::FileCopies verified_files_;
+  server::DeleteWatch deletes_;
   server::Verifier verifier_;
   server::ReturnWatch losses_;
   server::ShardMoves shards_;

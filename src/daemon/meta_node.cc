@@ -198,7 +198,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return OwnAnnouncement(options, environment); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
-          config.shards.verifies()};
+          config.shards.verifies(),
+          [this] { return data_nodes.deletes().running(); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {
@@ -284,6 +285,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();
   parts_->data_nodes.verifier().Tick();
+  parts_->data_nodes.deletes().Tick();
   parts_->data_nodes.losses().Tick();
   parts_->leases.Tick();
   parts_->healer.Tick();

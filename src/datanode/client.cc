@@ -102,16 +102,6 @@ std::optional<tsm::ValueType> FieldTypeOf(const dn::MapTypeAnswer& answer) {
   }
 }
 
-/// A node shows each query as a JSON string in normal form: its keywords are in upper case, and a
-/// line feed precedes each further statement.
-bool ListsDelete(std::string_view queries_json) {
-  constexpr std::array<std::string_view, 4> kStarts{"\"DELETE ", "\"DROP ", "\\nDELETE ",
-                                                    "\\nDROP "};
-  return std::ranges::any_of(kStarts, [&](std::string_view start) {
-    return queries_json.find(start) != std::string_view::npos;
-  });
-}
-
 }  // namespace
 
 std::string ShardPath::Directory() const {
@@ -317,11 +307,15 @@ Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, Sha
   return cost->series;
 }
 
-Result<bool> Client::IsRunningDelete(const std::string& address) const {
+Result<std::vector<RunningDelete>> Client::ListDeletes(const std::string& address) const {
   const dn::TaskStatementRequest request{"SHOW QUERIES"};
   return Ask(address, dn::EncodeRequest(request), kBarrierPatience, Failures::kPlain)
       .and_then(dn::DecodeTaskStatementAnswer)
-      .map([](const dn::TaskStatementAnswer& answer) { return ListsDelete(answer.result_json); });
+      .and_then([](const auto& answer) { return ParseRunningDeletes(answer.result_json); });
+}
+
+Result<bool> Client::IsRunningDelete(const std::string& address) const {
+  return ListDeletes(address).map([](const auto& deletes) { return !deletes.empty(); });
 }
 
 Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall_max) const {

@@ -23,6 +23,7 @@
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "datanode/dialer.h"
+#include "datanode/running_deletes.h"
 #include "tsm/block.h"
 
 namespace almanac::datanode {
@@ -95,7 +96,9 @@ class Client final : public DataNodeRpc {
   /// the count covers the whole database. Its cost grows with the series.
   [[nodiscard]] Result<std::uint64_t> CountIndexedSeries(const std::string& address,
                                                          ShardId shard) const;
-  /// Whether a query that a client has sent to this node is running a DELETE or a DROP.
+  /// The running DELETE and DROP statements that clients have sent to this node. The other nodes
+  /// execute them too, but do not list them.
+  [[nodiscard]] Result<std::vector<RunningDelete>> ListDeletes(const std::string& address) const;
   [[nodiscard]] Result<bool> IsRunningDelete(const std::string& address) const;
   /// Sends a request that needs the lock that every write needs. True if it gets no response for
   /// `stall_max` while the node responds to other requests. A pause of the whole node is not a

@@ -18,6 +18,7 @@
 #include "server/announcements/announcement.h"
 #include "server/census/census_report.h"
 #include "server/health/health.h"
+#include "server/shards/verify/delete_watch.h"
 
 namespace almanac::server {
 
@@ -39,6 +40,7 @@ struct ClusterFacts {
   /// For how long continuous queries have existed, and no data node has asked for their lease.
   Duration querier_silence{};
   bool verifies = false;  ///< Whether the leader compares replicas by itself.
+  RunningDeletes deletes{};
 };
 
 struct ServerStatus {

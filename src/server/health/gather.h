@@ -38,6 +38,7 @@ struct HealthSources {
   std::uint64_t capacity_percent = 100;
   std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.
   bool verifies = false;                                ///< As in ClusterFacts.
+  std::function<RunningDeletes()> deletes = nullptr;
 };
 
 /// Never blocks.

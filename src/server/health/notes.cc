@@ -3,10 +3,14 @@
 #include "server/health/notes.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
+#include <utility>
 
+#include "base/go/go_duration.h"
 #include "base/go/go_time.h"
+#include "base/text/lists.h"
 #include "base/text/shell_word.h"
 #include "model/homes.h"
 #include "model/lookups.h"
@@ -20,6 +24,9 @@ namespace {
 
 /// By default, a data node asks for the lease of continuous queries every second.
 constexpr std::chrono::minutes kQuerierSilenceMax{2};
+/// A delete that has run for this long gets a note.
+constexpr std::chrono::minutes kLongDeleteAge{1};
+constexpr std::size_t kNotedDeletesMax = 5;
 
 void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& servers,
                     std::vector<HealthReason>* out) {
@@ -106,6 +113,45 @@ void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
                             "time > now() - 1h"});
 }
 
+std::string AdviceOnLongDelete(const CensusReport& census) {
+  std::vector<std::string> hung;
+  for (const DataNodeReport& node : census.nodes) {
+    if (node.is_hung) hung.push_back(node.node.tcp_address);
+  }
+  if (!hung.empty()) {
+    return "restart each data node that is hung (" + FormatList(hung, ", ") +
+           "), with SIGKILL if necessary, and repeat the statement before you run heal";
+  }
+  return "wait, because a large delete is slow; if it lasts, see "
+         "docs/data_nodes.md#a-delete-can-deadlock-a-shard to find out whether it is deadlocked, "
+         "and on which node";
+}
+
+/// One note for the oldest delete of each database, because the later ones wait for it.
+void AddLongDeletes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  const CensusReport& census = *facts.health.census;
+  std::map<std::string, std::pair<Duration, std::string>> oldest;
+  for (const auto& [id, deletes] : facts.deletes) {
+    const DataNodeReport* node = census.Find(id);
+    for (const datanode::RunningDelete& each : deletes) {
+      if (node == nullptr || each.age < kLongDeleteAge) continue;
+      if (oldest.size() == kNotedDeletesMax && !oldest.contains(each.database)) continue;
+      auto& found = oldest[each.database];
+      found = std::max(found, std::pair(each.age, node->node.tcp_address));
+    }
+  }
+  for (const auto& [database, found] : oldest) {
+    std::string text = "a DELETE or DROP that data node " + found.second +
+                       " received has been running for " + FormatGoDuration(found.first);
+    if (!database.empty()) {
+      text += "; until it ends, the replicas of " + placement::NameDatabases({database}) +
+              " may differ, and are neither verified nor healed";
+    }
+    out->push_back(
+        {.code = "delete-running", .text = std::move(text), .advice = AdviceOnLongDelete(census)});
+  }
+}
+
 }  // namespace
 
 std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
@@ -120,6 +166,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
          .advice = "check enabled and run-interval under [continuous_queries] on the data nodes; "
                    "if they are right, restart one data node, which ends its long back-off"});
   }
+  AddLongDeletes(facts, &notes);
   AddUploads(*facts.cluster, &notes);
   AddSplitDatabases(facts, &notes);
   return notes;

@@ -65,8 +65,7 @@ void DataNode::Handle(const DataNodeRequest& request, Answered done) {
   if (request.type == dn::RecordType::kMapType) return TellFieldType(request.message, done);
   if (request.type == dn::RecordType::kIteratorCost) return CountSeries(request.message, done);
   if (request.type == dn::RecordType::kTaskStatement) {
-    // Its statements end at once, so none is ever running.
-    return done({dn::EncodeAnswer(dn::TaskStatementAnswer{"{}", std::nullopt}), {}});
+    return done({dn::EncodeAnswer(dn::TaskStatementAnswer{QueriesJson(), std::nullopt}), {}});
   }
   requests_.push_back(request);
   switch (request.type) {

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -124,6 +125,11 @@ class DataNode {
  private:
   struct Joining;
   struct Counting;
+  struct Deleting {
+    std::string statement;
+    std::string database;
+    Instant began;
+  };
 
   void OnSnapshot();
   // Periods (data_node_periods.cc).
@@ -157,6 +163,8 @@ class DataNode {
   void CountHere(ShardId id, const PointSelection& selection, const Counted& done);
   // Deletes (data_node_deletes.cc).
   void DeleteHere(const std::string& text, const std::string& database, const Done& done);
+  /// The result of SHOW QUERIES. Only deletes last long enough to appear in it.
+  [[nodiscard]] std::string QueriesJson() const;
   // Points (data_node_points.cc).
   void WriteToShards(const PointBatch& batch, const Done& done);
   void CountNext(const std::shared_ptr<Counting>& counting, std::size_t owner);
@@ -179,6 +187,8 @@ class DataNode {
   bool has_left_ = false;
   std::uint64_t queries_ = 0;
   std::uint64_t listings_ = 0;
+  std::list<Deleting> deleting_;  ///< Those that clients have sent to this node.
+  std::vector<Done> hung_deletes_;
   std::vector<Task> until_serving_;
   std::vector<NodeId> purged_;
   std::vector<DataNodeRequest> requests_;

@@ -6,6 +6,9 @@
 #include <memory>
 #include <span>
 
+#include <boost/json.hpp>
+
+#include "base/go/go_duration.h"
 #include "testing/data_node/data_node.h"
 #include "testing/data_node/influxql.h"
 #include "testing/data_node/peer_records.h"
@@ -78,17 +81,40 @@ void DataNode::DeleteEverywhere(const std::string& statement, const std::string&
                                 const Done& done) {
   std::vector<std::string> others = view_.DataAddresses();
   std::erase(others, settings_.tcp_address);
-  const Done one_done = AfterAll(others.size() + 1, done);
+  const auto listed = deleting_.insert(deleting_.end(), {statement, database, clock().Now()});
+  const Done one_done = AfterAll(others.size() + 1, [this, listed, done](const Status& result) {
+    deleting_.erase(listed);
+    done(result);
+  });
   for (const std::string& address : others) {
     effects_.Dial(address, PeerCall(TextsRecord(kStatementRecord, {statement, database})),
-                  [one_done](const Result<std::string>& record) { one_done(OutcomeIn(record)); });
+                  [one_done](const Result<std::string>& record) {
+                    // A real node waits for its peers without a timeout.
+                    if (!record && record.error().code == ErrorCode::kTimeout) return;
+                    one_done(OutcomeIn(record));
+                  });
   }
   DeleteHere(statement, database, one_done);
+}
+
+std::string DataNode::QueriesJson() const {
+  namespace json = boost::json;
+  json::array rows;
+  for (const Deleting& each : deleting_) {
+    const auto age = std::chrono::floor<std::chrono::seconds>(clock().Now() - each.began);
+    rows.push_back(json::array{rows.size() + 1, each.statement, each.database,
+                               FormatGoDuration(age), "running"});
+  }
+  json::array series;
+  series.push_back(json::object{{"columns", {"qid", "query", "database", "duration", "status"}},
+                                {"values", std::move(rows)}});
+  return json::serialize(json::object{{"statement_id", 0}, {"series", std::move(series)}});
 }
 
 void DataNode::DeleteHere(const std::string& text, const std::string& database, const Done& done) {
   const auto statement = ParseDelete(text, database);
   if (!statement) return done(Fail(ErrorCode::kInvalid, "unsupported statement: " + text));
+  if (statement->points && settings_.hangs_in_deletes) return hung_deletes_.push_back(done);
   std::vector<ShardId> chosen;
   for (const auto& [id, shard] : store_.shards()) {
     const bool is_in_policy =

@@ -61,6 +61,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   node.handoff_interval = *retry;
   node.has_handoff = table["hinted-handoff"]["enabled"].value_or(true);
   node.handoff_bytes_max = table["hinted-handoff"]["max-size"].value_or(node.handoff_bytes_max);
+  node.hangs_in_deletes = Flag(table, "fake", "hangs-in-deletes");
   node.guards_debug_vars = Flag(table, "http", "pprof-auth-enabled");
   node.requires_authentication = Flag(table, "http", "auth-enabled");
   return {};

@@ -39,6 +39,8 @@ struct DataNodeSettings {
   bool requires_authentication = false;
   /// Not only while there is a continuous query.
   bool always_takes_leases = false;
+  /// A statement that deletes points never ends on this node, as in a real node's deadlock.
+  bool hangs_in_deletes = false;
   /// Keeps asking for the database _internal.
   bool stores_monitoring = false;
   /// https: the metadata servers speak TLS.

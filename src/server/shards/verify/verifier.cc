@@ -144,6 +144,10 @@ Instant Verifier::StatisticsTime(const CensusReport& report) const {
   return oldest == Instant::max() ? refreshed_at_ : oldest;
 }
 
+std::set<std::string> Verifier::FindDeleting(Instant since) const {
+  return env_.find_deleting ? env_.find_deleting(since) : std::set<std::string>();
+}
+
 bool Verifier::Commit(const model::Command& command) {
   const auto done = env_.store.Execute(command);
   if (!done && done.error().code != ErrorCode::kNotLeader && !stop_.stop_requested()) {
@@ -161,13 +165,14 @@ void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
       .verified_at_rest = report.shards->verified,
       .busy = due.busy};
   const Instant now = env_.clock.Now();
+  const auto deleting = due.checks.empty() ? std::set<std::string>() : FindDeleting(now);
   const std::lock_guard lock(mutex_);
   for (Lane& lane : lanes_) lane.backlog.clear();
   if (term_ != scheduled_term_) return;
   for (ReplicaCheck& check : due.checks) {
     backlog.bytes += check.total();
     backlog.longest_wait = std::max(backlog.longest_wait, now - check.due_since);
-    if (in_work_.contains(check.shard.id)) continue;
+    if (in_work_.contains(check.shard.id) || deleting.contains(check.shard.database)) continue;
     lanes_.at(check.urgency == CheckUrgency::kSuspect ? 0 : 1).backlog.push_back(std::move(check));
   }
   backlog.time_left = speed_.TimeFor(backlog.shards, backlog.bytes);

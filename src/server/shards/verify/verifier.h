@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <stop_token>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,8 @@ struct VerifierEnvironment {
   std::function<void()> hurry;
   /// Blocks until it has a report whose statistics were requested after the given time.
   std::function<Result<std::shared_ptr<const CensusReport>>(Instant, bool is_urgent)> refresh;
+  /// As DeleteWatch::FindDeleting(). May be empty.
+  std::function<std::set<std::string>(Instant)> find_deleting = nullptr;
 };
 
 /// Thread-safe.
@@ -100,6 +103,9 @@ class Verifier {
   void Repair(std::vector<model::ShardTask> tasks);
   void Dispatch(DueChecks due, const CensusReport& report);
   bool Commit(const model::Command& command);
+  /// Blocks. The replicas of these databases may differ without a loss, and a merge would undo the
+  /// delete. A comparison's flush would also stall a node on which the delete is deadlocked.
+  [[nodiscard]] std::set<std::string> FindDeleting(Instant since) const;
 
   void Work(Lane& lane);
   /// Needs mutex_. Nothing if no check may begin now.

@@ -59,13 +59,16 @@ void LogFinding(const model::ShardVerdict& verdict) {
 
 void Verifier::Record(const std::vector<Finished>& finished) {
   std::set<std::pair<ShardId, NodeId>> queued;
+  std::set<std::string> deleting;
   const auto finding = std::ranges::find_if(
       finished.rbegin(), finished.rend(),
       [](const Finished& one) { return one.verdict && !one.verdict->is_clean(); });
   // A node whose queues cannot be read counts as having none. Otherwise it would suppress every
   // finding; besides, a value that waits in its queue really is missing from the replica.
-  if (finding != finished.rend())
+  if (finding != finished.rend()) {
     queued = RefreshStatistics(finding->ended, /*is_urgent=*/true)->QueuedCopies();
+    deleting = FindDeleting(std::ranges::min_element(finished, {}, &Finished::began)->began);
+  }
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   model::RecordVerdicts command;
@@ -73,8 +76,8 @@ void Verifier::Record(const std::vector<Finished>& finished) {
     const ShardId shard = one.check.shard.id;
     std::optional<model::ShardVerdict> result = one.verdict;
     if (result && !result->is_clean()) {
-      result = busy.contains(shard) ? std::nullopt
-                                    : WithoutQueuedDifferences(one.check, *result, queued);
+      const bool is_changing = busy.contains(shard) || deleting.contains(one.check.shard.database);
+      result = is_changing ? std::nullopt : WithoutQueuedDifferences(one.check, *result, queued);
     }
     const model::ShardVerdict* verdict = result ? &*result : nullptr;
     if (!schedule_.Conclude(one.check, verdict, one.ended) || verdict == nullptr) continue;

@@ -21,6 +21,12 @@ constexpr std::size_t kHealVerdictsMax = 2000;
 /// 10 minutes by default between two automatic repairs of one shard.
 constexpr int kTicksBetweenRepairs = 60;
 
+bool IsInAnyOf(const std::set<std::string>& databases, const model::Cluster& cluster, ShardId id) {
+  const model::ShardView shard =
+      databases.empty() ? model::ShardView() : model::FindShard(cluster, id);
+  return shard && databases.contains(shard.database->name);
+}
+
 double Fullness(const ReplicaCheck& check) {
   return static_cast<double>(check.smallest() + 1) / static_cast<double>(check.largest() + 1);
 }
@@ -58,6 +64,9 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
     }
     tasks.push_back(std::move(task));
   });
+  if (tasks.empty()) return tasks;
+  const std::set<std::string> deleting = FindDeleting(env_.clock.Now());
+  std::erase_if(tasks, [&](const auto& task) { return IsInAnyOf(deleting, *cluster, task.shard); });
   return tasks;
 }
 
@@ -84,6 +93,10 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
   std::map<ShardId, std::optional<model::ShardVerdict>> compared;
   model::RecordVerdicts clean;
   std::vector<ReplicaCheck> changed = ChangedShards(cluster, report);
+  const Instant began = env_.clock.Now();
+  std::set<std::string> deleting = FindDeleting(began);
+  std::erase_if(changed,
+                [&](const auto& check) { return deleting.contains(check.shard.database); });
   std::ranges::stable_sort(changed, {}, Fullness);
   for (ReplicaCheck& check : changed) {
     std::optional<model::ShardVerdict>& verdict = compared[check.shard.id];
@@ -96,7 +109,9 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
   }
   const bool records = is_enabled() && cluster.feature_level() >= model::RecordVerdicts::kLevel;
   if (records && !clean.verdicts.empty()) Commit(clean);
+  if (!changed.empty()) deleting = FindDeleting(began);
   for (placement::Shard& shard : layout->shards) {
+    if (IsInAnyOf(deleting, cluster, shard.id)) continue;
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
     if (const auto fresh = compared.find(shard.id); fresh != compared.end()) {
       const std::optional<model::ShardVerdict>& result = fresh->second;

@@ -1,0 +1,65 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Asks the data nodes which DELETE and DROP statements are running. The replicas of a database
+// differ while one does, and a hung one can run for ever.
+//
+// Layer: server/shards.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/os/thread.h"
+#include "datanode/running_deletes.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+
+/// By the node that received them from their clients.
+using RunningDeletes = std::map<NodeId, std::vector<datanode::RunningDelete>>;
+
+struct DeleteWatchEnvironment {
+  const Clock& clock;               ///< Outlives the watch.
+  std::function<bool()> is_leader;  ///< Must not block; nor must `report`.
+  std::function<std::shared_ptr<const CensusReport>()> report;
+  /// Calls the node at this TCP address. Blocks for a few seconds at most.
+  std::function<Result<std::vector<datanode::RunningDelete>>(const std::string&)> list;
+};
+
+/// Thread-safe. A node that fails to respond keeps its last list, until the census finds it down.
+class DeleteWatch {
+ public:
+  explicit DeleteWatch(DeleteWatchEnvironment environment);
+  ~DeleteWatch() { Stop(); }
+  DeleteWatch(const DeleteWatch&) = delete;
+  DeleteWatch& operator=(const DeleteWatch&) = delete;
+
+  /// Asks the nodes every 30 s on the leader. Never blocks; call it a few times a second.
+  void Tick();
+  /// Returns when no call of Tick() is running.
+  void Stop() { pool_.Stop(); }
+
+  /// As of each node's last response. Empty on a follower. Never blocks.
+  [[nodiscard]] RunningDeletes running() const;
+  /// Asks the nodes now, and returns the databases in which a delete was seen at `since` or later.
+  [[nodiscard]] std::set<std::string> FindDeleting(Instant since);
+
+ private:
+  void Poll();
+
+  const DeleteWatchEnvironment env_;
+  Instant next_poll_ = Instant::min();  ///< Confined to Tick().
+  mutable std::mutex mutex_;            ///< Guards the next two.
+  RunningDeletes running_;
+  std::map<std::string, Instant> seen_at_;  ///< By database.
+  WorkerPool pool_;
+};
+
+}  // namespace almanac::server

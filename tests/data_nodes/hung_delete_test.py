@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A DELETE that hangs on one replica, and the advice of docs/data_nodes.md on how to find and to avoid it."""
+import dataclasses
+import os
+import re
+import time
+import unittest
+from unittest import mock
+
+import operator_kit as kit
+import scenario
+from job_kit import INDEXES
+from scenario import DAY, pc
+from status_kit import codes, status, wait_status
+
+TODAY = time.time_ns() // DAY * DAY
+OLD = TODAY - 40 * DAY
+HOSTS = 200
+COLD_SECONDS = 10
+
+
+def lines(at, hosts=HOSTS):
+    return [f"{name},host=h{host:03} v=1 {at}" for name in ("cpu", "mem") for host in range(hosts)]
+
+
+def fill_three_files(cluster, database, day, flushing):
+    """The newest file lacks some series, as when hosts have stopped reporting."""
+    for number, hosts in enumerate((HOSTS, HOSTS, HOSTS - 50)):
+        cluster.data[0].write(database, lines(day + number, hosts), consistency="all")
+        for node in flushing:
+            node.flush_shard(max(cluster.shards(database)))
+
+
+def hangs(node, statement, database, seconds=8):
+    try:
+        node.query(statement, database, timeout=seconds)
+    except TimeoutError:
+        return True
+    return False
+
+
+def is_deadlocked(node):
+    """The manual's check of the goroutines."""
+    _, profile = node.request("GET", "/debug/pprof/goroutine?debug=1")
+    return bool(re.search(rb"RWMutex\)\.Lock.*\n.*deleteSeriesRange", profile))
+
+
+def delete_notes(found):
+    return [note for note in found["notes"] if note["code"] == "delete-running"]
+
+
+class HungDelete(unittest.TestCase):
+    def hang(self, cluster, receiver, hung):
+        """Returns a database and a statement that `receiver` has executed, and `hung` only in part."""
+        statement = f"DELETE FROM cpu WHERE time < {TODAY - DAY}"
+        for attempt in range(5):
+            cluster.create_database(database := f"db{attempt}")
+            for day in range(8):
+                receiver.write(database, lines(OLD + day * DAY, 10), consistency="all")
+            fill_three_files(cluster, database, TODAY, [hung])
+            receiver.write(database, lines(TODAY + 10), consistency="all")
+            # A real node visits its shards in a random order, and may come to the current one last.
+            if hangs(receiver, statement, database) and hung.count(database, "cpu") > receiver.count(database, "cpu"):
+                return database, statement
+            hung.kill()
+            hung.start()
+            receiver.query(f"DROP DATABASE {database}")
+        raise AssertionError("no DELETE hung")
+
+    def check_hung_delete(self, index):
+        with kit.Cluster(1, {"verify-interval": "36s", "auto-repair": "true"}) as cluster:
+            settings = dataclasses.replace(kit.QUICK, index=index)
+            (receiver,) = cluster.form().join_data(1, settings)
+            (hung,) = cluster.join_data(1, settings if scenario.REAL else
+                                        dataclasses.replace(settings, extra={"fake": {"hangs-in-deletes": True}}))
+            database, statement = self.hang(cluster, receiver, hung)
+            began, remaining = time.monotonic() - 8, receiver.count(database, "cpu")
+
+            def is_named(found):
+                self.assertNotIn("replicas-incomplete", codes(found), found["reasons"])
+                return delete_notes(found)
+            (note,) = delete_notes(wait_status(cluster, "the delete is named", is_named, 110, 2))
+            self.assertLess(time.monotonic() - began, 120)
+            self.assertRegex(note["text"], f"data node {receiver.tcp} received .* for 1m\\d+s; .* {database} ")
+            if not any(node["state"] == "hung" for node in status(cluster)["data_nodes"]):
+                self.assertNotIn("restart", note["advice"])
+            if scenario.REAL:
+                self.assertEqual((is_deadlocked(receiver), is_deadlocked(hung)), (False, True))
+
+            cluster.ctl("heal", *kit.TO_THE_END, timeout=100)
+            self.assertEqual(receiver.count(database, "cpu"), remaining)
+            self.assertNotIn("replicas-incomplete", codes(status(cluster)))
+
+            hung.kill()
+            hung.settings = settings
+            hung.start().flush_shard(max(cluster.shards(database)))
+            self.assertFalse(hangs(receiver, statement, database, 30))
+            self.assertEqual([node.count(database, "cpu") for node in cluster.data], [remaining] * 2)
+            wait_status(cluster, "the note ends",
+                        lambda found: found["verdict"] == "ok" and not delete_notes(found), 60, 1)
+
+    def test_it_is_named_and_its_differences_are_no_loss(self):
+        for index in INDEXES if scenario.REAL else INDEXES[:1]:
+            with self.subTest(index):
+                self.check_hung_delete(index)
+
+
+class Advice(unittest.TestCase):
+    """Each statement meets shards on which a DELETE of old points deadlocks."""
+
+    def setUp(self):
+        if not scenario.REAL:
+            self.skipTest("only real nodes deadlock by themselves")
+
+    def prepare(self, cluster, database):
+        cluster.create_database(database)
+        for day in (OLD, TODAY):
+            fill_three_files(cluster, database, day, cluster.data)
+        cluster.data[0].write(database, lines(TODAY + 10), consistency="all")
+        return cluster.data[0].count(database, "cpu")
+
+    def check_advice(self, cluster, flush):
+        node, old_day = cluster.data[0], 3 * HOSTS - 50
+        for number, (statement, deleted) in enumerate((("DROP MEASUREMENT cpu", 2 * old_day + HOSTS),
+                                                       ("DROP SERIES FROM cpu WHERE host =~ /9$/", 130),
+                                                       ("DELETE FROM cpu WHERE host =~ /9$/", 130),
+                                                       ("DROP SHARD {}", old_day),
+                                                       (f"DELETE FROM cpu WHERE time < {OLD + DAY}", old_day))):
+            before = self.prepare(cluster, database := f"db{number}")
+            if "time" in statement:
+                flush(cluster, database)
+            self.assertFalse(hangs(node, statement.format(min(cluster.shards(database))), database, 30), statement)
+            self.assertEqual([each.count(database, "cpu") for each in cluster.data], [before - deleted] * 2, statement)
+
+    def compare(self, cluster, database):
+        cluster.must("entropy", "show", str(max(cluster.shards(database))))
+
+    def wait_until_cold(self, cluster, database):
+        time.sleep(COLD_SECONDS + 3)
+
+    def test_the_safe_statements_end(self):
+        for index in INDEXES:
+            for cores, flush in (("1", self.compare), ("4", self.compare), ("1", self.wait_until_cold)):
+                with self.subTest(flush.__name__, index=index, cores=cores), \
+                        mock.patch.dict(os.environ, GOMAXPROCS=cores), kit.Cluster(1) as cluster:
+                    cold = f"{COLD_SECONDS}s" if flush == self.wait_until_cold else "10m"
+                    cluster.form().join_data(2, dataclasses.replace(
+                        kit.QUICK, index=index, extra={"data": {"cache-snapshot-write-cold-duration": cold}}))
+                    self.check_advice(cluster, flush)
+
+    def test_a_delete_of_old_points_hangs_without_the_advice(self):
+        def has_hung(cluster):
+            self.prepare(cluster, database := f"db{time.time_ns()}")
+            return hangs(cluster.data[0], f"DELETE FROM cpu WHERE time < {OLD + DAY}", database)
+        for index in INDEXES:
+            with self.subTest(index), kit.Cluster(1) as cluster:
+                cluster.form().join_data(2, dataclasses.replace(kit.QUICK, index=index))
+                pc.wait_for("a DELETE hangs", lambda cluster=cluster: has_hung(cluster), 90)
+                self.assertTrue(any(is_deadlocked(node) for node in cluster.data))
+
+
+if __name__ == "__main__":
+    scenario.main()
