@@ -15,7 +15,7 @@ almanac_library(model
     observations.cc apply/apply_observations.cc events/describe_observations.cc
     restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
     disks.cc apply/apply_disks.cc maintenance.cc apply/apply_maintenance.cc
-    apply/apply_database_moves.cc
+    apply/apply_database_moves.cc apply/moving_groups.cc
     capacity.cc homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)

@@ -256,6 +256,7 @@ class StateBuilder {
     if (!shard_jobs_ || !shard_job_) return Damaged("task outside a job");
     model::ShardTask task;
     if (Status status = Decode(bytes, &task); !status) return status;
+    task.kind = model::KindOf(task);
     shard_job_->tasks.Append(model::Ref(std::move(task)));
     return {};
   }

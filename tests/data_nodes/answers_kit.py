@@ -98,10 +98,11 @@ class Judge:
             pc.wait_for(f"{node.name} has the metadata",
                         lambda node=node: name in [row["user"] for row in node.query("SHOW USERS")], 20, 0.05)
 
-    def differences(self, shapes: tuple[str, ...] = SHAPES, repeats: int = 5) -> collections.Counter[str]:
+    def differences(self, shapes: tuple[str, ...] = SHAPES, repeats: int = 5,
+                    nodes: list[Node] | None = None) -> collections.Counter[str]:
         """Counts the answers that differ, by node and statement. The selective shapes are asked `repeats` times."""
         found: collections.Counter[str] = collections.Counter()
-        members = self.members()
+        members = self.members() if nodes is None else nodes
         for shape in shapes:
             statement = shape.format(newest=f"new{self.batches}")
             expected = answer(self.single.data[0], statement, DATABASE)

@@ -75,7 +75,7 @@ class Placement(unittest.TestCase):
             cluster.must("jobs", "pause", "1")
             self.assertNotIn("split after this job", cluster.must(*move, "2", "-dry-run"))
 
-    def test_rebalance_moves_one_whole_database_at_a_time(self):
+    def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:
             cluster.form()
             self.assertTrue(cluster.answer("placement", "together", "-if-new")["stored"])
@@ -92,9 +92,7 @@ class Placement(unittest.TestCase):
 
             def has_ended():
                 shown = cluster.leader().get_json(f"/jobs?id={job}")
-                copying = {task["database"] for task in shown["tasks"]
-                           if task["step"] in ("clear", "copy", "join", "catch-up")}
-                self.assertLessEqual(len(copying), 1, shown)
+                self.assertEqual([found for found in cluster.answer("placement")["databases"] if found["split"]], [])
                 return shown["state"] == "done"
             pc.wait_for("the job ends", has_ended, 80, 0.05)
             homes = [self.assert_together(cluster, name) for name in names]

@@ -124,6 +124,47 @@ class MovesOfLevel7(MovesOfLevel4):
     release, level = released.LEVEL_7, 7
 
 
+class Rebalances(UpgradeCase):
+    def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
+        """The old job ends shard by shard. The next one moves the databases as a whole."""
+        self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s"}))
+        for server in self.cluster.nodes:
+            server.bin_dir = released.programs(released.LEVEL_7)
+        self.cluster.form().must("placement", "together")
+        (source,) = self.cluster.join_data(1, kit.QUICK)
+        names = (DATABASE, "other")
+        for name in names:
+            self.cluster.create_database(name, 1)
+            source.write(name, [line for day in range(4) for line in lines(range(1000), day)])
+        (destination,) = self.cluster.join_data(1, kit.QUICK)
+
+        def start_rebalance(home):
+            for name in names:
+                self.cluster.must("placement", "together", "-db", name, "-on", home.tcp)
+            return self.start("rebalance")
+
+        def owner_sets(name):
+            return {frozenset(owners) for owners in self.cluster.shards(name).values()}
+
+        job = start_rebalance(destination)
+        self.wait_step(job, "catch-up")
+        leader = self.cluster.leader()
+        for server in sorted(self.cluster.nodes, key=lambda server: server is leader):
+            self.upgrade(server)
+        self.assertFalse(self.job(job)["finished"])
+        self.assert_ends(job, seconds=120)
+        self.assertEqual(leader.state()["feature_level"], leader.supported_level())
+        self.assertEqual([owner_sets(name) for name in names], [{frozenset([destination])}] * 2)
+
+        job = start_rebalance(source)
+        while not self.job(job)["finished"]:
+            self.assertEqual([len(owner_sets(name)) for name in names], [1, 1])
+        self.assert_ends(job)
+        for shard in range(1, 5):
+            self.assert_only_on([source], shard=shard)
+        self.cluster.wait_for_count("other", 4000)
+
+
 class Refills(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_refill(self):
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s", "auto-refill": "true"}))

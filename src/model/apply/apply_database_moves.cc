@@ -1,19 +1,244 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The commands of database_moves.h.
+// The commands of database_moves.h, and the undoing of a move.
 //
 // Layer: model.
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "model/apply/apply_to.h"
+#include "model/apply/job_rules.h"
+#include "model/move_tasks.h"
 
 namespace almanac::model {
+namespace {
 
-Outcome ApplyTo(Draft&, const HoldTask&, const EntryContext&) {
-  return Rejected("the task belongs to no move");
+using PlacedTasks = std::vector<std::pair<std::size_t, ShardTask>>;
+
+/// The tasks that these moves wait for, with their positions.
+PlacedTasks TasksOfMoves(const ShardJob& job, const std::set<std::uint32_t>& moves) {
+  PlacedTasks tasks;
+  job.ForEachUnfinished([&](std::size_t position, const ShardTask& task) {
+    if (TakesPart(task) && moves.contains(task.move)) tasks.emplace_back(position, task);
+    return false;
+  });
+  return tasks;
 }
 
-Outcome ApplyTo(Draft&, const MoveDatabase&, const EntryContext&) {
-  return Rejected("the job has no such move");
+std::vector<NodeId> StoredHomes(const Draft& draft, const std::string& database) {
+  const DatabaseHomes* stored = RulesOf(draft.internal).Find(database);
+  return stored == nullptr ? std::vector<NodeId>() : stored->homes;
+}
+
+/// Homes that an operator has chosen since the plan stay.
+void StoreHomesOf(Draft& draft, const DatabaseMove& move, const EntryContext& entry) {
+  const DatabaseHomes* stored = RulesOf(draft.internal).Find(move.database);
+  if (stored != nullptr && stored->is_chosen && stored->homes != move.former_homes) return;
+  ApplyTo(draft, SetHomes{{{.database = move.database, .homes = move.homes}}}, entry);
+}
+
+/// One entry changes many shards, so a change without effect must not reset `advances_index`.
+bool ChangeOwnersInMove(Draft& draft, const ChangeShardOwners& change, const EntryContext& entry) {
+  const bool advances_index = draft.advances_index;
+  const bool is_done = ApplyTo(draft, change, entry).ok();
+  draft.advances_index = draft.advances_index || advances_index;
+  return is_done;
+}
+
+/// Gives the task the result that explains why its owners could not be changed. The leader then
+/// undoes the task.
+void NoteObstacle(const Draft& draft, ShardTask& task) {
+  const ShardPlace place = draft.shard_index.Find(draft.state.databases, task.shard);
+  const bool is_live = place && place.group->is_live();
+  task.result = is_live ? TaskResult::kOwnersChanged : TaskResult::kShardGone;
+  task.detail = is_live ? "the source or the destination was removed during the move"
+                        : "the shard expired or was dropped";
+}
+
+void JoinTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+  if (task.step != TaskStep::kCopy) return;
+  if (!ChangeOwnersInMove(draft,
+                          {.shard = task.shard, .add = task.destination, .required = {task.source}},
+                          entry)) {
+    return NoteObstacle(draft, task);
+  }
+  task.step = TaskStep::kAdmit;
+  task.wait = TaskWait::kNone;
+}
+
+void ReleaseTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+  ChangeShardOwners leave{.shard = task.shard, .remove = LeavingNodeOf(task)};
+  if (task.kind != TaskKind::kDrop) leave.required = {task.destination};
+  // As in AdvanceTask: a drop merges its copy into all other owners, whatever disks they run on.
+  const bool passes_on = task.kind == TaskKind::kDrop && task.outcome == TaskResult::kNone &&
+                         !DisksOf(draft.internal).IsDisplaced(task.shard, task.source);
+  if (!ChangeOwnersInMove(draft, leave, entry)) return NoteObstacle(draft, task);
+  if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
+  task.result = std::exchange(task.outcome, TaskResult::kNone);
+  task.step = task.result == TaskResult::kNone ? TaskStep::kRetire : TaskStep::kFinished;
+  task.wait = TaskWait::kNone;
+}
+
+/// A task that keeps its step is undone by the leader, as after CancelTask.
+void UndoTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+  if (task.step == TaskStep::kQueued) {
+    task.step = TaskStep::kFinished;
+  } else if (HasWaitingCopy(task)) {
+    task.step = TaskStep::kWithdraw;
+  } else if (HasJoined(task)) {
+    // A source that has lost its disk must not become the only owner.
+    const bool has_left =
+        !DisksOf(draft.internal).IsDisplaced(task.shard, task.source) &&
+        ChangeOwnersInMove(
+            draft, {.shard = task.shard, .remove = task.destination, .required = {task.source}},
+            entry);
+    task.step = has_left ? TaskStep::kWithdraw : TaskStep::kFinished;
+    task.wait = TaskWait::kNone;
+  }
+}
+
+/// Whether a task that ends with `result` takes the rest of its move with it. A job that restores
+/// replicas keeps those that it can get, and a drain moves the shards that it can.
+bool AbandonsMove(const ShardJob& job, const DatabaseMove& move, TaskResult result) {
+  if (!IsFailure(result) || job.kind == JobKind::kHeal || !job.absent.empty()) return false;
+  return job.kind != JobKind::kDrain ||
+         (move.phase == MovePhase::kJoined && result != TaskResult::kRefused);
+}
+
+bool MayHold(const ShardTask& task, TaskWait wait) {
+  if (wait > TaskWait::kCaughtUp) return false;
+  if (wait != TaskWait::kCaughtUp) return task.step == TaskStep::kCopy;
+  return task.step == (task.kind == TaskKind::kDrop ? TaskStep::kMerge : TaskStep::kCatchUp);
+}
+
+}  // namespace
+
+void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>& moves,
+                  TaskResult result, const std::string& why, const EntryContext& entry) {
+  std::set<std::uint32_t> abandoned;
+  SetHomes restored;
+  for (const std::uint32_t number : moves) {
+    DatabaseMove& move = job.moves.at(number - 1);
+    if (move.phase >= MovePhase::kEnded) continue;
+    abandoned.insert(number);
+    if (move.phase == MovePhase::kJoined && StoredHomes(draft, move.database) == move.homes) {
+      restored.databases.push_back({.database = move.database, .homes = move.former_homes});
+    }
+    move.phase = MovePhase::kAbandoned;
+  }
+  if (abandoned.empty()) return;
+  if (!restored.databases.empty()) ApplyTo(draft, restored, entry);
+  for (auto& [position, task] : TasksOfMoves(job, abandoned)) {
+    task.result = result;
+    task.detail = ClippedJobText(why);
+    UndoTask(draft, task, entry);
+    job.tasks.Set(position, Ref<ShardTask>(std::move(task)));
+  }
+}
+
+void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryContext& entry) {
+  DatabaseMove& move = job.moves.at(task.move - 1);
+  if (AbandonsMove(job, move, task.result)) {
+    return AbandonMoves(draft, job, {task.move}, TaskResult::kCancelled,
+                        "the database stays where it is, because the task for shard " +
+                            std::to_string(task.shard.value()) + " has failed",
+                        entry);
+  }
+  bool has_tasks = false;
+  job.ForEachUnfinished([&](std::size_t, const ShardTask& other) {
+    has_tasks = other.move == task.move && TakesPart(other);
+    return has_tasks;
+  });
+  if (has_tasks) return;
+  if (move.phase == MovePhase::kCopying) StoreHomesOf(draft, move, entry);
+  move.phase = MovePhase::kEnded;
+}
+
+void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry) {
+  const std::vector<Ref<ShardJob>> jobs = JobsOf(draft.internal).jobs;
+  for (const Ref<ShardJob>& stored : jobs) {
+    std::vector<std::uint32_t> moves;
+    stored->ForEachUnfinished([&](std::size_t, const ShardTask& task) {
+      if (task.destination == node && ActiveMoveOf(*stored, task) != nullptr && TakesPart(task) &&
+          (HasWaitingCopy(task) || HasJoined(task))) {
+        moves.push_back(task.move);
+      }
+      return false;
+    });
+    if (moves.empty()) continue;
+    ShardJob job = *stored;
+    AbandonMoves(draft, job, moves, TaskResult::kNodeFailed,
+                 "the database stays where it is, because a destination has changed its disk",
+                 entry);
+    StoreJob(draft, std::move(job), entry);
+  }
+}
+
+Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry) {
+  auto job = ActiveJob(draft, command.job);
+  if (!job) return job.error();
+  if (command.task >= job->tasks.size()) return Rejected("task not found");
+  ShardTask task = *job->tasks.at(command.task);
+  if (ActiveMoveOf(*job, task) == nullptr) return Rejected("the task belongs to no active move");
+  if (task.result != TaskResult::kNone) return Rejected("the task is being undone");
+  if (task.wait != command.from || !MayHold(task, command.to)) {
+    return Rejected("the task is at another step");
+  }
+  if (command.outcome >= TaskResult::kCancelled) return Rejected("the outcome is no success");
+  if (command.from == TaskWait::kReady && command.to == TaskWait::kCopied) {
+    // The join was delayed, so every copy of the move must be merged again.
+    for (auto& [position, other] : TasksOfMoves(*job, {task.move})) {
+      if (other.wait != TaskWait::kReady) continue;
+      other.wait = TaskWait::kCopied;
+      job->tasks.Set(position, Ref<ShardTask>(std::move(other)));
+    }
+  }
+  if (command.is_unknown_copy) MarkUnknownCopies(draft, LeavingNodeOf(task));
+  task.wait = command.to;
+  task.outcome = command.outcome;
+  task.detail = ClippedJobText(command.detail);
+  task.missing_values = command.missing_values;
+  job->tasks.Set(command.task, Ref<ShardTask>(std::move(task)));
+  StoreJob(draft, std::move(*job), entry);
+  return {};
+}
+
+// A move can end without the join: it only drops replicas, or its tasks have joined one by one.
+Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& entry) {
+  auto job = ActiveJob(draft, command.job);
+  if (!job) return job.error();
+  if (command.move == 0 || command.move > job->moves.size()) {
+    return Rejected("the job has no such move");
+  }
+  DatabaseMove& move = job->moves[command.move - 1];
+  if (command.phase <= move.phase || command.phase > MovePhase::kEnded) {
+    return Rejected("the move is in another phase");
+  }
+  const bool joins = command.phase == MovePhase::kJoined;
+  PlacedTasks tasks = TasksOfMoves(*job, {command.move});
+  for (const auto& [position, task] : tasks) {
+    if (task.wait == TaskWait::kCaughtUp ||
+        (joins && (task.wait == TaskWait::kReady || HasJoined(task)))) {
+      continue;
+    }
+    return Rejected("the task for shard " + std::to_string(task.shard.value()) + " is not ready");
+  }
+  if (move.phase == MovePhase::kCopying) StoreHomesOf(draft, move, entry);
+  move.phase = command.phase;
+  for (auto& [position, task] : tasks) {
+    if (joins) {
+      JoinTask(draft, task, entry);
+    } else {
+      ReleaseTask(draft, task, entry);
+    }
+    job->tasks.Set(position, Ref<ShardTask>(std::move(task)));
+  }
+  StoreJob(draft, std::move(*job), entry);
+  return {};
 }
 
 }  // namespace almanac::model

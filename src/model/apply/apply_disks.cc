@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "model/apply/apply_to.h"
+#include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/observations.h"
 
@@ -173,6 +174,8 @@ Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& ent
   if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {
     return Rejected("the record of the disk is malformed");
   }
+  // A rejection below discards this too.
+  if (command.kind > DiskKind::kLostLog) AbandonMovesTo(draft, command.node, entry);
   Disks disks = DisksOf(draft.internal);
   NodeDisk& disk = EditableDisk(disks, command.node);
   if (disk.epoch != command.previous) return Rejected("the node's disk has another epoch");
@@ -193,7 +196,7 @@ Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& e
   std::vector<NamedCopy> old;
   std::vector<ChangeShardOwners> disowned;
   for (const ShardTask& task : command.job.tasks) {
-    if (task.kind != TaskKind::kRepair || task.replaced == NodeId()) continue;
+    if (KindOf(task) != TaskKind::kRefill) continue;
     if (DisksOf(draft.internal).IsDisplaced(task.shard, task.source)) {
       return Rejected("the source of a refill has changed its disk");
     }

@@ -7,24 +7,19 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
+#include "model/apply/job_rules.h"
+#include "model/move_tasks.h"
 #include "model/shard_jobs.h"
 
 namespace almanac::model {
 namespace {
-
-/// Cuts between UTF-8 characters.
-std::string ClippedJobText(const std::string& text) {
-  if (text.size() <= kJobTextBytesMax) return text;
-  std::size_t size = kJobTextBytesMax;
-  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xC0U) == 0x80U) --size;
-  return text.substr(0, size);
-}
 
 std::string JobLabel(JobId id) { return "job " + std::to_string(id.value()); }
 
@@ -52,24 +47,6 @@ JobState FinalJobState(const ShardJob& job) {
   return job.progress().cancelled > 0 ? JobState::kCancelled : JobState::kDone;
 }
 
-/// Stores a new or changed job, and ends it if no task is left.
-void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry) {
-  const JobId id = job.id;
-  const bool ends = job.progress().unfinished == 0;
-  if (ends) job.state = FinalJobState(job);
-  job.advanced_at = entry.wall_now.unix_nanos;
-  ShardJobs next = JobsOf(draft.internal);
-  if (id > next.last_id) {
-    next.last_id = id;
-    next.jobs.emplace_back(std::move(job));
-  } else {
-    *std::ranges::find(next.jobs, id, [](const Ref<ShardJob>& each) { return each->id; }) =
-        Ref<ShardJob>(std::move(job));
-  }
-  if (ends) TrimJobHistory(next.jobs, id);
-  draft.internal.shard_jobs = std::make_shared<const ShardJobs>(std::move(next));
-}
-
 bool IsWellFormedTask(const ShardTask& task, FeatureLevel level) {
   switch (task.kind) {
     case TaskKind::kMove:
@@ -90,12 +67,22 @@ bool IsWellFormedTask(const ShardTask& task, FeatureLevel level) {
   return false;
 }
 
+bool AreMovesWellFormed(const StartJob& command, FeatureLevel level) {
+  return (command.moves.empty() || level >= FeatureLevel::kDatabaseMoves) &&
+         command.moves.size() <= command.tasks.size() &&
+         std::ranges::all_of(command.tasks, [&](const ShardTask& task) {
+           return task.move == 0 ||
+                  (task.move <= command.moves.size() && task.kind <= TaskKind::kDrop);
+         });
+}
+
 /// Empty if the job may start.
 std::string WhyJobCannotStart(const ShardJobs& jobs, const StartJob& command, FeatureLevel level) {
   if (command.tasks.size() > kTasksPerJobMax) {
     return "a job can have at most " + std::to_string(kTasksPerJobMax) + " tasks";
   }
   if (command.grace < 0 || command.request.size() > limits::kRequestNameBytesMax ||
+      !AreMovesWellFormed(command, level) ||
       !std::ranges::all_of(command.tasks,
                            [&](const ShardTask& task) { return IsWellFormedTask(task, level); })) {
     return "the job is malformed";
@@ -142,7 +129,20 @@ void RecordCopiesOf(Draft& draft, const ShardJob& job, const ShardTask& task,
     RecordCopy(draft, task.shard, task.destination, CopyOrigin::kSurplus, entry);
   } else if (job.kind == JobKind::kSweep && command.result == TaskResult::kRefused) {
     DropCopyRecord(draft, task.shard, task.source);  // The copy becomes a stray.
+  } else if (task.kind == TaskKind::kRefill && command.from == TaskStep::kClear &&
+             command.result == TaskResult::kRefused &&
+             draft.internal.feature_level >= FeatureLevel::kDatabaseMoves) {
+    DropCopyRecord(draft, task.shard, task.destination);  // The sweep must not merge it either.
   }
+}
+
+}  // namespace
+
+std::string ClippedJobText(const std::string& text) {
+  if (text.size() <= kJobTextBytesMax) return text;
+  std::size_t size = kJobTextBytesMax;
+  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xC0U) == 0x80U) --size;
+  return text.substr(0, size);
 }
 
 tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id) {
@@ -152,7 +152,22 @@ tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id) {
   return *job;
 }
 
-}  // namespace
+void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry) {
+  const JobId id = job.id;
+  const bool ends = job.progress().unfinished == 0;
+  if (ends) job.state = FinalJobState(job);
+  job.advanced_at = entry.wall_now.unix_nanos;
+  ShardJobs next = JobsOf(draft.internal);
+  if (id > next.last_id) {
+    next.last_id = id;
+    next.jobs.emplace_back(std::move(job));
+  } else {
+    *std::ranges::find(next.jobs, id, [](const Ref<ShardJob>& each) { return each->id; }) =
+        Ref<ShardJob>(std::move(job));
+  }
+  if (ends) TrimJobHistory(next.jobs, id);
+  draft.internal.shard_jobs = std::make_shared<const ShardJobs>(std::move(next));
+}
 
 Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry) {
   const ShardJobs& jobs = JobsOf(draft.internal);
@@ -166,9 +181,18 @@ Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry
   std::vector<Ref<ShardTask>> tasks;
   tasks.reserve(command.tasks.size());
   for (const ShardTask& task : command.tasks) {
-    tasks.emplace_back(ShardTask{task.shard, task.kind, task.source, task.destination,
-                                 task.replaced, task.bytes, ClippedJobText(task.reason)});
+    ShardTask queued{task.shard,
+                     KindOf(task),
+                     task.source,
+                     task.destination,
+                     task.replaced,
+                     task.bytes,
+                     ClippedJobText(task.reason)};
+    queued.move = task.move;
+    tasks.emplace_back(std::move(queued));
   }
+  std::vector<DatabaseMove> moves = command.moves;
+  for (DatabaseMove& move : moves) move.phase = MovePhase::kCopying;
   const JobId id = jobs.last_id.Next();
   StoreJob(draft,
            {.id = id,
@@ -178,7 +202,8 @@ Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry
             .grace = command.grace,
             .absent = command.absent,
             .started_at = entry.wall_now.unix_nanos,
-            .tasks = ShardTasks::FromVector(std::move(tasks))},
+            .tasks = ShardTasks::FromVector(std::move(tasks)),
+            .moves = std::move(moves)},
            entry);
   return {"", id.value()};
 }
@@ -193,6 +218,9 @@ Outcome ApplyTo(Draft& draft, const SetJobState& command, const EntryContext& en
   if (job->state == JobState::kCancelling) return Rejected(JobLabel(job->id) + " is cancelled");
   job->state = command.state;
   if (command.state == JobState::kCancelling) {
+    std::vector<std::uint32_t> moves(job->moves.size());
+    std::iota(moves.begin(), moves.end(), 1U);
+    AbandonMoves(draft, *job, moves, TaskResult::kCancelled, "", entry);
     job->tasks.Transform([](const JobProgress& part) { return part.unfinished == 0; },
                          [](const Ref<ShardTask>& task) {
                            if (task->step == TaskStep::kFinished) {
@@ -211,7 +239,14 @@ Outcome ApplyTo(Draft& draft, const CancelTask& command, const EntryContext& ent
   if (command.task >= job->tasks.size()) return Rejected("task not found");
   const ShardTask task = *job->tasks.at(command.task);
   if (task.step == TaskStep::kFinished) return Rejected("the task has ended");
-  job->tasks.Set(command.task, CancelledTask(task));
+  if (ActiveMoveOf(*job, task) != nullptr && TakesPart(task)) {
+    AbandonMoves(draft, *job, {task.move}, TaskResult::kCancelled,
+                 "the database stays where it is, because the task for shard " +
+                     std::to_string(task.shard.value()) + " was cancelled",
+                 entry);
+  } else {
+    job->tasks.Set(command.task, CancelledTask(task));
+  }
   StoreJob(draft, std::move(*job), entry);
   return {};
 }
@@ -237,17 +272,21 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
     if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
   }
   RecordCopiesOf(draft, *job, task, command, entry);
-  if (task.kind == TaskKind::kRepair && command.result == TaskResult::kDone) {
+  const bool repairs = task.kind == TaskKind::kRepair;
+  if ((repairs || task.kind == TaskKind::kRefill) && command.result == TaskResult::kDone) {
     DropVerdict(draft, task.shard);
-    // A refill, which sets `replaced`, has not merged the other owners into each other.
-    if (task.replaced == NodeId()) DropDisplaced(draft, {task.shard}, NodeId());
+    // A refill has not merged the other owners into each other.
+    if (repairs) DropDisplaced(draft, {task.shard}, NodeId());
   }
+  // kWithdraw must know that the destination has never owned its copy.
+  if (command.to != TaskStep::kWithdraw || !HasWaitingCopy(task)) task.wait = TaskWait::kNone;
   task.step = command.to;
   task.result = command.result;
   task.detail = ClippedJobText(command.detail);
   task.missing_values = command.missing_values;
   task.differing_values = command.differing_values;
-  job->tasks.Set(command.task, Ref<ShardTask>(std::move(task)));
+  job->tasks.Set(command.task, Ref<ShardTask>(task));
+  if (ActiveMoveOf(*job, task) != nullptr && !TakesPart(task)) SettleMove(draft, *job, task, entry);
   StoreJob(draft, std::move(*job), entry);
   return {};
 }
@@ -257,7 +296,7 @@ Outcome ApplyTo(Draft& draft, const RefillReplica& command, const EntryContext& 
   if (!job) return job.error();
   if (command.task >= job->tasks.size()) return Rejected("task not found");
   ShardTask task = *job->tasks.at(command.task);
-  if (task.kind != TaskKind::kRepair || task.step != TaskStep::kMerge ||
+  if (StoredKind(task.kind) != TaskKind::kRepair || task.step != TaskStep::kMerge ||
       task.result != TaskResult::kNone || command.source == command.destination) {
     return Rejected("the task is no running repair");
   }

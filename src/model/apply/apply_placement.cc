@@ -12,6 +12,7 @@
 
 #include "base/text/utf8.h"
 #include "model/apply/apply_to.h"
+#include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/barrier_database.h"
 #include "model/placement.h"
@@ -75,6 +76,13 @@ void DropNodeMarks(Draft& draft, NodeId node) {
   if (!draft.internal.placement) return;
   Placement placement = *draft.internal.placement;
   EditableMarks(placement, node) = NodeMarks{.node = node};
+  StorePlacement(draft, std::move(placement));
+}
+
+void MarkUnknownCopies(Draft& draft, NodeId node) {
+  if (!DraftHasDataNode(draft, node)) return;
+  Placement placement = PlacementOf(draft.internal);
+  EditableMarks(placement, node).has_unknown_copies = true;
   StorePlacement(draft, std::move(placement));
 }
 
@@ -148,11 +156,7 @@ Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryConte
   for (; removals > 0; --removals) {
     ApplyTo(draft, RemoveShardOwner{command.shard, command.remove}, entry);
   }
-  if (command.is_unknown_copy && DraftHasDataNode(draft, command.remove)) {
-    Placement placement = PlacementOf(draft.internal);
-    EditableMarks(placement, command.remove).has_unknown_copies = true;
-    StorePlacement(draft, std::move(placement));
-  }
+  if (command.is_unknown_copy) MarkUnknownCopies(draft, command.remove);
   return {};
 }
 

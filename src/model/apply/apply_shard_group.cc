@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/home_rules.h"
+#include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
@@ -48,7 +49,8 @@ void InsertGroup(ShardGroups& groups, Ref<ShardGroup> group) {
 
 /// The owners of each shard of a new group.
 std::vector<ShardOwners> OwnersOfNewGroup(Draft& draft, const std::string& database,
-                                          const std::vector<Node>& nodes, std::size_t replicas) {
+                                          const std::vector<Node>& nodes, std::size_t replicas,
+                                          const MovingGroup& moving) {
   if (!RulesOf(draft.internal).IsTogether(database)) {
     // The Index before this command turns the owners round, so that load spreads and replicas
     // agree.
@@ -59,8 +61,12 @@ std::vector<ShardOwners> OwnersOfNewGroup(Draft& draft, const std::string& datab
   HomeChooser chooser(draft);
   std::vector<ShardOwner> owners;
   owners.reserve(replicas);
-  for (const NodeId node : chooser.OwnersOf(database, replicas, nodes))
+  // The move stores its homes itself, so the chooser must not add any while it has enough.
+  const bool has_all = moving.is_complete || moving.owners.size() == replicas;
+  for (const NodeId node :
+       has_all ? moving.owners : chooser.OwnersOf(database, replicas, nodes, moving.owners)) {
     owners.push_back({node, {}});
+  }
   std::move(chooser).Commit();
   return {ShardOwners::Of(owners)};
 }
@@ -116,16 +122,25 @@ Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContex
     heard = NodesForNewShards(data_nodes, replicas, entry.silent_data_nodes);
   }
   // A full node is still a better owner than one that does not respond.
-  if (const std::vector<NodeId> full = AvoidedFullNodes(draft.internal); !full.empty()) {
-    heard = NodesForNewShards(heard.empty() ? data_nodes : heard, replicas, full);
+  std::vector<NodeId> avoided = AvoidedFullNodes(draft.internal);
+  if (!avoided.empty()) {
+    heard = NodesForNewShards(heard.empty() ? data_nodes : heard, replicas, avoided);
   }
+  avoided.insert(avoided.end(), entry.silent_data_nodes.begin(), entry.silent_data_nodes.end());
   const std::vector<Node>& nodes = heard.empty() ? data_nodes : heard;
   const bool is_together = RulesOf(draft.internal).IsTogether(command.database);
   if (replicas * (is_together ? 1 : ShardCount(replicas, nodes.size())) > limits::kGroupOwnersMax) {
     return TooManyOwners(replicas, nodes.size());
   }
-  Ref<ShardGroup> group(NewGroup(draft, policy, command.timestamp,
-                                 OwnersOfNewGroup(draft, command.database, nodes, replicas)));
+  MovingGroup moving;
+  if (is_together) {
+    moving = PlaceMovingGroup(
+        draft, {command.database, policy, command.timestamp, replicas, nodes, avoided});
+  }
+  Ref<ShardGroup> group(
+      NewGroup(draft, policy, command.timestamp,
+               OwnersOfNewGroup(draft, command.database, nodes, replicas, moving)));
+  AppendLateTasks(draft, std::move(moving), draft.state.max_shard_id, entry);
   draft.shard_index.AddGroup(place->database, place->policy, *group);
   InsertGroup(policy.shard_groups, std::move(group));
   draft.ReplacePolicy(*place, std::move(policy));

@@ -17,7 +17,8 @@ std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster
     }
     job->tasks.ForEach([&](const auto& task) {
       failed.erase({task->shard, task->destination});
-      if (!IsRefillOfLostCopy(*task) || task->result != model::TaskResult::kNodeFailed) return;
+      if (task->kind != model::TaskKind::kRefill || task->result != model::TaskResult::kNodeFailed)
+        return;
       const model::ShardView shard = model::FindShard(cluster, task->shard);
       if (shard && shard.is_live && !shard.owners->Contains(task->destination) &&
           shard.owners->size() < shard.policy->replica_n) {
@@ -33,7 +34,7 @@ std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (job->kind != model::JobKind::kHeal) continue;
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      if (IsRefillOfLostCopy(task)) ++counts[task.destination];
+      if (task.kind == model::TaskKind::kRefill) ++counts[task.destination];
       return false;
     });
   }
@@ -51,7 +52,7 @@ std::map<ShardId, std::int64_t> LastRepairs(const model::Cluster& cluster) {
     job->tasks.ForEach([&](const auto& task) {
       const bool merges_owners =
           task->kind == TaskKind::kRepair || task->kind == TaskKind::kCompare;
-      if (!merges_owners || IsRefillOfLostCopy(*task) || task->result != model::TaskResult::kDone) {
+      if (!merges_owners || task->result != model::TaskResult::kDone) {
         return;
       }
       const model::ShardView shard = model::FindShard(cluster, task->shard);

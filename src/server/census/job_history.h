@@ -18,12 +18,6 @@
 
 namespace almanac::server {
 
-/// Whether the task restores the copy that its destination has lost. The start of its job has
-/// disowned that node.
-[[nodiscard]] inline bool IsRefillOfLostCopy(const model::ShardTask& task) {
-  return task.kind == model::TaskKind::kRepair && task.replaced != NodeId();
-}
-
 /// The copies whose last refill ended because a node failed, and which their shard still lacks.
 [[nodiscard]] std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster);
 

@@ -59,10 +59,9 @@ model::JobId JobChangingOwners(const model::Cluster& cluster,
   model::JobId newest;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      // A refill disowns its node until the copy is complete, and names that node in `replaced`.
-      const bool changes_owner = task.kind == model::TaskKind::kMove ||
-                                 task.kind == model::TaskKind::kAdd ||
-                                 task.kind == model::TaskKind::kDrop || task.replaced != NodeId();
+      const bool changes_owner =
+          task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kAdd ||
+          task.kind == model::TaskKind::kDrop || task.kind == model::TaskKind::kRefill;
       if (!changes_owner) return false;
       const model::ShardView shard = model::FindShard(cluster, task.shard);
       if (shard && databases.contains(shard.database->name)) newest = job->id;
@@ -98,7 +97,7 @@ void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   std::set<std::string> databases;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      if (task.step != model::TaskStep::kCopy) return false;
+      if (task.step != model::TaskStep::kCopy || task.wait != model::TaskWait::kNone) return false;
       if (const auto shard = model::FindShard(cluster, task.shard)) {
         databases.insert(shard.database->name);
       }

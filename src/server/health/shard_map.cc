@@ -79,7 +79,8 @@ std::map<NodeId, CopyActivity> ActivitiesOf(const model::ShardTask& task,
   };
   switch (task.step) {
     case TaskStep::kQueued:
-      if (task.kind == model::TaskKind::kRepair) of_owners(CopyActivity::kQueued);
+      if (model::StoredKind(task.kind) == model::TaskKind::kRepair)
+        of_owners(CopyActivity::kQueued);
       activities[task.source] = CopyActivity::kQueued;
       break;
     case TaskStep::kClear:

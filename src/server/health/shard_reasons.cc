@@ -101,12 +101,12 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   return reason;
 }
 
-/// The nodes that a job is refilling. A refill names its node in `replaced`.
+/// The nodes that a job is refilling.
 std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::JobId job) {
   std::set<NodeId> refilled;
   model::FindJob(*report.cluster, job)
       ->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-        if (task.kind == model::TaskKind::kRepair) refilled.insert(task.replaced);
+        if (task.kind == model::TaskKind::kRefill) refilled.insert(task.destination);
         return false;
       });
   std::vector<std::string> nodes;

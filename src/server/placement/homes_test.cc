@@ -180,6 +180,27 @@ TEST(Together, HealPrefersTheSubstituteAndRebalanceKeepsAHomeThatIsDown) {
   ExpectAllOnHomes(after);
 }
 
+TEST(Together, RebalanceLeavesADatabaseWithARefusedShardWhereItIs) {
+  Layout layout = NodesIn("---");
+  AddDatabase(&layout, {1}, {{0}, {0}, {0}});
+  layout.databases[0].is_chosen = true;
+  EXPECT_EQ(PlanRebalance(layout).moves.size(), 3U);
+  layout.shards[1].job = 7;
+  const Plan plan = PlanRebalance(layout);
+  EXPECT_EQ(plan.refusals.size(), 1U);
+  EXPECT_TRUE(plan.moves.empty());
+  EXPECT_EQ(plan.after[0].shards, 3U);
+  EXPECT_EQ(plan.warnings.size(), 1U);
+}
+
+TEST(Together, HealGathersOnlyADatabaseWhoseReplicasItRestores) {
+  Layout layout = NodesIn("---");
+  AddDatabase(&layout, {0, 1}, {{0, 1}, {0, 2}});
+  EXPECT_TRUE(PlanHeal(layout).moves.empty());
+  layout.shards[0].owners.pop_back();
+  ExpectAllOnHomes(WithHomesExecuted(layout, PlanHeal(layout)));
+}
+
 TEST(Together, HealGivesAllShardsTheSameNewHomeAfterARemoval) {
   Layout layout = NodesIn("aabb");
   AddDatabase(&layout, {1}, {{1}, {1}, {1}, {1}});

@@ -146,7 +146,7 @@ struct Plan {
   std::vector<std::string> warnings;
   std::vector<Usage> before;  ///< By NodeIndex.
   std::vector<Usage> after;
-  std::vector<NewHomes> homes = {};  ///< To be stored before the moves start.
+  std::vector<NewHomes> homes = {};  ///< Only those that change.
 };
 
 }  // namespace almanac::server::placement

@@ -115,6 +115,7 @@ class LayoutBuilder {
   void AddArriving(const model::ShardTask& task) {
     const auto at = positions_.find(task.destination);
     if (at == positions_.end() || task.step >= model::TaskStep::kAdmit) return;
+    if (task.wait != model::TaskWait::kNone) return;  // The node already lists a waiting copy.
     layout_.nodes[at->second].arriving_bytes += task.bytes;
   }
 
@@ -124,8 +125,9 @@ class LayoutBuilder {
                 const std::vector<NodeIndex>& awaited) {
     if (awaited.empty() || task.kind == model::TaskKind::kCompare) return;
     const model::ShardView shard = model::FindShard(cluster, task.shard);
-    const bool deletes =
-        task.kind != model::TaskKind::kRepair && task.kind != model::TaskKind::kAdd;
+    const bool deletes = task.kind != model::TaskKind::kRepair &&
+                         task.kind != model::TaskKind::kRefill &&
+                         task.kind != model::TaskKind::kAdd;
     for (const NodeIndex at : awaited) {
       const NodeId node = layout_.nodes[at].id;
       if (deletes || node == task.destination || (shard && shard.owners->Contains(node))) {

@@ -34,11 +34,12 @@ model::ShardOwners ReplaceOwner(const model::ShardOwners& owners, NodeId leaving
 }
 
 /// Applies a task's change of owners to `planned`. Returns the task's database, or null if the task
-/// changes no owner of a user's shard. A refill is a repair that names its node in `replaced`.
+/// changes no owner of a user's shard.
 const model::Database* PlanOwners(const model::Cluster& cluster, const model::ShardTask& task,
                                   model::PlannedOwners* planned) {
   const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
-  if (!leaves && task.kind != model::TaskKind::kAdd && task.replaced == NodeId()) return nullptr;
+  if (!leaves && task.kind != model::TaskKind::kAdd && task.kind != model::TaskKind::kRefill)
+    return nullptr;
   const model::ShardView shard = model::FindShard(cluster, task.shard);
   if (!shard || shard.database->name == model::kInternalDatabase) return nullptr;
   model::ShardOwners& owners = planned->try_emplace(task.shard, *shard.owners).first->second;

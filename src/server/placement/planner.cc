@@ -125,6 +125,37 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
 }
 
+bool HasDisplacedReplica(const Shard& shard) {
+  return std::ranges::any_of(shard.owners, [](const Replica& replica) {
+    return replica.conditions.Has(fitness::Condition::kDisplaced);
+  });
+}
+
+/// While a home was away, new groups may have gone to another node. A heal that restores replicas
+/// of the database therefore also brings those shards home, if nothing else is wrong with them.
+void GatherHealedDatabase(const Layout& layout, DatabaseIndex database, Planning* planning) {
+  Homes& homes = planning->homes();
+  Board& board = planning->board();
+  const auto is_restored = [&](ShardIndex shard) {
+    return HasDisplacedReplica(layout.shards[shard]) ||
+           board.owners(shard).size() > layout.shards[shard].owners.size();
+  };
+  if (std::ranges::none_of(homes.shards(database), is_restored)) return;
+  for (const ShardIndex shard : homes.shards(database)) {
+    const Shard& planned = layout.shards[shard];
+    const auto takes_it = [&](NodeIndex home) {
+      return board.Owns(home, shard) || board.Admits(home, shard);
+    };
+    if (homes.IsAtHome(shard) || is_restored(shard) || !WhyHeld(layout, planned).empty() ||
+        !WhyRepair(layout, planned).empty() ||
+        homes.OwnersFor(shard).size() != planned.owners.size() ||
+        !std::ranges::all_of(homes.OwnersFor(shard), takes_it) || !planning->Admit(shard)) {
+      continue;
+    }
+    homes.MoveToHomes(shard, Motive::kGather);
+  }
+}
+
 }  // namespace
 
 Plan PlanDrain(const Layout& layout, NodeIndex node) {
@@ -159,6 +190,10 @@ Plan PlanHeal(const Layout& layout) {
     }
   }
   planning.homes().ReplaceLeaving();
+  // A move cannot finish while a node is down.
+  for (DatabaseIndex at = 0; lost.empty() && at < layout.databases.size(); ++at) {
+    GatherHealedDatabase(layout, at, &planning);
+  }
   planning.WarnOfTooFewNodes();
   return std::move(planning).Finish();
 }

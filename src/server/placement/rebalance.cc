@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/placement/evening.h"
+#include "server/placement/plan_notes.h"
 #include "server/placement/planner.h"
 #include "server/placement/planning.h"
 
@@ -109,6 +110,48 @@ bool EvenOut(const std::vector<ShardIndex>& movable, bool is_repeat, Planning* p
   return false;
 }
 
+/// Takes the effect of a move that the plan drops out of the nodes' usage.
+void Uncount(const Move& move, Plan* plan) {
+  const auto bytes = static_cast<std::int64_t>(move.bytes);
+  if (move.destination != kNoNode) {
+    --plan->after[move.destination].shards;
+    plan->after[move.destination].bytes -= bytes;
+  }
+  if (move.action >= Action::kMove) {
+    ++plan->after[move.source].shards;
+    plan->after[move.source].bytes += bytes;
+  }
+}
+
+/// Leaves a database that is kept together where it is if one of its shards is refused, because
+/// moving the others would split it. A database that gains a replica moves anyway.
+void KeepRefusedDatabases(const Layout& layout, Plan* plan) {
+  std::set<ShardId> refused;
+  for (const Refusal& refusal : plan->refusals) refused.insert(refusal.shard);
+  std::set<DatabaseIndex> staying;
+  for (const Shard& shard : layout.shards) {
+    if (shard.database != kSpreadDatabase && refused.contains(shard.id)) {
+      staying.insert(shard.database);
+    }
+  }
+  for (const Move& move : plan->moves) {
+    if (move.action < Action::kMove) staying.erase(move.database);
+  }
+  std::set<std::string> names;
+  for (const Move& move : plan->moves) {
+    if (!staying.contains(move.database)) continue;
+    names.insert(layout.databases[move.database].name);
+    Uncount(move, plan);
+  }
+  if (names.empty()) return;
+  std::erase_if(plan->moves, [&](const Move& move) { return staying.contains(move.database); });
+  std::erase_if(plan->homes, [&](const NewHomes& each) {
+    return names.contains(layout.databases[each.database].name);
+  });
+  plan->warnings.push_back("the plan moves no shard of " + NameDatabases(names) +
+                           ", because it cannot move all of them");
+}
+
 /// Keeps only the first moves. They remain valid, because no move relies on room that one frees.
 void LimitMoves(std::size_t moves_max, Plan* plan) {
   if (plan->moves.size() <= moves_max) return;
@@ -126,18 +169,7 @@ void LimitMoves(std::size_t moves_max, Plan* plan) {
   plan->warnings.push_back("the limit leaves out " +
                            FormatCount(plan->moves.size() - moves_max, "move") +
                            "; repeat the command when the job has ended");
-  for (; plan->moves.size() > moves_max; plan->moves.pop_back()) {
-    const Move& move = plan->moves.back();
-    const auto bytes = static_cast<std::int64_t>(move.bytes);
-    if (move.destination != kNoNode) {
-      --plan->after[move.destination].shards;
-      plan->after[move.destination].bytes -= bytes;
-    }
-    if (move.action >= Action::kMove) {
-      ++plan->after[move.source].shards;
-      plan->after[move.source].bytes += bytes;
-    }
-  }
+  for (; plan->moves.size() > moves_max; plan->moves.pop_back()) Uncount(plan->moves.back(), plan);
 }
 
 }  // namespace
@@ -160,6 +192,7 @@ Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
   }
   planning.WarnOfTooFewNodes();
   Plan plan = std::move(planning).Finish();
+  KeepRefusedDatabases(layout, &plan);
   GroupMovesByDatabase(&plan);
   LimitMoves(options.moves_max, &plan);
   return plan;

@@ -8,11 +8,12 @@
 namespace almanac::server {
 namespace {
 
-/// The part of a task, in percent, that is done when it reaches `step`. The steps that undo a copy
-/// rank above those that they can follow, so that a job's percentage does not fall.
-double PercentAt(model::TaskStep step) {
+/// The part of a task, in percent, that is done when it reaches its step. The steps that undo a
+/// copy rank above those that they can follow, so that a job's percentage does not fall.
+double PercentOf(const model::ShardTask& task) {
   using model::TaskStep;
-  switch (step) {
+  if (task.step == TaskStep::kCopy && task.wait != model::TaskWait::kNone) return 45;
+  switch (task.step) {
     case TaskStep::kQueued:
     case TaskStep::kClear:
     case TaskStep::kCopy:
@@ -45,8 +46,8 @@ JobAdvance AdvanceOf(const model::ShardJob& job) {
   double bytes = 100 * real(progress.finished_bytes);
   job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
     if (task.step != model::TaskStep::kQueued) ++advance.running;
-    tasks += PercentAt(task.step);
-    bytes += PercentAt(task.step) * real(task.bytes);
+    tasks += PercentOf(task);
+    bytes += PercentOf(task) * real(task.bytes);
     return false;
   });
   // A task's time has a fixed part and a part that grows with its bytes, so average both measures.

@@ -6,11 +6,12 @@
 
 #include <algorithm>
 
+#include "base/log.h"
 #include "base/text/quantities.h"
 #include "model/barrier_database.h"
 #include "model/copy_records.h"
-#include "model/homes.h"
 #include "model/lookups.h"
+#include "model/move_tasks.h"
 #include "model/placement.h"
 #include "server/shards/sweep.h"
 
@@ -21,7 +22,7 @@ namespace {
 constexpr unsigned kJobWorkers = 6;
 constexpr unsigned kUrgentJobWorkers = 9;
 constexpr unsigned kJobChores = 2;
-/// How many queued tasks of a job one tick skips before it stops scanning. It misses no running
+/// How many queued tasks of a job one tick considers before it stops scanning. It misses no running
 /// task, because each of those was within this range when it began.
 constexpr std::size_t kTaskLookahead = 2048;
 /// Per job and destination: one task that copies, and one that is ready to.
@@ -48,29 +49,11 @@ unsigned CircumstancesOf(const TaskInCluster& at) {
   return bits;
 }
 
-/// Lets a rebalance move one database that is kept together at a time, because queries on such a
-/// database can lose their results while only a part of it has moved.
-class DatabaseTurn {
- public:
-  DatabaseTurn(const model::Cluster& cluster, const model::ShardJob& job)
-      : cluster_(cluster),
-        applies_(job.kind == model::JobKind::kRebalance && cluster.private_state().rules) {}
-
-  /// Call it for the unfinished tasks in order. The first that has yet to change owners has the
-  /// turn.
-  [[nodiscard]] bool Admits(const model::ShardTask& task) {
-    if (!applies_ || task.step >= model::TaskStep::kRetire) return true;
-    const model::ShardView shard = model::FindShard(cluster_, task.shard);
-    if (!shard || !model::RulesOf(cluster_).IsTogether(shard.database->name)) return true;
-    if (moving_ == nullptr) moving_ = shard.database;
-    return moving_ == shard.database;
-  }
-
- private:
-  const model::Cluster& cluster_;
-  const bool applies_;
-  const model::Database* moving_ = nullptr;
-};
+/// Tasks of one shard run in their order, except those that their gates coordinate.
+bool RunSideBySide(const model::ShardTask& first, const model::ShardTask& task) {
+  return task.kind == model::TaskKind::kRefill ? first.kind == task.kind
+                                               : task.move != 0 && first.move == task.move;
+}
 
 }  // namespace
 
@@ -105,15 +88,16 @@ void JobDriver::Tick() {
   std::erase_if(first_seen_, [&](const auto& entry) {
     return model::FindJob(*cluster, entry.first) == nullptr;
   });
+  std::erase_if(phase_starts_, [&](const auto& entry) {
+    const model::ShardJob* job = model::FindJob(*cluster, std::get<0>(entry.first));
+    return job == nullptr || model::HasEnded(job->state);
+  });
   // The newest first, so that a long rebalance does not hold up a heal or a single move.
   std::vector<DueTask> due;
   const auto& jobs = model::JobsOf(*cluster).jobs;
   for (std::size_t i = jobs.size(); i > 0; --i) Schedule(*cluster, *jobs[i - 1], due);
-  for (const bool is_admission : {true, false}) {
-    for (const DueTask& task : due) {
-      if (task.is_admission == is_admission) Dispatch(task);
-    }
-  }
+  std::ranges::stable_sort(due, {}, &DueTask::rank);
+  for (const DueTask& task : due) Dispatch(task);
   ScheduleUpkeep(*cluster);
 }
 
@@ -121,6 +105,7 @@ void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
   for (const auto& [key, run] : runs_) run->stop.request_stop();
   runs_.clear();
   first_seen_.clear();
+  phase_starts_.clear();
   std::exchange(term_stop_, std::stop_source()).request_stop();
   term_ = term;
   io_ = term ? std::make_shared<ShardIo>(env_, config_.move_grace) : nullptr;
@@ -135,39 +120,99 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
   first_seen_.try_emplace(job.id, env_.clock.Now());
   auto slots = static_cast<std::uint64_t>(
       std::count_if(runs_.lower_bound({job.id, 0}), runs_.lower_bound({job.id.Next(), 0}),
-                    [](const auto& entry) { return !entry.second->is_waiting; }));
+                    [](const auto& entry) { return entry.second->holds_slot(); }));
   const bool has_down_nodes = io_->probes().HasDownNodes();
-  std::set<ShardId> shards;
+  const auto is_postponed = [&](const model::ShardTask& task) {
+    return has_down_nodes && AwaitsDownNode(task);
+  };
+  const TaskWindow window = WindowOf(job, kTaskLookahead, is_postponed);
+  const WallTime now = env_.clock.WallNow();
+  const TaskGates gates(cluster, job, window, now);
+  std::map<ShardId, const model::ShardTask*> firsts;
   std::map<NodeId, unsigned> filling;
-  std::size_t considered = 0;
-  DatabaseTurn database_turn(cluster, job);
-  job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
-    const TaskInCluster at{cluster, job, position};
-    const bool is_first_of_shard = shards.insert(task.shard).second;
+  for (const PlacedTask& placed : window.tasks) {
+    const model::ShardTask& task = *placed.task;
+    const TaskInCluster at{cluster, job, placed.position};
+    const model::ShardTask& first = *firsts.try_emplace(task.shard, &task).first->second;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
-    const bool is_its_turn = database_turn.Admits(task);
-    auto run = runs_.find({job.id, position});
-    if (run == runs_.end() && task.step == model::TaskStep::kQueued) {
-      if (has_down_nodes && AwaitsDownNode(task)) return false;
+    auto found = runs_.find({job.id, placed.position});
+    if (found == runs_.end() && task.step == model::TaskStep::kQueued) {
       const bool has_slot = slots < config_.concurrent_shards &&
                             (!fills || filling[task.destination] < kFillingTasksMax);
-      if (job.state != model::JobState::kRunning || !is_first_of_shard || !is_its_turn ||
-          !has_slot) {
-        return ++considered == kTaskLookahead;
+      if (job.state != model::JobState::kRunning || !has_slot || is_postponed(task) ||
+          (&first != &task && !RunSideBySide(first, task))) {
+        continue;
       }
     }
-    if (run == runs_.end()) {
-      run = runs_.emplace(TaskKey(job.id, position), BeginRun(at)).first;
-      ++slots;
+    if (found == runs_.end()) {
+      found = runs_.emplace(TaskKey(job.id, placed.position), BeginRun(at)).first;
+      if (!IsAtGate(task)) ++slots;
     }
-    if (fills && !run->second->is_waiting) ++filling[task.destination];
-    if (IsDue(at, *run->second)) {
-      const bool is_admission = task.step == model::TaskStep::kAdmit;
-      due.push_back({run->first, run->second, is_admission,
-                     is_admission || job.grace > 0 || task.result != model::TaskResult::kNone});
-    }
+    TaskRun& run = *found->second;
+    const bool is_due = IsDue(at, run);
+    if (!run.is_working) PassGate(at, gates, run);
+    if (fills && run.holds_slot()) ++filling[task.destination];
+    if (!is_due || run.is_gated) continue;
+    using enum DueTask::Rank;
+    const bool is_admission = task.step == model::TaskStep::kAdmit;
+    const bool is_current = is_admission && IsCurrent(model::FindShard(cluster, task.shard), now);
+    due.push_back({found->first, found->second,
+                   is_current     ? kCurrentAdmission
+                   : is_admission ? kAdmission
+                                  : kOther,
+                   is_admission || job.grace > 0 || task.result != model::TaskResult::kNone});
+  }
+}
+
+void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run) {
+  const Gate gate = gates.Of({at.position, &at.task()}, IsOverdue(at));
+  run.is_gated = !IsOpen(gate);
+  run.memory.joins_alone = gate == Gate::kJoinsAlone;
+  if (!run.is_gated) return;
+  // The task may have been retrying when its gate closed.
+  run.is_blocked = false;
+  run.awaited_turn = NodeId();
+  if (!IsPaused(at)) run.activity = Describe(gate);
+}
+
+bool JobDriver::IsOverdue(const TaskInCluster& at) {
+  const model::DatabaseMove* move = model::ActiveMoveOf(at.job, at.task());
+  if (move == nullptr || move->phase != model::MovePhase::kCopying || at.task().is_late ||
+      (at.job.kind != model::JobKind::kHeal && at.job.absent.empty())) {
     return false;
-  });
+  }
+  PhaseStart& start = PhaseStartOf(at);
+  if (start.is_overdue || env_.clock.Now() - start.at < NodePatience(config_.move_grace)) {
+    return start.is_overdue;
+  }
+  log::Warn(
+      "Copying a database takes long, so its shards get their new replicas one by one; until the "
+      "job ends, queries through the new owner can return nothing",
+      {{"job", at.job.id.value()}, {"database", move->database}});
+  return start.is_overdue = true;
+}
+
+JobDriver::PhaseStart& JobDriver::PhaseStartOf(const TaskInCluster& at) {
+  const std::uint32_t move = at.task().move;
+  return phase_starts_
+      .try_emplace({at.job.id, move, at.job.moves.at(move - 1).phase},
+                   PhaseStart{env_.clock.Now(), at.cluster.index()})
+      .first->second;
+}
+
+// A barrier changes the metadata itself. So the tasks whose owners one entry has changed share one
+// index, and thus one barrier.
+MetaIndex JobDriver::BarrierIndexOf(const TaskInCluster& at) {
+  using enum model::MovePhase;
+  using model::TaskStep;
+  const model::ShardTask& task = at.task();
+  if (task.move == 0 || task.move > at.job.moves.size()) return at.cluster.index();
+  const model::MovePhase phase = at.job.moves[task.move - 1].phase;
+  const bool is_shared = (phase == kCopying && task.step == TaskStep::kClear) ||
+                         (phase == kJoined && task.step == TaskStep::kAdmit) ||
+                         (phase == kEnded && task.step == TaskStep::kRetire) ||
+                         (phase == kAbandoned && task.step == TaskStep::kWithdraw);
+  return is_shared ? PhaseStartOf(at).index : at.cluster.index();
 }
 
 bool JobDriver::AwaitsDownNode(const model::ShardTask& task) const {
@@ -182,12 +227,13 @@ JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
   run->io = io_;
   run->circumstances = CircumstancesOf(at);
   run->step = task.step;
+  run->wait = task.wait;
   run->step_began = now;
   run->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     run->resumes_at = leads_since_ + GraceOf(at.job);
-  } else if (IsRefillOfLostCopy(task)) {
+  } else if (task.kind == model::TaskKind::kRefill) {
     // The job's start has disowned the node, and only writes in flight could create a copy since.
     const Instant landed =
         first_seen_[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
@@ -216,6 +262,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, TaskRun& run) {
   if (std::exchange(run.is_interrupted, false)) {
     run.memory.seen.clear();
     run.memory.waited.clear();
+    run.memory.is_merged = false;
     run.freshness.since = now;
     run.due_at = Instant();
     run.awaited_turn = NodeId();

@@ -15,6 +15,7 @@
 #include <set>
 #include <stop_token>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,7 @@
 #include "model/shard_jobs.h"
 #include "server/shards/job_measurements.h"
 #include "server/shards/shard_io.h"
+#include "server/shards/task_gates.h"
 
 namespace almanac::server {
 
@@ -56,6 +58,7 @@ class JobDriver {
   struct TaskRun {
     StepMemory memory;
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
+    model::TaskWait wait = model::TaskWait::kNone;    ///< Likewise.
     Instant step_began;
     Freshness freshness{};
     Duration worked{};  ///< Since the last retry.
@@ -66,6 +69,7 @@ class JobDriver {
     Instant due_at;
     bool is_working = false;
     bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
+    bool is_gated = false;        ///< It waits for other tasks, and holds no slot either.
     bool is_blocked = false;      ///< Has failed repeatedly, and not queued or transferred since.
     bool is_interrupted = false;  ///< `circumstances` changed, so the step must start again.
     unsigned circumstances = 0;
@@ -76,6 +80,7 @@ class JobDriver {
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
 
+    [[nodiscard]] bool holds_slot() const { return !is_waiting && !is_gated; }
     /// A retry that transfers data may last for hours, and does not count as blocked.
     [[nodiscard]] bool IsBlocked() const {
       return is_blocked && progress.bytes_read == 0 && progress.bytes_uploaded == 0;
@@ -85,8 +90,15 @@ class JobDriver {
   struct DueTask {
     TaskKey key;
     RunPtr run;
-    bool is_admission;  ///< It admits a copy; until then, queries lack points.
-    bool is_urgent;     ///< An admission, a cancelled task, or one that a request waits for.
+    /// Until a copy is admitted, queries lack points, and most of all those of current shards.
+    enum class Rank : std::uint8_t { kCurrentAdmission, kAdmission, kOther } rank;
+    bool is_urgent;  ///< An admission, a cancelled task, or one that a request waits for.
+  };
+  /// When this term first saw a move in one of its phases.
+  struct PhaseStart {
+    Instant at;
+    MetaIndex index;
+    bool is_overdue = false;
   };
   /// A periodic chore, on a worker.
   struct Chore {
@@ -98,6 +110,12 @@ class JobDriver {
   void BeginTerm(std::optional<std::pair<model::GroupId, Term>> term);
   void Schedule(const model::Cluster& cluster, const model::ShardJob& job,
                 std::vector<DueTask>& due);
+  void PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run);
+  /// Whether a move that restores replicas has copied for so long that its shards join one by one.
+  [[nodiscard]] bool IsOverdue(const TaskInCluster& at);
+  [[nodiscard]] PhaseStart& PhaseStartOf(const TaskInCluster& at);
+  /// The metadata that the barrier of the task's step must cover.
+  [[nodiscard]] MetaIndex BarrierIndexOf(const TaskInCluster& at);
   /// Whether the destination is down, but not for long enough to fail the task.
   [[nodiscard]] bool AwaitsDownNode(const model::ShardTask& task) const;
   [[nodiscard]] RunPtr BeginRun(const TaskInCluster& at);
@@ -135,6 +153,7 @@ class JobDriver {
   Instant leads_since_;
   std::map<TaskKey, RunPtr> runs_;
   std::map<model::JobId, Instant> first_seen_;  ///< In this term.
+  std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts_;
   std::set<NodeId> turns_;  ///< Nodes that a worker lists, uploads to or deletes on.
   unsigned working_ = 0;
   Chore upkeep_;

@@ -6,6 +6,7 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "model/move_tasks.h"
 #include "model/shard_jobs.h"
 #include "server/census/census_report.h"
 
@@ -63,8 +64,8 @@ std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId
   });
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      if (task.destination != node ||
-          (task.step != model::TaskStep::kAdmit && task.step != model::TaskStep::kCatchUp)) {
+      if (task.destination != node || !model::HasJoined(task) ||
+          task.wait == model::TaskWait::kCaughtUp) {
         return false;
       }
       const model::ShardView arriving = model::FindShard(cluster, task.shard);

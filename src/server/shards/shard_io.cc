@@ -104,6 +104,8 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
     case OperationKind::kTurn:
     case OperationKind::kWindow:
       return "waiting for another copy or deletion on " + node;
+    case OperationKind::kConfirm:
+      return "checking that " + node + " responds";
     case OperationKind::kRank:
       return "choosing the replica to copy";
     case OperationKind::kCreate:
@@ -172,6 +174,8 @@ ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
       return Merge(request, landed_by);
     case OperationKind::kCreate:
       return Create(request);
+    case OperationKind::kConfirm:
+      return probes_.FindDown(request.node, request.stop).value_or(ShardObservation());
     case OperationKind::kIndex:
       return CheckIndex(request);
     case OperationKind::kIndexesAfterDeletion:

@@ -40,6 +40,20 @@ auto FindTurn(std::vector<ShardObservation>& seen) {
                            [](const ShardObservation& each) { return each.operation.kind; });
 }
 
+/// The action must be a command.
+model::Command CommandOf(const TaskAction& action) {
+  if (const auto* advance = std::get_if<model::AdvanceTask>(&action)) return *advance;
+  if (const auto* hold = std::get_if<model::HoldTask>(&action)) return *hold;
+  if (const auto* move = std::get_if<model::MoveDatabase>(&action)) return *move;
+  return std::get<model::RefillReplica>(action);
+}
+
+void LogMovedDatabase(const model::ShardJob& job, const model::MoveDatabase& command) {
+  log::Info(command.phase == model::MovePhase::kJoined ? "Added the new owners of a database"
+                                                       : "Removed the former owners of a database",
+            {{"job", job.id.value()}, {"database", job.moves.at(command.move - 1).database}});
+}
+
 void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& command) {
   log::Write(model::IsFailure(command.result) ? log::Level::kWarn : log::Level::kInfo,
              "Finished a shard task",
@@ -59,7 +73,10 @@ void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& st
     const model::ShardJob* job = model::FindJob(*cluster, key.first);
     if (job == nullptr) break;
     const TaskInCluster at{*cluster, *job, key.second};
-    if (at.task().step != run.step) BeginStep(at, run);
+    if (at.task().step != run.step || at.task().wait != run.wait) {
+      BeginStep(at, run);
+      if (IsAtGate(at.task())) break;  // The next tick decides whether the task continues.
+    }
     if (run.step == model::TaskStep::kFinished || IsPaused(at)) break;
     wait = Act(at, run, stop);
   }
@@ -77,17 +94,22 @@ void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& st
 void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
   const Instant now = env_.clock.Now();
   const model::TaskStep ended = std::exchange(run.step, at.task().step);
-  run.memory = std::move(run.memory).After(ended, run.step);
-  if (run.step != model::TaskStep::kDelete && run.step != model::TaskStep::kCatchUp) {
-    run.freshness.index = at.cluster.index();
-  }
+  const model::TaskWait waited = std::exchange(run.wait, at.task().wait);
+  run.memory = ended == run.step ? std::move(run.memory).After(waited, run.wait)
+                                 : std::move(run.memory).After(ended, run.step);
   if (run.step == model::TaskStep::kDiscard) run.freshness.since = now;
   run.retries = 0;
   run.worked = {};
   const std::lock_guard lock(mutex_);
-  JobMeasurements::Step& measured = measurements_.steps[ended];
-  ++measured.completed;
-  measured.time += now - std::exchange(run.step_began, now);
+  if (ended != run.step) {
+    if (run.step != model::TaskStep::kDelete && run.step != model::TaskStep::kCatchUp) {
+      run.freshness.index = BarrierIndexOf(at);
+    }
+    JobMeasurements::Step& measured = measurements_.steps[ended];
+    ++measured.completed;
+    measured.time += now - std::exchange(run.step_began, now);
+  }
+  run.is_gated = IsAtGate(at.task());
   run.is_waiting = false;
   run.is_blocked = false;
   if (run.step != model::TaskStep::kDelete) ReleaseTurn(run);
@@ -101,15 +123,15 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
   }
   if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, run, std::move(*retry));
   const auto* advance = std::get_if<model::AdvanceTask>(&action);
-  const auto executed = advance != nullptr
-                            ? env_.store.Execute(*advance)
-                            : env_.store.Execute(std::get<model::RefillReplica>(action));
+  const auto executed = env_.store.Execute(CommandOf(action));
   if (!executed) {
     return Retry(at, run,
                  {0, WaitCause::kNode, "cannot record the step: " + executed.error().message});
   }
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
+  } else if (const auto* move = std::get_if<model::MoveDatabase>(&action)) {
+    LogMovedDatabase(at.job, *move);
   }
   return std::nullopt;
 }

@@ -143,6 +143,11 @@ void Read(Line& l, StartJob& c) {
   ShardTask task{.kind = ParseEnum<TaskKind>(l.Text("task")),
                  .source = NodeId(l.NumberOr("from", 0)),
                  .destination = NodeId(l.NumberOr("to", 0))};
+  if (const auto database = l.MaybeText("move")) {
+    c.moves.push_back({*database, ReadNodes(l, "home"), ReadNodes(l, "former-home")});
+    task.move = 1;
+    task.replaced = NodeId(l.NumberOr("replaced", 0));
+  }
   for (const std::string& id : l.Texts("shard")) {
     task.shard = ShardId(ParseNumber(id));
     c.tasks.push_back(task);

@@ -294,7 +294,14 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
       lines.push_back("task" + Shown("job", job->id.value()) + Shown("shard", task->shard.value()) +
                       Shown("step", std::string(Name(task->step))) +
                       Shown("result", std::string(Name(task->result))));
+      if (task->wait != TaskWait::kNone) {
+        lines.back() += Shown("wait", static_cast<std::uint64_t>(task->wait));
+      }
     });
+    for (const DatabaseMove& move : job->moves) {
+      lines.push_back("move" + Shown("job", job->id.value()) + Shown("db", move.database) +
+                      Shown("phase", static_cast<std::uint64_t>(move.phase)));
+    }
   }
 }
 

@@ -9,6 +9,7 @@
 #include "base/go/go_time.h"
 #include "model/lookups.h"
 #include "server/shards/job_advance.h"
+#include "server/shards/task_gates.h"
 
 namespace almanac::server {
 namespace {
@@ -79,8 +80,8 @@ boost::json::object TaskJson(const model::Cluster& cluster, std::size_t position
 bool Passes(TaskPage::Filter filter, const model::ShardTask& task) {
   if (filter == TaskPage::Filter::kAll) return true;
   if (filter == TaskPage::Filter::kRunning) return TaskStateName(task) == "running";
-  const bool has_counts =
-      task.kind == model::TaskKind::kRepair && task.missing_values + task.differing_values > 0;
+  const bool has_counts = model::StoredKind(task.kind) == model::TaskKind::kRepair &&
+                          task.missing_values + task.differing_values > 0;
   const bool is_plain = task.result == TaskResult::kShardGone ||
                         task.result == TaskResult::kCancelled ||
                         (task.result == TaskResult::kDone && !has_counts);
@@ -98,9 +99,14 @@ bool ClearsStrays(const model::ShardJob& job) {
 std::string WaitingText(const model::ShardJob& job, const TaskActivity& activity) {
   if (model::HasEnded(job.state)) return "";
   if (job.state == model::JobState::kPaused) return "paused";
-  for (const auto& [position, text] : activity) {
-    if (text.empty() || position >= job.tasks.size()) continue;
-    return "shard " + std::to_string(job.tasks.at(position)->shard.value()) + ": " + text;
+  // A task that waits for other tasks does not show the cause.
+  for (const bool is_at_gate : {false, true}) {
+    for (const auto& [position, text] : activity) {
+      if (text.empty() || position >= job.tasks.size()) continue;
+      const model::ShardTask& task = *job.tasks.at(position);
+      if (IsAtGate(task) == is_at_gate)
+        return "shard " + std::to_string(task.shard.value()) + ": " + text;
+    }
   }
   return "";
 }

@@ -161,7 +161,7 @@ void KillRepair(const CallPtr& call) {
   JobParameters parameters(call);
   const ShardId shard = parameters.Shard();
   const auto matches = [shard](const model::ShardTask& task) {
-    return task.shard == shard && task.kind == model::TaskKind::kRepair;
+    return task.shard == shard && model::StoredKind(task.kind) == model::TaskKind::kRepair;
   };
   KillTask(call, &parameters, matches,
            "shard " + std::to_string(shard.value()) + " is not being repaired; see `jobs`");

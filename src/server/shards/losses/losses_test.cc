@@ -3,6 +3,7 @@
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
 #include "datanode/marker.h"
+#include "server/census/job_history.h"
 #include "server/shards/losses/refill_plan.h"
 #include "testing/kits/job_test_kit.h"
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -35,10 +36,14 @@ class RefillPlanner {
       return plan_.sound.push_back({copy.shard, disk.node});
     }
     if (busy_.contains(copy.shard) || !IsListedSince(disk.node, disk)) return;
-    if (HadNoPoints(copy.shard, *shard.owners, disk)) {
+    model::ShardTask task = RefillOf(copy.shard, disk);
+    // If all points of the shard were deleted, only the old disk still has them.
+    const bool may_revive =
+        disk.may_hold_deleted_points() && task.source != NodeId() &&
+        census_.BytesOf(disk.node, copy.shard).value_or(0) > datanode::kBytesWithoutAPointMax;
+    if (!may_revive && HadNoPoints(copy.shard, *shard.owners, disk)) {
       return plan_.sound.push_back({copy.shard, disk.node});
     }
-    model::ShardTask task = RefillOf(copy.shard, disk);
     if (task.source == NodeId()) return;
     if (refiller_ == Refiller::kOperator ||
         (refiller_ == Refiller::kLeader && disk.kind != model::DiskKind::kForeign)) {
@@ -57,17 +62,7 @@ class RefillPlanner {
 
   [[nodiscard]] model::SettleCopies Finish(WallTime now) && {
     std::vector<model::ShardTask>& tasks = plan_.job.tasks;
-    std::map<ShardId, std::tuple<bool, bool, model::UnixNanos>> ranks;
-    for (const model::ShardTask& task : tasks) {
-      const model::ShardGroup& group = *model::FindShard(cluster_, task.shard).group;
-      // Shards of which the node still has a copy come first. That copy must be deleted, which is
-      // safe only before the node receives other shards.
-      ranks[task.shard] = {census_.BytesOf(task.destination, task.shard).has_value(),
-                           group.start_time <= now.unix_nanos && now.unix_nanos < group.end_time,
-                           group.end_time};
-    }
-    std::ranges::stable_sort(tasks, std::greater<>(),
-                             [&](const model::ShardTask& task) { return ranks.at(task.shard); });
+    SortRefills(now, &tasks);
     tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
     plan_.sound.resize(std::min(plan_.sound.size(), model::kTasksPerJobMax));
     plan_.outdated.resize(std::min(plan_.outdated.size(), model::kTasksPerJobMax));
@@ -78,6 +73,25 @@ class RefillPlanner {
   }
 
  private:
+  /// Makes the refills of one database on one node consecutive, from the newest group to the
+  /// oldest, which is the order in which they join. The databases that take writes come first.
+  void SortRefills(WallTime now, std::vector<model::ShardTask>* tasks) const {
+    std::map<ShardId, model::ShardView> shards;
+    std::set<const model::Database*> written;
+    for (const model::ShardTask& task : *tasks) {
+      const model::ShardView& shard = shards[task.shard] = model::FindShard(cluster_, task.shard);
+      // A new disk has a copy only if the shard has taken writes since the node's start.
+      if (shard.group->Covers(now.unix_nanos) || census_.BytesOf(task.destination, task.shard)) {
+        written.insert(shard.database);
+      }
+    }
+    std::ranges::stable_sort(*tasks, {}, [&](const model::ShardTask& task) {
+      const model::ShardView& shard = shards.at(task.shard);
+      return std::tuple(!written.contains(shard.database), std::string_view(shard.database->name),
+                        task.destination, ~shard.group->effective_end());
+    });
+  }
+
   /// Returns whether the node's listing shows its recorded disk, and was taken after the change of
   /// disk `changed` was recorded.
   [[nodiscard]] bool IsListedSince(NodeId id, const model::NodeDisk& changed) const {
@@ -104,7 +118,7 @@ class RefillPlanner {
   /// owner qualifies.
   [[nodiscard]] model::ShardTask RefillOf(ShardId shard, const model::NodeDisk& disk) const {
     model::ShardTask task{.shard = shard,
-                          .kind = model::TaskKind::kRepair,
+                          .kind = model::TaskKind::kRefill,
                           .destination = disk.node,
                           .replaced = disk.node,
                           .reason = disk.may_hold_deleted_points()

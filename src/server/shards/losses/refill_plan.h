@@ -22,8 +22,9 @@ enum class Refiller : std::uint8_t {
 };
 
 /// Plans a refill of each displaced copy, and retries the refills that ended because a node failed.
-/// A refill needs another owner that runs on its recorded disk and lists the shard. Shards that
-/// take writes come first, then the newest. `cluster` may be newer than `census`.
+/// A refill needs another owner that runs on its recorded disk and lists the shard. The databases
+/// that take writes come first, each from its newest group to its oldest. `cluster` may be newer
+/// than `census`.
 [[nodiscard]] model::SettleCopies PlanRefills(const model::Cluster& cluster,
                                               const CensusReport& census, Refiller refiller,
                                               WallTime now);

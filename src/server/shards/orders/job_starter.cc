@@ -25,6 +25,7 @@
 #include "server/shards/orders/plan_warnings.h"
 #include "server/shards/orders/settled_census.h"
 #include "server/shards/orders/stray_tasks.h"
+#include "server/shards/orders/whole_moves.h"
 #include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
 
@@ -238,6 +239,21 @@ bool HasTaskEnded(const model::Cluster& cluster, const model::CancelTask& cancel
   return job == nullptr || job->tasks.at(cancel.task)->step == model::TaskStep::kFinished;
 }
 
+void WarnOfNodes(const CensusReport& census, PlannedJob* planned) {
+  for (const DataNodeReport& node : census.nodes) {
+    if (node.is_refused) {
+      planned->plan.warnings.push_back(
+          node.node.tcp_address +
+          " runs, but its cluster token is refused; its copies are not "
+          "lost, so correct the token first");
+    }
+    const auto label = node.labels.find(std::string(placement::kCapacityLabel));
+    if (label == node.labels.end() || placement::ParseCapacity(label->second)) continue;
+    planned->plan.warnings.push_back(
+        placement::CapacityWarning(node.node.tcp_address, label->second));
+  }
+}
+
 void WarnOfTakeover(const std::vector<model::CancelTask>& cancels, PlannedJob* planned) {
   std::map<model::JobId, std::uint64_t> counts;
   for (const model::CancelTask& cancel : cancels) ++counts[cancel.job];
@@ -313,7 +329,7 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
   if (planned && !planned->homes.databases.empty() && !order.is_dry_run) {
-    // The homes come first, so that new shard groups go where the job takes the others.
+    // These databases have no DatabaseMove, so new shard groups go to their new homes at once.
     const auto set = store::ExecuteAndWait(env_.store, env_.clock, planned->homes, order.origin);
     if (!set) return tl::unexpected(set.error());
   }
@@ -390,17 +406,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   }
   if (order.is_for_strays())
     return PlanStrays(order, **census, &planned).map([&] { return planned; });
-  for (const DataNodeReport& node : (*census)->nodes) {
-    if (node.is_refused) {
-      planned.plan.warnings.push_back(node.node.tcp_address +
-                                      " runs, but its cluster token is refused; its copies are not "
-                                      "lost, so correct the token first");
-    }
-    const auto label = node.labels.find(std::string(placement::kCapacityLabel));
-    if (label == node.labels.end() || placement::ParseCapacity(label->second)) continue;
-    planned.plan.warnings.push_back(
-        placement::CapacityWarning(node.node.tcp_address, label->second));
-  }
+  WarnOfNodes(**census, &planned);
   const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);
   planned.omitted = moves.size() - count;
   for (std::size_t i = 0; i < count; ++i) {
@@ -411,6 +417,12 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     AddRefills(*planned.cluster, **census, now, &planned.tasks);
   }
   planned.homes = HomesOf(planned, layout.databases);
+  if (order.kind != OrderKind::kMove &&
+      planned.cluster->feature_level() >= model::FeatureLevel::kDatabaseMoves) {
+    const bool restores =
+        order.kind == OrderKind::kHeal || !AbsentNodes(order, planned.nodes).empty();
+    planned.moves = GroupIntoMoves(*planned.cluster, now, restores, &planned.tasks, &planned.homes);
+  }
   planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
   WarnOfMerges(layout.shards, &planned);
   WarnOfLosses(**census, &planned);
@@ -427,8 +439,10 @@ Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
                               .description = DescriptionOf(order),
                               .tasks = planned->tasks,
                               .absent = AbsentNodes(order, planned->nodes),
-                              .request = order.request_id};
-  const bool refills = std::ranges::any_of(start.tasks, IsRefillOfLostCopy);
+                              .request = order.request_id,
+                              .moves = planned->moves};
+  const bool refills =
+      std::ranges::count(start.tasks, model::TaskKind::kRefill, &model::ShardTask::kind) > 0;
   const auto started = store::ExecuteAndWait(
       env_.store, env_.clock,
       refills ? model::Command(model::SettleCopies{start}) : model::Command(start), order.origin);

@@ -76,6 +76,7 @@ struct PlannedJob {
   bool was_started_earlier = false;      ///< `job` is that of an earlier request.
   model::SetHomes homes = {};            ///< Stored before the job starts.
   std::vector<std::string> notes = {};
+  std::vector<model::DatabaseMove> moves = {};  ///< Each stores its homes when it joins.
 };
 
 /// Whether `job` is a drain of `node` that has not ended.

@@ -8,7 +8,6 @@
 
 #include "model/lookups.h"
 #include "model/observations.h"
-#include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/standing.h"
 
@@ -40,7 +39,8 @@ void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* plann
   }
   std::vector<ShardId> merged;
   for (const model::ShardTask& task : planned->tasks) {
-    if (!IsRefillOfLostCopy(task) && differing.erase(task.shard) > 0) merged.push_back(task.shard);
+    if (task.kind != model::TaskKind::kRefill && differing.erase(task.shard) > 0)
+      merged.push_back(task.shard);
   }
   if (merged.empty()) return;
   std::ranges::sort(merged);

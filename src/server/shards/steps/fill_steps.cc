@@ -18,7 +18,6 @@ namespace {
 constexpr std::chrono::seconds kDropLag{2};
 /// The limit on restarts of a step that has not failed, as when client writes race with a merge.
 constexpr unsigned kRoundsMax = 10;
-constexpr std::chrono::milliseconds kClearingPause{100};
 
 }  // namespace
 
@@ -54,10 +53,6 @@ void StepReplay::Clear() {
 
 void StepReplay::Copy() {
   const NodeId target = task_.destination;
-  if (IsRefillOfLostCopy(task_) && memory_.seen.empty() && AwaitsOtherDeletions()) {
-    action_ = TaskRetry{.pause = kClearingPause};
-    return;
-  }
   if (!TakeTurn(target)) return;
   const ShardObservation* listed = List(target);
   if (listed == nullptr) return;
@@ -104,7 +99,7 @@ void StepReplay::UploadFromBestDonor() {
         Address(task_.source) + " and restart it, or accept the loss with give-up-shards " +
         std::to_string(task_.shard.value()));
   }
-  Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
+  Join();
 }
 
 void StepReplay::RefuseUnlessDropped(const std::string& why) {
@@ -168,7 +163,7 @@ void StepReplay::CompleteUpload(NodeId donor) {
       Ask({Kind::kMerge, donor, target, Mode::kTail}) == nullptr) {
     return;
   }
-  Advance(TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = target});
+  Join();
 }
 
 // Merges the donor's newest values. The destination is now an owner and answers queries, so this
@@ -253,23 +248,23 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
   if (!Exists(task_.source) && !is_any_listed) {
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
   }
-  const bool restores = IsRefillOfLostCopy(task_);
-  if (task_.kind == TaskKind::kRepair && !restores) return Advance(TaskStep::kMerge);
+  if (task_.kind == TaskKind::kRepair) return Advance(TaskStep::kMerge);
   if (task_.kind == TaskKind::kMove) {
     const Owners leave = Disown(task_.source, {task_.destination}, source == Code::kUnlisted);
     if (source == Code::kOk || source == Code::kUnlisted) {
-      return Advance(TaskStep::kRetire, leave);
+      return Release(TaskResult::kNone, "", leave);
     }
-    return Finish(TaskResult::kFilesKept, why_incomplete, leave);
+    return Release(TaskResult::kFilesKept, why_incomplete, leave);
   }
-  const Owners replace =
-      restores ? Owners() : Disown(task_.replaced, {task_.destination}, !is_any_listed);
+  const Owners replace = task_.kind == TaskKind::kRefill
+                             ? Owners()
+                             : Disown(task_.replaced, {task_.destination}, !is_any_listed);
   if (!is_any_listed) {
-    Finish(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
+    Release(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
   } else if (!why_incomplete.empty()) {
-    Finish(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);
+    Release(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);
   } else {
-    Finish(TaskResult::kDone, unconfirmed, replace);
+    Release(TaskResult::kDone, unconfirmed, replace);
   }
 }
 

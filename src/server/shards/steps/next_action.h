@@ -17,9 +17,9 @@
 
 #include "base/clock.h"
 #include "model/cluster.h"
+#include "model/database_moves.h"
 #include "model/shard_commands.h"
 #include "model/shard_jobs.h"
-#include "server/census/job_history.h"
 #include "server/shards/copies/shard_copies.h"
 
 namespace almanac::server {
@@ -54,6 +54,7 @@ struct ShardOperation {
     kIndex,
     /// Repairs the indexes of the shards of `databases` on `node` that took writes during the job.
     kIndexesAfterDeletion,
+    kConfirm,  ///< `node` responds, and runs on its recorded disk.
   };
   /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
@@ -124,17 +125,24 @@ struct StepMemory {
   std::map<WaitCause, Duration> waited{};
   /// The destination holds a finished upload in which no comparison has found a fault.
   bool has_upload = false;
+  /// The driver's gate lets the task join without its move.
+  bool joins_alone = false;
+  /// At kReady: this leader has merged the waiting copy, and the job was not paused since.
+  bool is_merged = false;
 
   // These outlast the step.
-  std::set<NodeId> created{};  ///< The task created the shard on these nodes.
-  NodeId donor{};              ///< Sent the last upload.
-  NodeId fuller{};             ///< Has so many more values that the next upload must come from it.
-  bool has_refilled = false;   ///< Catch-up has gone back to replace the destination's copy.
+  unsigned replaced_copies = 0;  ///< How often a waiting copy had to be copied again.
+  std::set<NodeId> created{};    ///< The task created the shard on these nodes.
+  NodeId donor{};                ///< Sent the last upload.
+  NodeId fuller{};            ///< Has so many more values that the next upload must come from it.
+  bool has_refilled = false;  ///< Catch-up has gone back to replace the destination's copy.
 
   /// Appends an observation.
   void Add(ShardObservation observation);
   /// What remains when the task goes from one step to another.
   [[nodiscard]] StepMemory After(model::TaskStep from, model::TaskStep to) &&;
+  /// The same when the task stays at its step, and waits at another point.
+  [[nodiscard]] StepMemory After(model::TaskWait from, model::TaskWait to) &&;
 };
 
 /// Forget all but the first `kept` observations, wait, and call NextAction again.
@@ -146,8 +154,8 @@ struct TaskRetry {
 };
 
 /// After performing an operation, the caller adds its observation to the StepMemory.
-using TaskAction =
-    std::variant<ShardOperation, model::AdvanceTask, model::RefillReplica, TaskRetry>;
+using TaskAction = std::variant<ShardOperation, model::AdvanceTask, model::RefillReplica,
+                                model::HoldTask, model::MoveDatabase, TaskRetry>;
 
 /// The time that must lie between a deletion and the start of a shard group on the same node. A
 /// task also waits this long for a node or a compaction.

@@ -41,28 +41,12 @@ NodeId StepReplay::OwnerOnOldDisk() const {
   return is_any_sound ? old : NodeId();
 }
 
-// A node must not delete a copy while it receives another shard of the same database
-// (removal_window.h). So a refill uploads only after the job's other tasks have deleted their
-// copies of that database from the node. On a new disk, only earlier tasks can have such copies.
-// The search ends at the first queued task, because the tasks that have begun come first in a job.
-bool StepReplay::AwaitsOtherDeletions() const {
-  const model::NodeDisk* disk = model::DisksOf(cluster_).Find(task_.destination);
-  const bool has_many = disk != nullptr && disk->may_hold_deleted_points();
-  bool awaits = false;
-  job_.ForEachUnfinished([&](std::size_t position, const model::ShardTask& other) {
-    if (other.step == TaskStep::kQueued || (position >= position_ && !has_many)) return true;
-    awaits = other.step == TaskStep::kClear && other.destination == task_.destination &&
-             model::FindShard(cluster_, other.shard).database == shard_.database;
-    return awaits;
-  });
-  return awaits;
-}
-
 // A task refills at most once. It does not refill from the node that sent its upload, because the
 // same files would lack the same values. The step `clear` also requires that the source is an
-// owner, and the feature level kShardFiles for its copy records.
+// owner, and the feature level kShardFiles for its copy records. A task of a move does not refill,
+// because that would split its database.
 bool StepReplay::MayRefillFrom(NodeId donor) const {
-  return !memory_.has_refilled &&
+  return !memory_.has_refilled && !IsInMove() &&
          donor != (memory_.donor == NodeId() ? task_.source : memory_.donor) &&
          Owns(task_.source) && cluster_.feature_level() >= model::FeatureLevel::kShardFiles;
 }

@@ -6,6 +6,7 @@
 #include "base/text/quantities.h"
 #include "model/copy_records.h"
 #include "model/disks.h"
+#include "model/move_tasks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
@@ -22,8 +23,8 @@ void StepReplay::Drop() {
   const Nodes keepers = OwnersExcept(source, job_.absent);
   if (keepers.empty()) return Finish(TaskResult::kOwnersChanged, "no other owner is left");
   if (std::ranges::count(job_.absent, source) > 0) {
-    return Finish(TaskResult::kFilesKept, Address(source) + " is down, and keeps its files",
-                  Disown(source, keepers, false));
+    return Release(TaskResult::kFilesKept, Address(source) + " is down, and keeps its files",
+                   Disown(source, keepers, false));
   }
   bool is_unknown = false;
   for (const NodeId keeper : keepers) {
@@ -31,7 +32,7 @@ void StepReplay::Drop() {
     if (pass == nullptr) return;
     is_unknown = is_unknown || pass->code == Code::kUnlisted;
   }
-  Advance(TaskStep::kRetire, Disown(source, keepers, is_unknown));
+  Release(TaskResult::kNone, "", Disown(source, keepers, is_unknown));
 }
 
 void StepReplay::Retire() {
@@ -82,15 +83,17 @@ void StepReplay::Discard() {
   Finish(task_.result, task_.detail);
 }
 
-// The destination was an owner, so it may hold the only copy of a point.
+// A destination that was an owner may hold the only copy of a point. A waiting copy took no writes,
+// and may have missed a DELETE, so it is only compared.
 void StepReplay::Withdraw() {
   const NodeId node = task_.destination;
   if (IsShardLive() && Exists(node) && !Owns(node)) {
     std::string version;
-    const Spare spare = ProveSpare(node, Mode::kAddMissing, Reach::kAllNodes, &version);
+    const Mode mode = model::HasWaitingCopy(task_) ? Mode::kCompare : Mode::kAddMissing;
+    const Spare spare = ProveSpare(node, mode, Reach::kAllNodes, &version);
     if (spare == Spare::kInProgress || (spare == Spare::kProven && !Delete(node, version))) return;
   }
-  Finish(task_.result, "");
+  Finish(task_.result, task_.detail);
 }
 
 bool StepReplay::DeleteUnfinished(NodeId node) {
@@ -148,7 +151,7 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   // Deleting an empty copy cannot drop series from the index, so it needs no removal window.
   // Otherwise each of a node's many refills would wait until the previous one had caught up.
   bool is_empty = false;
-  if (IsRefillOfLostCopy(task_)) {
+  if (task_.kind == TaskKind::kRefill) {
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return Spare::kInProgress;
     is_empty = listed->copy_bytes <= datanode::kBytesWithoutAPointMax;

@@ -9,6 +9,7 @@
 
 #include "model/copy_records.h"
 #include "model/disks.h"
+#include "model/move_tasks.h"
 #include "server/census/census_report.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
@@ -58,12 +59,21 @@ void StepMemory::Add(ShardObservation observation) {
 StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
   using model::TaskStep;
   StepMemory next{
+      .replaced_copies = replaced_copies,
       .created = std::move(created),
       .donor = donor,
       .fuller = fuller,
       .has_refilled = has_refilled || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
   // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
+  return next;
+}
+
+StepMemory StepMemory::After(model::TaskWait from, model::TaskWait to) && {
+  using model::TaskWait;
+  StepMemory next = std::move(*this).After(model::TaskStep::kCopy, model::TaskStep::kCopy);
+  next.is_merged = from == TaskWait::kCopied && to == TaskWait::kReady;
+  if (from == TaskWait::kCopied && to == TaskWait::kNone) ++next.replaced_copies;
   return next;
 }
 
@@ -97,11 +107,16 @@ TaskAction StepReplay::Run() && {
 
 void StepReplay::RunStep() {
   const TaskKind kind = task_.kind;
+  if (IsInMove() && !IsUndoing()) {
+    if (task_.wait == TaskWait::kCopied) return MergeWaitingCopy();
+    if (task_.wait == TaskWait::kReady) return JoinDatabase();
+    if (task_.wait == TaskWait::kCaughtUp) return ReleaseDatabase();
+  }
   switch (task_.step) {
     case TaskStep::kQueued:
       if (kind == TaskKind::kMove || kind == TaskKind::kAdd) return Advance(TaskStep::kClear);
       if (kind == TaskKind::kErase) return Advance(TaskStep::kDelete);
-      if (IsRefillOfLostCopy(task_)) return DisownLostCopy();
+      if (kind == TaskKind::kRefill) return DisownLostCopy();
       return Advance(kind == TaskKind::kRetire ? TaskStep::kRetire : TaskStep::kMerge);
     case TaskStep::kClear:
       return Clear();
@@ -133,7 +148,7 @@ bool StepReplay::FindObstacle() {
       step == TaskStep::kClear || step == TaskStep::kCopy || (copies && step == TaskStep::kQueued);
   // A repair merges with the operator's consent, and the other two write nothing.
   const bool allows_old_disk = task_.kind == TaskKind::kCompare || task_.kind == TaskKind::kErase ||
-                               (task_.kind == TaskKind::kRepair && !IsRefillOfLostCopy(task_));
+                               task_.kind == TaskKind::kRepair;
   if (task_.result != TaskResult::kNone) {
     GiveUp(task_.result, task_.detail);
   } else if (!IsShardLive() && task_.kind != TaskKind::kErase) {
@@ -183,6 +198,9 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
   }
   if (IsRetiring() && result == TaskResult::kCancelled && has_disowned) {
     return Finish(result, "the source was already disowned; the sweep will delete its files");
+  }
+  if (model::HasWaitingCopy(task_) && result != TaskResult::kShardGone) {
+    return Conclude(TaskStep::kWithdraw, result, why, {});
   }
   if (task_.step == TaskStep::kCopy || (IsAdmitted() && result == TaskResult::kShardGone)) {
     return Conclude(TaskStep::kDiscard, result, why, {});

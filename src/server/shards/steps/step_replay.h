@@ -10,6 +10,7 @@
 
 #include <initializer_list>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,7 @@ class StepReplay {
   using TaskKind = model::TaskKind;
   using TaskResult = model::TaskResult;
   using TaskStep = model::TaskStep;
+  using TaskWait = model::TaskWait;
 
   // A function that returns null, false or kInProgress has set the action; its caller returns.
 
@@ -54,6 +56,21 @@ class StepReplay {
   /// as in copies::MergeReport.
   void Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
              const std::string& unconfirmed);
+
+  // move_steps.cc
+  [[nodiscard]] bool IsInMove() const;
+  [[nodiscard]] model::HoldTask HoldCommand(TaskWait to) const;
+  void Hold(TaskWait to) { action_ = HoldCommand(to); }
+  /// Makes the destination an owner. In a move, it waits for the other tasks instead.
+  void Join();
+  /// Applies `leave`, and ends with `outcome`, or retires the source if that is kNone. In a move,
+  /// it waits for the other tasks instead.
+  void Release(TaskResult outcome, std::string detail, Owners leave);
+  void MergeWaitingCopy();
+  void ReplaceWaitingCopy(NodeId donor);
+  void JoinDatabase();
+  void ReleaseDatabase();
+  [[nodiscard]] std::set<NodeId> DestinationsOfMove(bool only_of_leaving_sources) const;
 
   // retire_steps.cc
   enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };
@@ -96,7 +113,6 @@ class StepReplay {
 
   // refill_steps.cc
   void DisownLostCopy();
-  [[nodiscard]] bool AwaitsOtherDeletions() const;
   /// Whether catch-up starts a refill if the destination lacks much of what `donor` has.
   [[nodiscard]] bool MayRefillFrom(NodeId donor) const;
   void RefillDestination(NodeId donor);

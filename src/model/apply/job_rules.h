@@ -1,0 +1,63 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the commands on shard jobs share, and how other commands affect the moves of databases.
+//
+// Layer: model. Only Apply() uses it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "model/apply/draft.h"
+#include "model/shard_jobs.h"
+
+namespace almanac::model {
+
+// apply_job.cc
+/// Cuts between UTF-8 characters.
+[[nodiscard]] std::string ClippedJobText(const std::string& text);
+/// A copy of the job, or the rejection if it is unknown or has ended.
+[[nodiscard]] tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id);
+/// Stores a new or changed job, and ends it if no task is left.
+void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry);
+
+// apply_placement.cc
+/// Sets NodeMarks::has_unknown_copies, unless the node has left the cluster.
+void MarkUnknownCopies(Draft& draft, NodeId node);
+
+// apply_database_moves.cc. The caller stores `job`.
+/// Undoes these moves, if they are active: removes the destinations from the owners, restores the
+/// homes, and gives `result` and `why` to the tasks that have no result yet.
+void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>& moves,
+                  TaskResult result, const std::string& why, const EntryContext& entry);
+/// Call it when a task of an active move has got its result on its own.
+void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryContext& entry);
+/// Abandons the moves of all jobs that have copied a shard to the node, which has lost its disk.
+void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry);
+
+// moving_groups.cc
+/// How a new shard group takes part in the move of its database.
+struct MovingGroup {
+  JobId job{};
+  /// The owners of its shard. Without `is_complete`, they are the usable ones of the move's homes,
+  /// and the caller adds more if these are too few.
+  std::vector<NodeId> owners{};
+  bool is_complete = false;
+  std::vector<ShardTask> tasks{};  ///< To append to the job, once the shard has its id.
+};
+struct NewGroupPlace {
+  const std::string& database;
+  const RetentionPolicy& policy;
+  UnixNanos time;
+  std::size_t replicas;
+  const std::vector<Node>& eligible;   ///< The nodes that may get new shards.
+  const std::vector<NodeId>& avoided;  ///< The nodes that are silent or full.
+};
+/// Returns an empty value if the database is not moving.
+[[nodiscard]] MovingGroup PlaceMovingGroup(const Draft& draft, const NewGroupPlace& place);
+void AppendLateTasks(Draft& draft, MovingGroup group, ShardId shard, const EntryContext& entry);
+
+}  // namespace almanac::model

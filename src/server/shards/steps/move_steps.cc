@@ -1,0 +1,123 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a task of a database that moves as a whole (model::DatabaseMove) does between its ordinary
+// steps. The driver runs a waiting task only when its gate is open (task_gates.h).
+#include <set>
+
+#include "model/disks.h"
+#include "model/move_tasks.h"
+#include "server/shards/steps/step_replay.h"
+
+namespace almanac::server {
+namespace {
+
+/// How often a task replaces a waiting copy that has values which the owners lack.
+constexpr unsigned kReplacedCopiesMax = 3;
+
+}  // namespace
+
+bool StepReplay::IsInMove() const { return model::ActiveMoveOf(job_, task_) != nullptr; }
+
+model::HoldTask StepReplay::HoldCommand(TaskWait to) const {
+  return {.job = job_.id,
+          .task = position_,
+          .from = task_.wait,
+          .to = to,
+          .missing_values = task_.missing_values + memory_.written};
+}
+
+void StepReplay::Join() {
+  if (IsInMove() && !(memory_.joins_alone && task_.wait != TaskWait::kNone)) {
+    return Hold(task_.wait == TaskWait::kNone ? TaskWait::kCopied : TaskWait::kReady);
+  }
+  Advance(TaskStep::kAdmit,
+          model::ChangeShardOwners{.shard = task_.shard, .add = task_.destination});
+}
+
+void StepReplay::Release(TaskResult outcome, std::string detail, Owners leave) {
+  if (!IsInMove()) {
+    return outcome == TaskResult::kNone ? Advance(TaskStep::kRetire, std::move(leave))
+                                        : Finish(outcome, std::move(detail), std::move(leave));
+  }
+  model::HoldTask command = HoldCommand(TaskWait::kCaughtUp);
+  command.outcome = outcome;
+  command.detail = std::move(detail);
+  command.is_unknown_copy = leave && leave->is_unknown_copy;
+  action_ = std::move(command);
+}
+
+// The copy may have waited for hours, in which it got no writes. If its node was down meanwhile, it
+// can also have missed a DELETE.
+void StepReplay::MergeWaitingCopy() {
+  const NodeId target = task_.destination;
+  if (Ask({Kind::kConfirm, target}) == nullptr) return;
+  // A shard that had no points when the others were copied can have many by now.
+  const Purpose purpose = memory_.donor == NodeId() ? Purpose::kOrRefill : Purpose::kPlain;
+  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
+    const ShardObservation* pass = Ask({Kind::kMerge, donor, target, Mode::kSourceWins, purpose},
+                                       {Code::kUnlisted, Code::kNeedsUpload});
+    if (pass == nullptr) return;
+    if (pass->code == Code::kNeedsUpload) {
+      return purpose == Purpose::kOrRefill ? Hold(TaskWait::kNone) : OnFailure(*pass);
+    }
+    if (pass->code == Code::kUnlisted) continue;
+    ShardOperation compare{Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload};
+    compare.is_provisional = true;
+    const ShardObservation* check = Ask(compare, {Code::kUnlisted});
+    if (check == nullptr) return;
+    if (check->merge.missing > 0) return ReplaceWaitingCopy(donor);
+    if (Ask({Kind::kMerge, donor, target, Mode::kTail}) == nullptr) return;
+    break;
+  }
+  Join();
+}
+
+// Every value of the copy came from an owner's flushed files. So a value that the donor lacks was
+// deleted, unless the donor has changed its disk.
+void StepReplay::ReplaceWaitingCopy(NodeId donor) {
+  const NodeId node = task_.destination;
+  if (model::DisksOf(cluster_).IsDisplaced(task_.shard, donor) ||
+      memory_.replaced_copies >= kReplacedCopiesMax) {
+    // Not GiveUp, which would try to delete the copy.
+    return Finish(TaskResult::kRefused, "the copy on " + Address(node) + " has values that " +
+                                            Address(donor) + " lacks, so both are kept; " +
+                                            StrayAdvice(node));
+  }
+  if (TakeTurnToDelete(node) && Delete(node)) Hold(TaskWait::kNone);
+}
+
+void StepReplay::JoinDatabase() {
+  // After a pause or a change of leader, the copies are too old to answer queries.
+  if (!memory_.is_merged) return Hold(TaskWait::kCopied);
+  if (memory_.joins_alone) return Join();
+  for (const NodeId node : DestinationsOfMove(false)) {
+    const ShardObservation* seen = Ask({Kind::kConfirm, node}, {Code::kFailed, Code::kNodeDown});
+    if (seen == nullptr) return;
+    if (seen->code != Code::kOk) return Hold(TaskWait::kCopied);
+  }
+  action_ = model::MoveDatabase{job_.id, task_.move, model::MovePhase::kJoined};
+}
+
+// A running source must not leave for a destination that has failed.
+void StepReplay::ReleaseDatabase() {
+  for (const NodeId node : DestinationsOfMove(true)) {
+    if (Ask({Kind::kConfirm, node}) == nullptr) return;
+  }
+  action_ = model::MoveDatabase{job_.id, task_.move, model::MovePhase::kEnded};
+}
+
+std::set<NodeId> StepReplay::DestinationsOfMove(bool only_of_leaving_sources) const {
+  std::set<NodeId> nodes;
+  job_.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    if (task.move == task_.move && model::TakesPart(task) &&
+        (task.kind == TaskKind::kMove || !only_of_leaving_sources)) {
+      nodes.insert(task.destination);
+    }
+    return false;
+  });
+  std::erase_if(nodes, [this](NodeId node) { return !Exists(node); });
+  return nodes;
+}
+
+}  // namespace almanac::server

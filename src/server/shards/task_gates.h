@@ -1,0 +1,101 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides which tasks of a job must wait for other tasks: those of a database that moves as a whole
+// (model::DatabaseMove), and the refills of one database on one node.
+//
+// Layer: server/shards. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "model/lookups.h"
+#include "model/shard_jobs.h"
+
+namespace almanac::server {
+
+enum class Gate : std::uint8_t {
+  kOpen,
+  kJoinsAlone,       ///< Open, and the task joins without waiting for its move.
+  kAwaitsCopies,     ///< The other shards of its move are being copied or merged.
+  kAwaitsCatchUp,    ///< The other shards of its move are catching up.
+  kAwaitsDeletions,  ///< A refill: the node may still have to delete copies of the database.
+  kAwaitsNewer,      ///< Newer groups join first.
+};
+
+[[nodiscard]] constexpr bool IsOpen(Gate gate) { return gate <= Gate::kJoinsAlone; }
+/// What a task does at a closed gate, for an operator.
+[[nodiscard]] std::string_view Describe(Gate gate);
+
+/// Whether the task is at a point where its gate can be closed.
+[[nodiscard]] bool IsAtGate(const model::ShardTask& task);
+
+/// Whether clients probably write to the shard: its group has not ended, or is its policy's last.
+[[nodiscard]] bool IsCurrent(const model::ShardView& shard, WallTime now);
+
+struct PlacedTask {
+  std::size_t position;
+  const model::ShardTask* task;
+};
+
+/// The unfinished tasks that one tick considers, in their order. Its size does not depend on the
+/// number of queued tasks.
+struct TaskWindow {
+  std::vector<PlacedTask> tasks;
+  bool is_complete = true;  ///< It has all unfinished tasks.
+};
+
+/// Ends the window at the `queued_max`th queued task, and then adds the late tasks. It leaves out
+/// the queued tasks for which `is_postponed` holds, unless other tasks may wait for them.
+[[nodiscard]] TaskWindow WindowOf(const model::ShardJob& job, std::size_t queued_max,
+                                  const std::function<bool(const model::ShardTask&)>& is_postponed);
+
+/// The arguments must outlive it.
+class TaskGates {
+ public:
+  TaskGates(const model::Cluster& cluster, const model::ShardJob& job, const TaskWindow& window,
+            WallTime now);
+
+  /// `is_overdue`: the task's move has left shards without a replica for too long.
+  [[nodiscard]] Gate Of(const PlacedTask& placed, bool is_overdue) const;
+
+ private:
+  /// What the tasks of one move are doing. A position is that of the first such task.
+  struct MoveTally {
+    bool is_in_window = false;  ///< So all of its tasks are, or one of them is queued.
+    bool has_copying = false;
+    bool has_copied = false;
+    bool has_past_copied = false;  ///< Of a shard that is not current.
+    bool has_catching_up = false;
+    bool has_joined = false;
+    std::optional<std::size_t> unjoined;
+    std::optional<std::size_t> ready;
+    std::optional<std::size_t> caught_up;
+  };
+  struct RefillTally {
+    bool has_clearing = false;
+    std::optional<std::size_t> copying;
+  };
+  using RefillKey = std::pair<NodeId, const model::Database*>;
+
+  void Count(const PlacedTask& placed, MoveTally& tally) const;
+  [[nodiscard]] Gate OfRefill(const PlacedTask& placed) const;
+  [[nodiscard]] RefillKey KeyOf(const model::ShardTask& task) const;
+
+  const model::Cluster& cluster_;
+  const model::ShardJob& job_;
+  const WallTime now_;
+  const bool is_complete_;
+  std::map<std::uint32_t, MoveTally> moves_;
+  std::map<RefillKey, RefillTally> refills_;
+};
+
+}  // namespace almanac::server

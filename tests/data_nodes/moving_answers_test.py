@@ -1,0 +1,231 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Queries through every ready node stay right while a job changes the owners of a database that is kept together.
+
+Real nodes are compared with a single node. The fake can only count, so the test also checks the owners themselves.
+"""
+import collections
+import time
+
+import answers_kit
+import disk_kit
+import operator_kit as kit
+import scenario
+import volume_kit
+from job_kit import DATABASE, lines
+from scenario import DAY, START, pc
+
+GROUPS = 8
+POINTS = 40
+
+
+class Case(volume_kit.VolumeCase):
+    def begin_together(self, keys=None):
+        """Four data nodes. The first two have the database."""
+        self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "2s", **(keys or {})})).form()
+        nodes = self.cluster.join_data(4, kit.QUICK)
+        self.cluster.must("placement", "together")
+        self.cluster.create_database(DATABASE, 2)
+        self.choose_homes(*nodes[:2])
+        single = self.enterContext(kit.Cluster(1))
+        single.begin(1, copies=1)
+        self.judge = answers_kit.Judge(self.cluster, single)
+        self.days, self.points, self.wrong = 0, 0, collections.Counter()
+        for _ in range(GROUPS):
+            self.write_new_group()
+        self.cluster.let_the_leader_see()
+        return nodes
+
+    def choose_homes(self, *nodes):
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in nodes))
+
+    def write_new_group(self, consistency="all"):
+        self.judge.write(lines(range(POINTS), self.days), consistency)
+        if scenario.REAL:
+            self.judge.write_batch(START + self.days * DAY, consistency)
+        self.days += 1
+        self.points += POINTS
+        self.wait_for_metadata()
+
+    def wait_for_metadata(self):
+        name = f"marker{time.monotonic_ns()}"
+        self.cluster.create_database(name, 1)
+
+    def delete_points(self):
+        for node in (self.judge.single.data[0], self.judge.members()[0]):
+            node.query("DELETE FROM m WHERE s = '3'", DATABASE)
+        self.points = self.judge.single.data[0].count(DATABASE)
+
+    def change_leader(self):
+        other = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
+        pc.wait_for("another leader", lambda: self.cluster.leader() is other
+                    or self.cluster.ctl("transfer-leader", other.http).returncode == 0, 30)
+
+    def owner_sets(self):
+        """The running owners of each shard, from the oldest group to the newest."""
+        return [frozenset(node for node in owners if node.alive()) for owners in self.cluster.shards(DATABASE).values()]
+
+    def check_owners(self):
+        self.assertEqual(len(set(self.owner_sets())), 1, "the database is split")
+
+    def ask(self):
+        """One round of queries through the nodes that are ready."""
+        self.check_owners()
+        leader = self.cluster.leader()
+        ready = [node for node in self.judge.members()
+                 if pc.request(leader.http, "GET", f"/data-ready?node={node.tcp}")[0] == 200]
+        for node in ready:
+            self.judge.asked += 1
+            if (count := node.count(DATABASE)) != self.points:
+                self.wrong[f"{node.name} counts {count} of {self.points} points"] += 1
+        if scenario.REAL:
+            self.wrong += self.judge.differences(answers_kit.SELECTIVE, 1, ready)
+
+    def ask_until(self, what, holds):
+        deadline = time.monotonic() + 240
+        while not holds():
+            self.assertLess(time.monotonic(), deadline, f"{what}: {self.jobs()}")
+            self.ask()
+
+    def ask_until_joined(self, node):
+        self.ask_until(f"{node.name} joins", lambda: node in self.owner_sets()[0])
+
+    def ask_to_the_end(self, job, owners, state="done"):
+        asked = self.judge.asked
+        self.ask_until(f"job {job} ends", lambda: self.job(job)["finished"])
+        self.assertGreater(self.judge.asked, asked, "no query ran during the job")
+        self.ask()
+        print(f"job {job}: {self.wrong.total()} of {self.judge.asked} answers were wrong so far", flush=True)
+        self.assertEqual(self.job(job)["state"], state, self.job(job))
+        self.assertEqual(self.wrong, {})
+        self.assertEqual(set(self.owner_sets()), {frozenset(owners)})
+
+    def disturb_before_the_join(self, job):
+        """The job is paused, because a destination lacks the newest writes for a moment after its join."""
+        self.wait_job(job, "has copied a shard", lambda found: found["percent"] > 0)
+        self.cluster.must("jobs", "pause", str(job))
+        self.write_new_group()
+        self.delete_points()
+        self.ask()
+        self.cluster.must("jobs", "resume", str(job))
+
+
+class Moves(Case):
+    def test_a_rebalance_that_changes_both_homes(self):
+        first, second, third, fourth = self.begin_together()
+        self.choose_homes(third, fourth)
+        job = self.start("rebalance")
+        self.disturb_before_the_join(job)
+        self.ask_until_joined(third)
+        self.write_new_group()
+        self.change_leader()
+        self.ask_to_the_end(job, (third, fourth))
+        for node in (first, second):
+            self.assertEqual(node.shards().keys() & self.cluster.shards(DATABASE), set())
+
+    def test_a_cancelled_rebalance(self):
+        first, second, third, fourth = self.begin_together({"move-grace": "5s"})
+        self.choose_homes(third, fourth)
+        for has_joined in (False, True):
+            job = self.start("rebalance")
+            if has_joined:
+                self.ask_until_joined(third)
+                self.write_new_group()
+            else:
+                self.wait_job(job, "has copied a shard", lambda found: found["percent"] > 0)
+            self.cluster.must("jobs", "cancel", str(job))
+            self.ask_to_the_end(job, (first, second), "cancelled")
+
+    def test_a_drain(self):
+        first, second, *_ = self.begin_together()
+        job = self.start("drain", first.tcp)
+        (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
+        self.disturb_before_the_join(job)
+        self.change_leader()
+        self.ask_until_joined(heir)
+        self.write_new_group()
+        self.ask_to_the_end(job, (second, heir))
+
+    def test_a_changed_replication_factor(self):
+        first, second, third, _ = self.begin_together()
+        for factor, owners in ((3, (first, second, third)), (2, (first, second))):
+            self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=factor)
+            job = self.start("rebalance")
+            if factor == 3:
+                self.disturb_before_the_join(job)
+            else:
+                self.write_new_group()
+            self.ask_to_the_end(job, owners)
+
+    def test_a_heal(self):
+        first, second, *_ = self.begin_together()
+        second.kill()
+        self.cluster.wait_down(second)
+        job = self.start("heal")
+        (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
+        self.ask_until_joined(heir)
+        self.write_new_group("one")
+        self.change_leader()
+        self.ask_to_the_end(job, (first, heir))
+
+
+class Refills(Case):
+    def check_owners(self):
+        counts = [len(owners) for owners in self.owner_sets()]
+        self.assertEqual(counts, sorted(counts), "an older group has joined before a newer one")
+
+    def test_an_emptied_home(self):
+        first, second, *_ = self.begin_together({"auto-refill": "true"})
+        disk_kit.restart(second, second.wipe)
+        job = self.wait_for_job()
+        self.wait_for_metadata()
+        self.write_new_group()
+        self.change_leader()
+        self.ask_to_the_end(job, (first, second))
+
+
+class OldVolumes(Case):
+    def test_heal_makes_the_database_whole_and_revives_no_point(self):
+        first, second, third, _ = self.begin_together()
+        volume = self.swap(second, None)
+        self.wait_readiness(second, "incomplete")
+        self.assert_ends(self.start("heal"))
+        # This empties every shard, and the newest group gets another owner, as if the home had been away.
+        first.query("DELETE FROM m", DATABASE)
+        for name in {"net", *(f"new{batch + 1}" for batch in range(self.judge.batches))}:
+            first.query(f"DELETE FROM {name}", DATABASE)
+        self.choose_homes(first, third)
+        self.write_new_group()
+        self.choose_homes(first, second)
+        self.cluster.let_the_leader_see()
+        self.swap(second, volume)
+        self.wait_readiness(second, "incomplete")
+        self.tasks(self.start("heal"), 120)
+        self.cluster.wait_for_count(DATABASE, POINTS, 5)
+        self.assert_ends(self.start("strays", "delete", second.tcp))
+        self.assert_ends(self.start("heal"))
+        self.assertEqual(set(self.owner_sets()), {frozenset((first, second))})
+        self.cluster.wait_for_count(DATABASE, POINTS, 5)
+
+
+class Costs(volume_kit.VolumeCase):
+    def test_the_metadata_changes_equally_often_for_few_and_many_shards(self):
+        self.cluster = self.enterContext(kit.Cluster(1)).form()
+        source, destination = self.cluster.join_data(2, kit.QUICK)
+        changes = []
+        for groups in (3, 30):
+            name = f"db{groups}"
+            self.cluster.create_database(name, 1)
+            self.cluster.must("placement", "together", "-db", name, "-on", source.tcp)
+            source.write(name, [line for day in range(groups) for line in lines(range(POINTS), day)])
+            self.cluster.must("placement", "together", "-db", name, "-on", destination.tcp)
+            self.cluster.let_the_leader_see()
+            before = self.cluster.metadata()["Index"]
+            self.assert_ends(self.start("rebalance", "-db", name), seconds=200)
+            changes.append(self.cluster.metadata()["Index"] - before)
+            self.cluster.wait_for_count(name, groups * POINTS)
+        self.assertEqual(changes, [6, 6])
+
+
+if __name__ == "__main__":
+    scenario.main()
