@@ -4,6 +4,7 @@
 
 #include "model/apply/apply.h"
 #include "server/census/catch_up_watch.h"
+#include "server/census/queue_watch.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server {
@@ -31,9 +32,12 @@ class CatchingUp : public ::testing::Test {
     CensusReport report{
         cluster_, {DataNodeReport(), DataNodeReport()}, nullptr, std::max(read_at, returned_at_)};
     report.nodes[0].node.id = NodeId(1);
-    report.nodes[0].activity = std::make_shared<const NodeActivity>(activity);
     report.nodes[1].node.id = NodeId(2);
     report.nodes[1].returned_at = returned_at_;
+    NodeActivity watched = activity;
+    static_cast<void>(queues_.Observe(report, &watched));
+    activity.untried = watched.untried;
+    report.nodes[0].activity = std::make_shared<const NodeActivity>(activity);
     if (has_new_node_) report.nodes.emplace_back().node.id = NodeId(3);
     report.leads_since = leads_since_;
     watch_.Fill(&report);
@@ -45,6 +49,7 @@ class CatchingUp : public ::testing::Test {
   std::uint64_t failures_ = 1;
   bool has_new_node_ = false;
   Instant leads_since_;
+  QueueWatch queues_;
   CatchUpWatch watch_;
 };
 

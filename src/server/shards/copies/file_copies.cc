@@ -121,8 +121,6 @@ class FileRelay {
 
   Attempt<> Run() {
     datanode::Witness& witness = operation_.shared.witness;
-    // These then serve EnsureSafeToFlush() until the upload ends. Without them it only waits.
-    static_cast<void>(witness.Read(operation_.client, pair_.destination, datanode::kThisRun));
     const Status uploaded =
         witness.uploads()
             .BeginUpload(operation_.client, pair_.destination)

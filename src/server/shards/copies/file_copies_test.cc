@@ -15,7 +15,7 @@ using enum tsm::ValueType;
 using ::testing::HasSubstr;
 
 // Other moves share all of these listings but the last, which precedes the deletion.
-TEST_F(FileCopiesTest, ASmallMoveNeedsThreeListingsAndNoStatistics) {
+TEST_F(FileCopiesTest, ASmallMoveNeedsTwoListingsAndNoStatistics) {
   client_clock_ = &nodes_.clock;
   Restart({});
   const Instant since = nodes_.clock.Now();
@@ -33,7 +33,7 @@ TEST_F(FileCopiesTest, ASmallMoveNeedsThreeListingsAndNoStatistics) {
   EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
   EXPECT_TRUE(copies_->Remove("s", shard_.id, {}));
   EXPECT_EQ(d_.copy->Values(), values);
-  EXPECT_EQ(s_.listings + d_.listings, 3);
+  EXPECT_EQ(s_.listings + d_.listings, 2);
   EXPECT_EQ(s_.statistics_reads + d_.statistics_reads, 0);
 }
 
