@@ -138,6 +138,17 @@ class Changes(unittest.TestCase):
             cluster.must("restore", "-y", "-db", "db", "-newdb", "copy", directory)
             self.assertEqual(owned_values(cluster, "copy"), expected)
 
+    def test_the_copy_of_a_node_that_has_just_lost_the_shard_is_read_too(self):
+        with scenario.Cluster(size=1) as cluster:
+            filled(cluster, days=1)
+            (shard,), removed = cluster.shards("db"), cluster.data[0]
+            with paused_backup(cluster, "Backing up meta data", "-db", "db", "-rate", "4KB") as (_, ended):
+                cluster.must("remove-shard", "-force", removed.tcp, str(shard))
+                removed.write_shard("db", shard, [f"late v=1 {START}"])
+            self.assertEqual(ended[0], 0, ended[1])
+            cluster.must("restore", "-y", "-db", "db", "-newdb", "copy", os.path.join(cluster.root, "backups"))
+            self.assertEqual(owned_values(cluster, "copy"), owned_values(cluster, "db") | {(b"late", b"v", START): 1})
+
     def test_dropping_the_selected_database_prunes_nothing(self):
         with scenario.Cluster(size=1) as cluster:
             filled(cluster, nodes=1, copies=1)

@@ -145,6 +145,7 @@ class PointBackup {
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
     summary->bytes += *bytes;
+    RemoveFormerOwners();
     AddDoubtsForLostShards(*saved);
     const auto deleted = CheckAgainstMetadata(repository, saved);
     if (!deleted) return tl::unexpected(deleted.error());
@@ -177,12 +178,40 @@ class PointBackup {
                                              ReadFileHistories(invocation_, saved));
     const backup::Listings listings = nodes_->List();
     shards_.clear();
+    former_owners_.clear();
     for (backup::ShardWork& shard : backup::SelectShards(*state, options_.selection)) {
       if (!disturbance.shards.contains(shard.path.id)) continue;
-      shard.archive = done.at(shard.path.id).archive;
+      const backup::ShardWork& earlier = done.at(shard.path.id);
+      shard.archive = earlier.archive;
+      AddFormerOwners(earlier.owners, listings, &shard);
       if (backup::AssessListedCopies(listings, &shard).empty()) shards_.push_back(std::move(shard));
     }
     return !shards_.empty();
+  }
+
+  /// A node that has lost the shard during the backup can keep its files, or get a late write. The
+  /// pass reads such a copy like an owner's, because it may have points that the owners lack.
+  void AddFormerOwners(const std::vector<NodeId>& earlier, const backup::Listings& listings,
+                       backup::ShardWork* shard) {
+    for (const NodeId node : earlier) {
+      if (std::ranges::binary_search(shard->owners, node) || !listings.contains(node) ||
+          !listings.at(node).copies.contains(shard->path.id)) {
+        continue;
+      }
+      shard->owners.insert(std::ranges::upper_bound(shard->owners, node), node);
+      former_owners_[shard->path.id].insert(node);
+    }
+  }
+
+  void RemoveFormerOwners() {
+    for (backup::ShardWork& shard : shards_) {
+      if (!former_owners_.contains(shard.path.id)) continue;
+      for (const NodeId node : former_owners_.at(shard.path.id)) {
+        std::erase(shard.owners, node);
+        std::erase(shard.unlisted, node);
+      }
+      shard.is_disturbed = true;  // The sweep may have deleted such a copy during its stream.
+    }
   }
 
   void WarnOfSilentNodes(const backup::Listings& listings) {
@@ -239,8 +268,11 @@ class PointBackup {
   Result<std::uint64_t> CopyChanged(backup::Repository& repository) {
     std::vector<backup::ShardWork*> replicated;
     for (backup::ShardWork& shard : shards_) {
-      if (shard.need != backup::Need::kNothing && shard.copies.size() > 1)
+      // The leader compares only the owners.
+      if (shard.need != backup::Need::kNothing && shard.copies.size() > 1 &&
+          !former_owners_.contains(shard.path.id)) {
         replicated.push_back(&shard);
+      }
     }
     if (!replicated.empty()) {
       invocation_.out() << "Comparing the replicas of " << FormatCount(replicated.size(), "shard")
@@ -315,6 +347,7 @@ class PointBackup {
   std::vector<backup::ShardWork> shards_;  ///< Those of the current pass.
   std::set<NodeId> absent_;                ///< The nodes that failed the first listing of a pass.
   backup::QueueDoubts queues_;
+  std::map<ShardId, std::set<NodeId>> former_owners_;  ///< Those that the current pass reads.
   std::set<ShardId> copied_;
   std::map<NodeId, std::string> addresses_;  ///< Of the nodes that could not confirm a stream.
 };
