@@ -133,20 +133,26 @@ Result<Observed<HeldShards>> NodeObserver::List(const std::string& address, Inst
 
 Result<Observed<NodeStatistics>> NodeObserver::Read(const std::string& address, Instant since,
                                                     const std::stop_token& stop) {
+  const std::vector<NodeAddresses> all = directory_();
+  const auto found = std::ranges::find(all, address, &NodeAddresses::tcp);
+  return Read(found == all.end() ? NodeAddresses{address, ""} : *found, since, stop);
+}
+
+Result<Observed<NodeStatistics>> NodeObserver::Read(const NodeAddresses& addresses, Instant since,
+                                                    const std::stop_token& stop) {
+  const std::string& address = addresses.tcp;
   std::unique_lock lock(mutex_);
   const NodePtr node = NodeAt(address);
   const Observed<NodeStatistics> before = node->statistics.last;
   const std::shared_ptr<const HeldShards> listed = node->listing.last.value;
   lock.unlock();
   auto seen = Get(node, &Node::statistics, since, stop, [&]() -> Result<NodeStatistics> {
-    const std::vector<NodeAddresses> all = directory_();
-    const auto found = std::ranges::find(all, address, &NodeAddresses::tcp);
-    if (found == all.end()) {
+    if (addresses.http.empty()) {
       return NodeStatistics{
           {HandoffQueues::State::kHidden, {}, address + " is not a data node of the cluster"}};
     }
     const auto shards = listed ? std::ssize(*listed) : 0;
-    return calls_.Read(found->http, kStatisticsPatience + shards * kPatiencePerShard, stop);
+    return calls_.Read(addresses.http, kStatisticsPatience + shards * kPatiencePerShard, stop);
   });
   if (seen && before.value && seen->value->is_listed() && seen->run == before.run &&
       StartOf(*seen->value) != StartOf(*before.value)) {

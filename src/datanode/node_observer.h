@@ -109,6 +109,10 @@ class NodeObserver {
   [[nodiscard]] Result<Observed<NodeStatistics>> Read(const std::string& address, Instant since,
                                                       const std::stop_token& stop);
 
+  /// The same for a node that may have left the directory.
+  [[nodiscard]] Result<Observed<NodeStatistics>> Read(const NodeAddresses& addresses, Instant since,
+                                                      const std::stop_token& stop);
+
   /// Returns the node's run, and connects to the node if that is unknown.
   NodeRun Link(const std::string& address);
 

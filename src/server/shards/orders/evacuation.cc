@@ -124,7 +124,8 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
   const auto& members = view->cluster->public_state().data_nodes->nodes;
   std::string why_unknown;
   for (const model::Node& sender : asked) {
-    const auto read = env_.nodes.Read(sender.tcp_address, datanode::kNow, env_.stop);
+    const datanode::NodeAddresses addresses{sender.tcp_address, sender.http_address};
+    const auto read = env_.nodes.Read(addresses, datanode::kNow, env_.stop);
     if (!read) return tl::unexpected(read.error());
     const datanode::HandoffQueues& found = read->value->handoff;
     if (found.state != datanode::HandoffQueues::State::kListed) {
