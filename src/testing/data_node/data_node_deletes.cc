@@ -71,6 +71,16 @@ DataNode::Done AfterAll(std::size_t count, DataNode::Done done) {
   };
 }
 
+/// A real node waits for its peer without a timeout. A call of the fake has one, so it is repeated
+/// until the peer responds or is gone.
+void DeleteOnPeer(DataNodeEffects& effects, const std::string& address, const std::string& call,
+                  const DataNode::Done& done) {
+  effects.Dial(address, call, [&effects, address, call, done](const Result<std::string>& record) {
+    if (record || record.error().code != ErrorCode::kTimeout) return done(OutcomeIn(record));
+    DeleteOnPeer(effects, address, call, done);
+  });
+}
+
 }  // namespace
 
 bool IsDeleteStatement(std::string_view statement) {
@@ -87,12 +97,8 @@ void DataNode::DeleteEverywhere(const std::string& statement, const std::string&
     done(result);
   });
   for (const std::string& address : others) {
-    effects_.Dial(address, PeerCall(TextsRecord(kStatementRecord, {statement, database})),
-                  [one_done](const Result<std::string>& record) {
-                    // A real node waits for its peers without a timeout.
-                    if (!record && record.error().code == ErrorCode::kTimeout) return;
-                    one_done(OutcomeIn(record));
-                  });
+    DeleteOnPeer(effects_, address, PeerCall(TextsRecord(kStatementRecord, {statement, database})),
+                 one_done);
   }
   DeleteHere(statement, database, one_done);
 }
