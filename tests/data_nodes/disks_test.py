@@ -91,6 +91,21 @@ class OtherDisks(Case):
                 self.assert_only_on([kept, swapped], range(1000, 1100))
                 self.wait_ok()
 
+    def test_a_shard_whose_points_were_all_dropped_is_not_filled_from_an_old_volume(self):
+        kept, swapped = self.begin_marked(keys={})
+        swapped.kill()
+        volume = save_volume(swapped)
+        swapped.start()
+        self.wait_ok()
+        self.cluster.let_the_leader_see()
+        kept.query("DROP MEASUREMENT m", DATABASE)
+        self.cluster.let_the_leader_see()
+        self.swap(swapped, volume)
+        pc.wait_for("the leader records the disk", lambda: "data-node.disk" in self.cluster.must("events"), 60, 0.3)
+        self.cluster.let_the_leader_see()
+        self.assertIn("strays delete", self.assert_ends(self.start("heal"), "refused"))
+        self.cluster.wait_for_count(DATABASE, 0, 5)
+
     def test_a_snapshot_from_before_the_last_start_is_an_old_disk(self):
         kept, restored = self.begin_marked()
         restored.stop()

@@ -185,7 +185,7 @@ class Refills(Case):
 
 
 class OldVolumes(Case):
-    def test_heal_makes_the_database_whole_and_revives_no_point(self):
+    def test_heal_makes_the_database_whole(self):
         first, second, third, _ = self.begin_together()
         volume = self.swap(second, None)
         self.wait_readiness(second, "incomplete")
