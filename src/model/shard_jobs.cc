@@ -45,7 +45,7 @@ Digest StateDigest(const ShardJob& job) {
   builder.Add(static_cast<std::uint64_t>(job.started_at));
   builder.Add(static_cast<std::uint64_t>(job.advanced_at));
   for (const DatabaseMove& move : job.moves) {
-    builder.Add(move.database).Add(EnumNumber(move.phase)).Add(std::uint64_t{move.is_refill});
+    builder.Add(move.database).Add(EnumNumber(move.phase));
     for (const std::vector<NodeId>* homes : {&move.homes, &move.former_homes}) {
       builder.Add(homes->size());
       for (const NodeId home : *homes) builder.Add(home.value());

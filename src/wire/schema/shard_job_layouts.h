@@ -63,8 +63,7 @@ struct Layout<model::DatabaseMove> {
   using T = model::DatabaseMove;
   static constexpr auto kRows =
       std::tuple{Required(1, "database", &T::database), Repeated(2, "homes", &T::homes),
-                 Repeated(3, "former_homes", &T::former_homes), Required(4, "phase", &T::phase),
-                 Required(5, "is_refill", &T::is_refill)};
+                 Repeated(3, "former_homes", &T::former_homes), Required(4, "phase", &T::phase)};
 };
 
 template <>
