@@ -63,6 +63,19 @@ class StalledJobs(unittest.TestCase):
             pc.wait_for("the dead node owns nothing", lambda: not cluster.owned_by(dead), 60, 0.3)
             self.assert_replicas(cluster, 2)
 
+    def test_a_node_is_not_drained_during_a_move_to_it(self):
+        # At this rate, the copy cannot end during the test.
+        with kit.Cluster(1, {"merge-read-rate": "1"}) as cluster:
+            (source,) = cluster.begin(1, copies=1)
+            cluster.fill(1, POINTS)
+            (new,) = cluster.join_data(1, QUICK)
+            cluster.must("move-shard", source.tcp, new.tcp, "1")
+            drain = cluster.ctl("drain", new.tcp, *TO_THE_END)
+            self.assertEqual((drain.returncode, cluster.owned_by(new)), (1, set()))
+            self.assertIn("job 1 is copying it to this node", words(drain.stdout))
+            cluster.must("jobs", "cancel", "1", "-wait", "30s")
+            self.assertIn("is drained", cluster.must("drain", new.tcp, *TO_THE_END))
+
     def test_heal_keeps_a_new_owner_whose_source_died(self):
         with kit.Cluster(1, GRACE) as cluster:
             (dead,) = cluster.begin(1, copies=1)

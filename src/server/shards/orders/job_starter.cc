@@ -159,6 +159,24 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
   return plan;
 }
 
+/// A drain cannot move a shard that another job has yet to give to the node.
+void RefuseArrivingShards(const model::Cluster& cluster, NodeId node, placement::Plan* plan) {
+  using enum model::TaskKind;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      const bool adds_owner = task.kind == kMove || task.kind == kAdd || task.kind == kRefill;
+      if (!adds_owner || task.destination != node) return false;
+      const model::ShardView shard = model::FindShard(cluster, task.shard);
+      if (shard && !shard.owners->Contains(node)) {
+        plan->refusals.push_back({task.shard, "job " + std::to_string(job->id.value()) +
+                                                  " is copying it to this node; repeat the drain "
+                                                  "when that job has ended"});
+      }
+      return false;
+    });
+  }
+}
+
 model::TaskKind TaskKindOf(placement::Action action) {
   switch (action) {
     case placement::Action::kReplace:
@@ -391,6 +409,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   auto plan = order.is_for_strays() ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
   if (!plan) return tl::unexpected(plan.error());
   if (order.kind == OrderKind::kMove) RefuseMoveOfLostShard(*cluster, **census, &*plan);
+  if (order.kind == OrderKind::kDrain) RefuseArrivingShards(*cluster, order.nodes.at(0), &*plan);
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
   if (earlier != nullptr) {
