@@ -56,6 +56,8 @@ class CutStreams(unittest.TestCase):
             (node,), (shard,) = cluster.data, cluster.shards("db")
             earlier = back_up(cluster).values()
             add_file(cluster, 4)
+            # The leader opens one lasting connection before it marks the disk. That must not take the last descriptor.
+            scenario.pc.wait_for("the leader has marked the disk", node.markers, 60, 0.2)
             time.sleep(1)  # The node closes the test's connections, and shows no sign of that.
             with disk_kit.one_free_descriptor(node):
                 doubted = back_up(cluster, status=WITH_DOUBTS)
