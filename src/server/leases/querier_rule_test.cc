@@ -14,11 +14,11 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-constexpr NodeId kFirst{1};
-constexpr NodeId kSecond{2};
-constexpr NodeId kThird{3};
+constexpr NodeId kNodeA{1};
+constexpr NodeId kNodeB{2};
+constexpr NodeId kNodeC{3};
 
-/// Each running node asks once a second. kFirst holds the lease, and the interval is 5 s.
+/// Each running node asks once a second. kNodeA holds the lease, and the interval is 5 s.
 class QuerierWorld {
  public:
   /// `shift` and `lag` move the requests against the intervals, and against each other.
@@ -27,12 +27,12 @@ class QuerierWorld {
       : now_(Instant() + std::chrono::hours(1) + shift) {
     facts.owners = {std::move(owners)};
     Duration phase{};
-    for (const NodeId id : {kFirst, kSecond, kThird}) {
+    for (const NodeId id : {kNodeA, kNodeB, kNodeC}) {
       facts.nodes[id] = {};
       nodes_[id].next_request = now_ + phase % seconds(1);
       phase += lag;
     }
-    Renew(kFirst);
+    Renew(kNodeA);
     first_interval_ = Interval();
     Run(seconds(10));
   }
@@ -139,11 +139,11 @@ class QuerierWorld {
 
 TEST(QuerierRule, RebootsLeaveNoBadIntervalAtAnyTiming) {
   const std::vector<std::set<NodeId>> placements = {
-      {kFirst, kSecond, kThird}, {kFirst, kSecond}, {kSecond, kThird}, {kThird}};
+      {kNodeA, kNodeB, kNodeC}, {kNodeA, kNodeB}, {kNodeB, kNodeC}, {kNodeC}};
   for (const std::set<NodeId>& owners : placements) {
     for (int step = 0; step < 60; ++step) {
       QuerierWorld world(owners, milliseconds(250 * step), milliseconds(150 + 300 * (step % 3)));
-      for (const NodeId id : {kFirst, kSecond, kThird, kSecond, kFirst}) {
+      for (const NodeId id : {kNodeA, kNodeB, kNodeC, kNodeB, kNodeA}) {
         world.Reboot(id, step % 10 == 0 ? minutes(3) : seconds(15));
       }
       world.Run(seconds(10));
@@ -154,32 +154,32 @@ TEST(QuerierRule, RebootsLeaveNoBadIntervalAtAnyTiming) {
 }
 
 TEST(QuerierRule, TheLeaseMovesOnlyWhenItsHolderLeavesAndPrefersAnOwner) {
-  QuerierWorld world({kFirst, kThird});
-  world.Reboot(kSecond, seconds(15));
+  QuerierWorld world({kNodeA, kNodeC});
+  world.Reboot(kNodeB, seconds(15));
   EXPECT_EQ(world.passes, 0);
-  world.Reboot(kFirst, seconds(15));
+  world.Reboot(kNodeA, seconds(15));
   world.Run(minutes(2));
-  EXPECT_EQ(world.holder(), kThird);
+  EXPECT_EQ(world.holder(), kNodeC);
   EXPECT_EQ(world.passes, 3);
 }
 
 TEST(QuerierRule, ASuccessorThatHasNotRunSinceItsStartIsPreferred) {
-  QuerierWorld world({kFirst, kSecond, kThird});
-  world.Mark(kFirst);
-  world.facts.nodes[kFirst].is_in_maintenance = false;
+  QuerierWorld world({kNodeA, kNodeB, kNodeC});
+  world.Mark(kNodeA);
+  world.facts.nodes[kNodeA].is_in_maintenance = false;
   const NodeId second = world.holder();
   world.Mark(second);
-  EXPECT_EQ(world.holder(), second == kSecond ? kThird : kSecond);
+  EXPECT_EQ(world.holder(), second == kNodeB ? kNodeC : kNodeB);
 }
 
 TEST(QuerierRule, APauseOutlastsTheLeaseAndTheLeaderButEndsAfterTenMinutes) {
-  QuerierWorld world({kSecond, kThird});
-  world.Mark(kSecond);
-  world.Stop(kSecond);
+  QuerierWorld world({kNodeB, kNodeC});
+  world.Mark(kNodeB);
+  world.Stop(kNodeB);
   world.Run(minutes(1));
   world.ChangeLeader();
   world.Run(kQuerierPauseMax - seconds(5));
-  EXPECT_EQ(world.holder(), kFirst);
+  EXPECT_EQ(world.holder(), kNodeA);
   EXPECT_GT(world.CountBad(), 125);
   world.Run(seconds(10));
   EXPECT_EQ(world.CountBad(), 0);
@@ -189,44 +189,44 @@ TEST(QuerierRule, APauseOutlastsTheLeaseAndTheLeaderButEndsAfterTenMinutes) {
 }
 
 TEST(QuerierRule, TheNextNodeMayStopOnlyAfterTheRunThatFollowsAPause) {
-  QuerierWorld world({kSecond, kThird});
-  world.Reboot(kSecond, minutes(1));
+  QuerierWorld world({kNodeB, kNodeC});
+  world.Reboot(kNodeB, minutes(1));
   EXPECT_GT(world.CountBad(), 10);
-  world.Mark(kThird);
+  world.Mark(kNodeC);
   EXPECT_EQ(world.CountBad(), 0);
 }
 
 TEST(QuerierRule, APausedHolderCatchesUpBeforeItsOwnMaintenance) {
-  QuerierWorld world({kSecond, kThird});
-  world.Mark(kSecond);
-  world.Stop(kSecond);
+  QuerierWorld world({kNodeB, kNodeC});
+  world.Mark(kNodeB);
+  world.Stop(kNodeB);
   world.Run(minutes(1));
-  world.Mark(kFirst);
-  world.Stop(kFirst);
+  world.Mark(kNodeA);
+  world.Stop(kNodeA);
   world.Run(seconds(10));
-  EXPECT_EQ(world.holder(), kThird);
+  EXPECT_EQ(world.holder(), kNodeC);
   EXPECT_EQ(world.CountBad(), 0);
 }
 
 TEST(QuerierRule, ACrashCostsAtMostOneIntervalAndIsRecorded) {
   for (int step = 0; step < 20; ++step) {
-    QuerierWorld world({kFirst, kThird}, milliseconds(250 * step));
+    QuerierWorld world({kNodeA, kNodeC}, milliseconds(250 * step));
     const WallTime crashed = world.wall();
-    world.Stop(kFirst);
+    world.Stop(kNodeA);
     world.Run(seconds(20));
-    world.Return(kFirst);
-    EXPECT_EQ(world.holder(), kThird);
+    world.Return(kNodeA);
+    EXPECT_EQ(world.holder(), kNodeC);
     EXPECT_LE(world.CountBad(), 1);
     EXPECT_EQ(world.gaps, std::vector{WallTime{crashed.unix_nanos - 1'000'000'000}});
   }
 }
 
 TEST(QuerierRule, TheGapAfterACrashInAPauseBeginsWithThePause) {
-  QuerierWorld world({kSecond, kThird});
-  world.Mark(kSecond);
+  QuerierWorld world({kNodeB, kNodeC});
+  world.Mark(kNodeB);
   const WallTime paused = world.wall();
   world.Run(minutes(2));
-  world.Stop(kFirst);
+  world.Stop(kNodeA);
   world.Run(seconds(3));
   ASSERT_EQ(world.gaps.size(), 1U);
   EXPECT_LT(world.gaps[0].unix_nanos, paused.unix_nanos);
@@ -234,55 +234,55 @@ TEST(QuerierRule, TheGapAfterACrashInAPauseBeginsWithThePause) {
 
 TEST(QuerierRule, ALoneHolderIsNotAwaitedAndItsRebootIsRecordedOnce) {
   for (const Duration downtime : {Duration(seconds(15)), Duration(minutes(3))}) {
-    QuerierWorld world({kFirst});
-    world.Silence(kSecond);
-    world.Silence(kThird);
+    QuerierWorld world({kNodeA});
+    world.Silence(kNodeB);
+    world.Silence(kNodeC);
     world.Run(minutes(2));
-    world.facts.nodes[kFirst].is_in_maintenance = true;
-    EXPECT_EQ(world.CheckStop(kFirst), QuerierStop::kNoSuccessor);
+    world.facts.nodes[kNodeA].is_in_maintenance = true;
+    EXPECT_EQ(world.CheckStop(kNodeA), QuerierStop::kNoSuccessor);
     const WallTime stopped = world.wall();
-    world.Stop(kFirst);
+    world.Stop(kNodeA);
     world.Run(downtime);
-    world.Return(kFirst);
+    world.Return(kNodeA);
     world.Run(minutes(1));
     EXPECT_EQ(world.gaps, std::vector{WallTime{stopped.unix_nanos - 1'000'000'000}});
   }
 }
 
 TEST(QuerierRule, TheOldHolderGetsTheLeaseBackIfItsSuccessorDies) {
-  QuerierWorld world({kFirst, kSecond});
-  world.Silence(kThird);
+  QuerierWorld world({kNodeA, kNodeB});
+  world.Silence(kNodeC);
   world.Run(minutes(2));
-  world.facts.nodes[kFirst].is_in_maintenance = true;
+  world.facts.nodes[kNodeA].is_in_maintenance = true;
   world.Run(milliseconds(100));
-  ASSERT_EQ(world.holder(), kSecond);
-  world.Stop(kSecond);
+  ASSERT_EQ(world.holder(), kNodeB);
+  world.Stop(kNodeB);
   world.Run(seconds(20));
-  EXPECT_EQ(world.holder(), kFirst);
+  EXPECT_EQ(world.holder(), kNodeA);
   EXPECT_EQ(world.CountBad(), 0);
 }
 
 TEST(QuerierRule, AChangeOfLeaderDuringAHandoverCostsAtMostOneInterval) {
   for (int step = 0; step < 100; ++step) {
-    QuerierWorld world({kFirst, kSecond}, milliseconds(250 * (step % 20)));
-    world.facts.nodes[kFirst].is_in_maintenance = true;
+    QuerierWorld world({kNodeA, kNodeB}, milliseconds(250 * (step % 20)));
+    world.facts.nodes[kNodeA].is_in_maintenance = true;
     world.Run(seconds(step / 20) + milliseconds(100));
     world.ChangeLeader();
-    world.Reboot(kFirst, seconds(15));
-    EXPECT_EQ(world.holder(), kSecond);
+    world.Reboot(kNodeA, seconds(15));
+    EXPECT_EQ(world.holder(), kNodeB);
     EXPECT_LE(world.CountBad(), 1);
   }
 }
 
 TEST(QuerierRule, ALeaseThatExpiresIsAGapOnlyIfQueriesExisted) {
   for (const bool had_queries : {true, false}) {
-    QuerierWorld world({kFirst, kSecond});
-    world.Silence(kFirst);
+    QuerierWorld world({kNodeA, kNodeB});
+    world.Silence(kNodeA);
     world.Run(seconds(58));
-    EXPECT_EQ(world.holder(), kFirst);
+    EXPECT_EQ(world.holder(), kNodeA);
     if (!had_queries) world.rule.NoteNoQueries(world.now());
     world.Run(seconds(3));
-    EXPECT_EQ(world.holder(), kSecond);
+    EXPECT_EQ(world.holder(), kNodeB);
     EXPECT_EQ(world.gaps.size(), had_queries ? 1U : 0U);
   }
 }
