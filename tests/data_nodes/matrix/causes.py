@@ -162,6 +162,7 @@ def old_disk(world: World, node: Node) -> None:
     _use_up_dead_connections(world)
     _repeat(lambda: world.delete(book.database))
     world.consents.add("strays delete")
+    world.rolled_back.add(book.database)
     _replace_files(world, node, lambda: volume_kit.mount(node, volumes[0]))
     _wait_disk(world, node, "old")
 

@@ -71,6 +71,8 @@ class World:
         self.withdrawn: set[Node] = set()
         #: Databases with a shard whose owners have all been harmed.
         self.exposed: set[str] = set()
+        #: Databases of which a node has mounted an old volume.
+        self.rolled_back: set[str] = set()
         #: Databases whose queries can reach an owner that hangs or lacks points, as docs/guarantees.md says.
         self.misread: set[str] = set()
         #: Commands that give up points, and that the operator accepts as advice.
