@@ -1,10 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_planner
-  SOURCES balance.cc balance_databases.cc board.cc board_moves.cc homes.cc planner.cc policy_counts.cc rebalance.cc room.cc self_heal.cc spread.cc
+  SOURCES balance.cc balance_databases.cc board.cc board_moves.cc homes.cc plan_notes.cc planner.cc policy_counts.cc
+          rebalance.cc room.cc self_heal.cc spread.cc
   DEPS almanac_server_fitness)
 
-almanac_library(server_placement SOURCES capacity.cc layout_of.cc plan_notes.cc recent_rebalances.cc
+almanac_library(server_placement SOURCES capacity.cc layout_of.cc recent_rebalances.cc
   DEPS almanac_server_planner almanac_server_census)
 
 almanac_test(planner_test PROGRAM shard_tests
