@@ -103,6 +103,10 @@ class SurvivingLogs(Case):
                 emptied.start()
                 self.assertIn("strays delete", self.assert_ends(self.wait_for_job(), "refused"))
                 self.assertEqual(kept.count(DATABASE, "dropped"), 0)
+                found = wait_status(self.cluster, "the stray", lambda found: "stray-copies" in codes(found), 60)
+                for cause in found["causes"]:
+                    dangerous = {each["command"] for each in cause["dangerous"]}
+                    self.assertEqual([line for line in set(cause["commands"]) - dangerous if "strays merge" in line], [])
                 self.cluster.must("strays", "delete", emptied.tcp, "1", "-y", "-wait", "60s")
                 self.cluster.must("heal", "-y", "-wait", "60s")
                 self.assertEqual([node.count(DATABASE, "dropped") for node in (kept, emptied)], [0, 0])

@@ -11,6 +11,7 @@
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "datanode/copy_signs.h"
 #include "model/disks.h"
 #include "model/lookups.h"
 #include "model/shard_jobs.h"
@@ -72,10 +73,17 @@ std::string OtherDisksText(const model::Cluster& cluster) {
   return OtherDisksText(nodes);
 }
 
+/// A new disk counts too if a stray on it has read a write-ahead log that outlived the old one.
 bool IsOnOldDisk(const CensusReport& report, const DataNodeReport& node) {
   const model::NodeDisk* disk =
       report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
-  return disk != nullptr && disk->may_hold_deleted_points();
+  if (disk == nullptr) return false;
+  const auto has_old_log = [&](const UnownedCopy& copy) {
+    const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
+    return copy.is_stray() && counters != nullptr && datanode::HasReplayedLog(*counters);
+  };
+  return disk->may_hold_deleted_points() || (disk->kind == model::DiskKind::kNew && node.activity &&
+                                             std::ranges::any_of(node.unowned, has_old_log));
 }
 
 HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
