@@ -71,6 +71,8 @@ model::JobId JobChangingOwners(const model::Cluster& cluster,
   return newest;
 }
 
+constexpr std::size_t kOwnRulesAdvisedMax = 5;
+
 void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out) {
   const std::vector<std::string>& names = facts.health.census->shards->split;
   if (names.empty()) return;
@@ -86,10 +88,19 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
     note.commands = {"influxd-ctl jobs show " + id};
     return;
   }
-  const bool has_rule = std::ranges::all_of(split, [&](const std::string& name) {
-    return model::RulesOf(*facts.cluster).IsTogether(name);
-  });
-  if (!has_rule) note.commands.emplace_back("influxd-ctl placement together");
+  const model::PlacementRules& rules = model::RulesOf(*facts.cluster);
+  const std::string command = "influxd-ctl placement together";
+  bool needs_cluster_rule = false;
+  for (const std::string& name : split) {
+    if (rules.IsTogether(name)) continue;
+    const model::DatabaseHomes* own = rules.Find(name);
+    if (own == nullptr || own->rule == model::PlacementRule::kUnset) {
+      needs_cluster_rule = true;
+    } else if (note.commands.size() < kOwnRulesAdvisedMax) {
+      note.commands.push_back(command + " -db " + ShellWord(name));
+    }
+  }
+  if (needs_cluster_rule) note.commands.push_back(command);
   note.commands.emplace_back("influxd-ctl rebalance");
 }
 

@@ -152,6 +152,10 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
       return AssessCluster(facts).notes.back().commands;
     };
     EXPECT_THAT(commands(), ElementsAre("influxd-ctl placement together", "influxd-ctl rebalance"));
+    const std::string name = "db" + std::to_string(shard.value());
+    world.Commit(model::SetPlacementRule{name, model::PlacementRule::kSpread});
+    EXPECT_THAT(commands(),
+                ElementsAre("influxd-ctl placement together -db " + name, "influxd-ctl rebalance"));
     StartTask(world, {shard, TaskKind::kRepair, kA, kC, kC});
     EXPECT_THAT(commands(), ElementsAre("influxd-ctl jobs show 1"));
   });
