@@ -190,10 +190,15 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     newest = std::max(newest, read->asked_at);
     idle_from = std::max(idle_from, IdleFrom(node.id, *found, read->asked_at, freshness.since));
     if (found->HasQueueFor(operation.node, at.task().shard)) {
+      // A node never removes a queue that was already delivered when it started, until it is used.
+      const datanode::Deliveries& queue = found->queues.at({operation.node, at.task().shard});
+      const bool is_unused = queue.succeeded + queue.failed + queue.bytes_written == 0;
       return Probed(ProbeCode::kQueued,
                     node.tcp_address + " has a handoff queue for this shard on " +
                         DataNodeWithId(at.cluster, operation.node)->tcp_address +
-                        "; if it does not end, check that node's disk and log");
+                        "; if it lasts for over a minute, " +
+                        (is_unused ? "write a point of this shard through " + node.tcp_address
+                                   : "check that node's disk and log"));
     }
     if (found->state != State::kListed) {
       const std::string reason =
