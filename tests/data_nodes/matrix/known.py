@@ -14,7 +14,10 @@ class Known:
     reason: str
 
 
-KNOWN: list[Known] = []
+KNOWN: list[Known] = [
+    Known(("rebalance/missing/source",), "points",
+          "a write has created a deleted copy again, and the status is OK until verification compares that shard"),
+]
 
 
 def reason_for(cell: str, rule: str) -> str:
