@@ -52,7 +52,7 @@ QuerierStep QuerierRule::TakeOver(const QuerierSituation& at, NodeId asker) {
   if (at.is_held && !replaces) return {StepKind::kRefuse};
   // A better node will ask again within a moment.
   if (Successor(at, kAskingRound).value_or(asker) != asker) return {StepKind::kRefuse};
-  const WallTime idle_since = last_run_->wall;
+  const WallTime idle_since = last_run_ ? last_run_->wall : WallTime();
   handover_.reset();
   pause_.reset();
   is_catching_up_ = false;
