@@ -105,8 +105,8 @@ class SurvivingLogs(Case):
                 self.assertEqual(kept.count(DATABASE, "dropped"), 0)
                 found = wait_status(self.cluster, "the stray", lambda found: "stray-copies" in codes(found), 60)
                 for cause in found["causes"]:
-                    dangerous = {each["command"] for each in cause["dangerous"]}
-                    self.assertEqual([line for line in set(cause["commands"]) - dangerous if "strays merge" in line], [])
+                    harmless = set(cause["commands"]) - {each["command"] for each in cause["dangerous"]}
+                    self.assertEqual([line for line in harmless if "strays merge" in line], [])
                 self.cluster.must("strays", "delete", emptied.tcp, "1", "-y", "-wait", "60s")
                 self.cluster.must("heal", "-y", "-wait", "60s")
                 self.assertEqual([node.count(DATABASE, "dropped") for node in (kept, emptied)], [0, 0])
