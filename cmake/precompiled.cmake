@@ -42,7 +42,7 @@ if(ALMANAC_PRECOMPILE)
   target_include_directories(almanac_model_headers PRIVATE ${CMAKE_SOURCE_DIR}/src)
   target_compile_options(almanac_model_headers PRIVATE ${ALMANAC_WARNINGS})
   target_precompile_headers(almanac_model_headers PRIVATE ${ALMANAC_COMMON_HEADERS} <model/cluster.h> <model/commands.h>
-                            <model/lookups.h> <model/shard_jobs.h>)
+                            <model/lookups.h> <model/jobs/shard_jobs.h>)
   if(ALMANAC_TESTS)
     foreach(headers almanac_test_headers almanac_optimized_test_headers)
       add_executable(${headers} ${CMAKE_BINARY_DIR}/nothing.cc)

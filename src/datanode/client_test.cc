@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "testing/data_node/node_codec.h"
+#include "testing/data_node/protocol/node_codec.h"
 #include "testing/kits/socket_test_kit.h"
 
 namespace almanac::datanode {

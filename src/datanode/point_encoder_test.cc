@@ -10,8 +10,8 @@
 #include <gtest/gtest.h>
 
 #include "base/text/hex.h"
-#include "testing/data_node/node_codec.h"
-#include "testing/data_node/points.h"
+#include "testing/data_node/protocol/node_codec.h"
+#include "testing/data_node/protocol/points.h"
 
 namespace almanac::datanode {
 namespace {

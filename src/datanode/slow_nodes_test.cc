@@ -9,7 +9,7 @@
 #include "datanode/backup_response.h"
 #include "datanode/shard_stream.h"
 #include "datanode/upload.h"
-#include "testing/data_node/node_codec.h"
+#include "testing/data_node/protocol/node_codec.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/fiber_scheduler.h"
 

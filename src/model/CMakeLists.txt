@@ -2,21 +2,22 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(model
   SOURCES
-    access.cc permissions.cc apply/access_authority.cc apply/apply_access.cc apply/derived_grants.cc apply/restored_databases.cc
+    access/access.cc access/permissions.cc apply/access_authority.cc apply/apply_access.cc apply/derived_grants.cc apply/restored_databases.cc
     apply/apply.cc apply/apply_database.cc apply/apply_delete_data_node.cc apply/apply_lease.cc apply/apply_member.cc apply/apply_node.cc
     apply/apply_query.cc apply/apply_removal.cc apply/apply_retention.cc apply/apply_shard.cc apply/apply_shard_group.cc apply/apply_subscription.cc
     apply/apply_user.cc client_sessions.cc cluster.cc commands.cc apply/draft.cc apply/exactly_once.cc
     group_id.cc lookups.cc apply/lower_case.cc apply/retention_rules.cc
-    apply/apply_copy_records.cc copy_records.cc apply/apply_job.cc apply/apply_placement.cc backup_extras.cc barrier_database.cc placement.cc shard_jobs.cc
+    apply/apply_copy_records.cc jobs/copy_records.cc apply/apply_job.cc apply/apply_placement.cc backups/backup_extras.cc
+    jobs/barrier_database.cc placement/placement.cc jobs/shard_jobs.cc
     containers/search_column.cc sequences.cc shard_group.cc apply/shard_group_rules.cc index/shard_index.cc
     shard_owners.cc index/shard_page.cc index/shard_table.cc
     events/describe_databases.cc events/describe_jobs.cc events/describe_nodes.cc events/describe_shards.cc events/describe_users.cc
     events/event.cc events/event_history.cc events/record.cc
-    observations.cc apply/apply_observations.cc events/describe_observations.cc
-    restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
-    disks.cc apply/apply_disks.cc maintenance.cc apply/apply_maintenance.cc
+    conditions/observations.cc apply/apply_observations.cc events/describe_observations.cc
+    backups/restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
+    conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
     apply/apply_database_moves.cc apply/moving_groups.cc
-    capacity.cc homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
+    placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 

@@ -14,7 +14,7 @@
 
 #include "base/digest.h"
 #include "base/strong_id.h"
-#include "model/access.h"
+#include "model/access/access.h"
 #include "model/client_sessions.h"
 #include "model/database.h"
 #include "model/feature_level.h"

@@ -16,16 +16,16 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "model/access_commands.h"
-#include "model/database_moves.h"
-#include "model/disks.h"
+#include "model/access/access_commands.h"
+#include "model/backups/restore_commands.h"
+#include "model/conditions/disks.h"
+#include "model/conditions/maintenance.h"
+#include "model/conditions/observation_commands.h"
 #include "model/feature_level.h"
-#include "model/homes.h"
+#include "model/jobs/database_moves.h"
+#include "model/jobs/shard_commands.h"
 #include "model/lease_commands.h"
-#include "model/maintenance.h"
-#include "model/observation_commands.h"
-#include "model/restore_commands.h"
-#include "model/shard_commands.h"
+#include "model/placement/homes.h"
 
 namespace almanac::model {
 

@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 #include "model/apply/apply.h"
-#include "model/backup_extras.h"
+#include "model/backups/backup_extras.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
 #include "wire/portable_backup.h"

@@ -24,7 +24,7 @@ namespace almanac::wire {
 /// A backup file is the encoded extras, followed by the protocol's Data.
 struct Backup {
   model::PublicState state;
-  std::vector<model::Command> extras;  ///< See model/backup_extras.h.
+  std::vector<model::Command> extras;  ///< See model/backups/backup_extras.h.
 };
 
 /// Encodes the result of model::BackupExtras as fields that readers of Data skip. Empty parts are

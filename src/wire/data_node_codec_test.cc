@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/text/hex.h"
-#include "testing/data_node/node_codec.h"
+#include "testing/data_node/protocol/node_codec.h"
 
 namespace almanac::wire::data_node {
 namespace {

@@ -18,8 +18,8 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
-#include "model/observations.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
+#include "model/conditions/observations.h"
 #include "testing/kits/samples.h"
 #include "wire/data_codec.h"
 #include "wire/schema/data_layouts.h"

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "model/copy_records.h"
 #include "model/events/event_history.h"
+#include "model/jobs/copy_records.h"
 #include "wire/schema/data_conversions.h"
 #include "wire/schema/snapshot_layouts.h"
 #include "wire/snapshot_codec.h"

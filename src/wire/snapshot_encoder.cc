@@ -9,8 +9,8 @@
 
 #include "base/limits.h"
 #include "base/planted.h"
-#include "model/copy_records.h"
 #include "model/events/event_history.h"
+#include "model/jobs/copy_records.h"
 #include "wire/schema/data_conversions.h"
 #include "wire/schema/snapshot_layouts.h"
 #include "wire/snapshot_codec.h"

@@ -10,7 +10,7 @@
 #include "datanode/node_statistics.h"
 #include "datanode/point_encoder.h"
 #include "fuzz_target.h"
-#include "testing/data_node/node_codec.h"
+#include "testing/data_node/protocol/node_codec.h"
 
 namespace almanac::fuzz {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/numbers.h"
 #include "base/text/quantities.h"
 #include "datanode/fixed_texts.h"
-#include "model/access.h"
-#include "model/barrier_database.h"
+#include "model/access/access.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::backup {
 namespace {

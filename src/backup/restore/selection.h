@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "model/commands.h"
-#include "model/homes.h"
+#include "model/placement/homes.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::backup {

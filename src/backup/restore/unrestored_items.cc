@@ -11,8 +11,8 @@
 #include "backup/directory.h"
 #include "base/go/go_duration.h"
 #include "datanode/fixed_texts.h"
-#include "model/access.h"
-#include "model/barrier_database.h"
+#include "model/access/access.h"
+#include "model/jobs/barrier_database.h"
 #include "wire/protobuf/field_reader.h"
 
 namespace almanac::backup {

@@ -12,8 +12,8 @@
 
 #include "backup/restore/saved_backup.h"
 #include "backup/restore/selection.h"
+#include "model/access/permissions.h"
 #include "model/cluster.h"
-#include "model/permissions.h"
 
 namespace almanac::backup {
 

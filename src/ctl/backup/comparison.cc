@@ -15,7 +15,7 @@
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::ctl {
 namespace {

@@ -15,7 +15,7 @@
 #include "ctl/commands/definitions.h"
 #include "ctl/output/access_tables.h"
 #include "http/url.h"
-#include "model/permissions.h"
+#include "model/access/permissions.h"
 
 namespace almanac::ctl {
 namespace {

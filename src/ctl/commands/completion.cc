@@ -14,7 +14,7 @@
 #include "base/text/lists.h"
 #include "ctl/commands/access.h"
 #include "ctl/commands/definitions.h"
-#include "model/permissions.h"
+#include "model/access/permissions.h"
 
 namespace almanac::ctl {
 namespace {

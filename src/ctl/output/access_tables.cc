@@ -9,7 +9,7 @@
 #include "base/text/lists.h"
 #include "ctl/output/table.h"
 #include "http/json_fields.h"
-#include "model/permissions.h"
+#include "model/access/permissions.h"
 
 namespace almanac::ctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "http/url_credentials.h"
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::ctl {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/text/lists.h"
 #include "ctl/restore/abandon.h"
 #include "http/url_credentials.h"
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::ctl {
 namespace {

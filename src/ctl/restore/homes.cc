@@ -13,7 +13,7 @@
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_client.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 
 namespace almanac::ctl {
 namespace {

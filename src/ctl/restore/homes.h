@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "ctl/restore/review.h"
-#include "model/homes.h"
+#include "model/placement/homes.h"
 
 namespace almanac::ctl {
 

@@ -24,7 +24,7 @@
 #include "ctl/restore/review.h"
 #include "ctl/restore/skipped_copies.h"
 #include "ctl/restore/unrestored_text.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 
 namespace almanac::ctl {
 namespace {

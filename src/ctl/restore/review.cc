@@ -10,7 +10,7 @@
 
 #include "base/text/quantities.h"
 #include "datanode/marker.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 
 namespace almanac::ctl {
 namespace {

@@ -17,7 +17,7 @@
 #include "backup/restore/unrestored_items.h"
 #include "ctl/errors.h"
 #include "ctl/restore/restore_client.h"
-#include "model/homes.h"
+#include "model/placement/homes.h"
 
 namespace almanac::ctl {
 

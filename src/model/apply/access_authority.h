@@ -6,7 +6,7 @@
 // Layer: model. Inside of Apply().
 #pragma once
 
-#include "model/access_commands.h"
+#include "model/access/access_commands.h"
 #include "model/apply/draft.h"
 
 namespace almanac::model {

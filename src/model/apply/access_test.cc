@@ -12,8 +12,8 @@
 #include <gtest/gtest.h>
 
 #include "model/apply/apply.h"
-#include "model/barrier_database.h"
 #include "model/cluster.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

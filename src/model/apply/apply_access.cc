@@ -15,8 +15,8 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/derived_grants.h"
 #include "model/apply/rejections.h"
-#include "model/backup_extras.h"
-#include "model/barrier_database.h"
+#include "model/backups/backup_extras.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

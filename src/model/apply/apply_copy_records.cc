@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "model/apply/apply_to.h"
-#include "model/copy_records.h"
+#include "model/jobs/copy_records.h"
 
 namespace almanac::model {
 namespace {

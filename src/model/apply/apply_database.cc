@@ -16,7 +16,7 @@
 #include "model/apply/rejections.h"
 #include "model/apply/restored_databases.h"
 #include "model/apply/retention_rules.h"
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 
 namespace almanac::model {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
-#include "model/move_tasks.h"
+#include "model/jobs/move_tasks.h"
 
 namespace almanac::model {
 namespace {

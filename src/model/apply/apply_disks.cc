@@ -17,7 +17,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 
 namespace almanac::model {
 namespace {

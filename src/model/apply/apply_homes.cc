@@ -14,8 +14,8 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/home_rules.h"
 #include "model/apply/rejections.h"
-#include "model/barrier_database.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

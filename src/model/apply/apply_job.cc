@@ -15,8 +15,8 @@
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
-#include "model/move_tasks.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/move_tasks.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::model {
 namespace {

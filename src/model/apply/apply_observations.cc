@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "model/apply/apply_to.h"
+#include "model/conditions/observations.h"
 #include "model/events/event.h"
-#include "model/observations.h"
 
 namespace almanac::model {
 namespace {

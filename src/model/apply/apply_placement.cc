@@ -14,8 +14,8 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
-#include "model/barrier_database.h"
-#include "model/placement.h"
+#include "model/jobs/barrier_database.h"
+#include "model/placement/placement.h"
 
 namespace almanac::model {
 namespace {

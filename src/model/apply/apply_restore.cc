@@ -14,7 +14,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/derived_grants.h"
 #include "model/apply/restore_rules.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 
 namespace almanac::model {
 namespace {

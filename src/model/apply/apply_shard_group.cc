@@ -17,8 +17,8 @@
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 
 namespace almanac::model {
 namespace {

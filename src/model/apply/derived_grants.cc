@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

@@ -9,8 +9,8 @@
 #include <tuple>
 #include <utility>
 
-#include "model/capacity.h"
-#include "model/placement.h"
+#include "model/placement/capacity.h"
+#include "model/placement/placement.h"
 
 namespace almanac::model {
 namespace {

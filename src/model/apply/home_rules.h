@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the homes (model/homes.h) of the databases that are kept together, and the owners of
-// their new shards.
+// Chooses the homes (model/placement/homes.h) of the databases that are kept together, and the
+// owners of their new shards.
 //
 // Layer: model. Only Apply() uses it.
 #pragma once
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "model/apply/draft.h"
-#include "model/homes.h"
+#include "model/placement/homes.h"
 
 namespace almanac::model {
 

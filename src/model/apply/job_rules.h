@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "model/apply/draft.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::model {
 

@@ -13,8 +13,8 @@
 #include "model/apply/rejections.h"
 #include "model/apply/retention_rules.h"
 #include "model/apply/shard_group_rules.h"
-#include "model/barrier_database.h"
 #include "model/directory_name.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

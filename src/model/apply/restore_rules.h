@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "model/apply/draft.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 
 namespace almanac::model {
 

@@ -9,7 +9,7 @@
 
 #include "model/apply/apply_to.h"
 #include "model/apply/derived_grants.h"
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "model/node.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "model/shard_group.h"
 
 namespace almanac::model {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/go/go_duration.h"
-#include "model/barrier_database.h"
 #include "model/events/describe.h"
+#include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 
 namespace almanac::model {

@@ -10,7 +10,7 @@
 
 #include "base/text/lists.h"
 #include "model/events/describe.h"
-#include "model/homes.h"
+#include "model/placement/homes.h"
 
 namespace almanac::model {
 namespace {

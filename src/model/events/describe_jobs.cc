@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "model/events/describe.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/placement.h"
-#include "model/shard_jobs.h"
+#include "model/placement/placement.h"
 
 namespace almanac::model {
 namespace {

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "base/go/go_time.h"
+#include "model/conditions/observations.h"
 #include "model/events/describe.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 
 namespace almanac::model {
 namespace {

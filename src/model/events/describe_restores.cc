@@ -6,8 +6,8 @@
 // Layer: model.
 #include <string>
 
+#include "model/backups/restores.h"
 #include "model/events/describe.h"
-#include "model/restores.h"
 
 namespace almanac::model {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "model/access.h"
+#include "model/access/access.h"
 #include "model/events/describe.h"
 
 namespace almanac::model {

@@ -7,9 +7,9 @@
 #include <utility>
 #include <variant>
 
-#include "model/barrier_database.h"
 #include "model/events/describe.h"
 #include "model/events/event_history.h"
+#include "model/jobs/barrier_database.h"
 
 namespace almanac::model {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "model/permissions.h"
+#include "model/access/permissions.h"
 
 namespace almanac::server {
 

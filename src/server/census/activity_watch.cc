@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 #include "server/census/job_history.h"
 
 namespace almanac::server {

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 
 namespace almanac::server {
 namespace {

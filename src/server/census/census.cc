@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "model/backups/restores.h"
+#include "model/conditions/maintenance.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/maintenance.h"
-#include "model/observations.h"
-#include "model/placement.h"
-#include "model/restores.h"
+#include "model/placement/placement.h"
 #include "server/announcements/secret_marks.h"
 
 namespace almanac::server {

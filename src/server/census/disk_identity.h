@@ -6,10 +6,10 @@
 // delete, a flush or a compaction.
 //
 // The leader identifies a disk by a number, the *epoch*. It creates a tiny shard, the *marker*,
-// whose id contains the epoch, and records the epoch in the replicated state (model/disks.h). An
-// epoch has three parts: a random number that all disks of one node share (the *family*), a
-// generation that rises with each new marker, and a random number that distinguishes markers which
-// a leader has created but not recorded.
+// whose id contains the epoch, and records the epoch in the replicated state
+// (model/conditions/disks.h). An epoch has three parts: a random number that all disks of one node
+// share (the *family*), a generation that rises with each new marker, and a random number that
+// distinguishes markers which a leader has created but not recorded.
 //
 // Layer: server/census. Pure.
 #pragma once
@@ -20,7 +20,7 @@
 #include "base/clock.h"
 #include "datanode/copy_signs.h"
 #include "model/cluster.h"
-#include "model/disks.h"
+#include "model/conditions/disks.h"
 
 namespace almanac::server {
 

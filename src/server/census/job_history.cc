@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 
 namespace almanac::server {
 

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "model/cluster.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
 
 namespace almanac::server {
 

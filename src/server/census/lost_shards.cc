@@ -3,8 +3,8 @@
 #include "server/census/lost_shards.h"
 
 #include "datanode/data_node_rpc.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 
 namespace almanac::server {
 

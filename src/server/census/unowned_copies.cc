@@ -9,10 +9,10 @@
 #include "base/text/lists.h"
 #include "base/text/shell_word.h"
 #include "datanode/marker.h"
-#include "model/copy_records.h"
+#include "model/backups/restores.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/restores.h"
-#include "model/shard_jobs.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "base/digest.h"
+#include "model/backups/restores.h"
 #include "model/events/event.h"
 #include "model/lease.h"
-#include "model/restores.h"
 
 namespace almanac::server::fitness {
 namespace {

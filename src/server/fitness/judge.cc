@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
+#include "model/conditions/maintenance.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/maintenance.h"
-#include "model/observations.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "server/census/catch_up_watch.h"
 #include "server/census/job_history.h"
 #include "server/census/lost_shards.h"

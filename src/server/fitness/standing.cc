@@ -9,10 +9,10 @@
 
 #include "base/go/go_time.h"
 #include "base/text/lists.h"
+#include "model/conditions/maintenance.h"
+#include "model/conditions/observations.h"
 #include "model/events/event_history.h"
-#include "model/homes.h"
-#include "model/maintenance.h"
-#include "model/observations.h"
+#include "model/placement/homes.h"
 #include "server/census/lost_shards.h"
 
 namespace almanac::server::fitness {

@@ -7,8 +7,8 @@
 
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
-#include "model/homes.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 #include "server/placement/capacity.h"
 #include "server/placement/plan_notes.h"
 #include "server/placement/room.h"

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "model/conditions/maintenance.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
-#include "model/maintenance.h"
 #include "server/census/census_report.h"
 #include "server/fitness/standing.h"
 #include "server/health/node_reasons.h"

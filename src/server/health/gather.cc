@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "model/backups/restores.h"
 #include "model/events/event.h"
-#include "model/restores.h"
 #include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
 #include "server/membership/cluster_members.h"

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "base/text/quantities.h"
-#include "model/disks.h"
-#include "model/observations.h"
+#include "model/conditions/disks.h"
+#include "model/conditions/observations.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/judge.h"
 #include "server/health/capacity_reason.h"

@@ -12,10 +12,10 @@
 #include "base/go/go_time.h"
 #include "base/text/lists.h"
 #include "base/text/shell_word.h"
-#include "model/homes.h"
+#include "model/conditions/maintenance.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/maintenance.h"
-#include "model/shard_jobs.h"
+#include "model/placement/homes.h"
 #include "server/census/census_report.h"
 #include "server/placement/plan_notes.h"
 

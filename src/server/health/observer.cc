@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "model/commands.h"
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server {

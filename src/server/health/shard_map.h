@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {

@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "model/disks.h"
+#include "model/conditions/disks.h"
 
 namespace almanac::server {
 namespace {

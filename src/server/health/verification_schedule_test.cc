@@ -4,7 +4,7 @@
 // When shards are compared, in the simulated world.
 #include <vector>
 
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "testing/kits/verification_test_kit.h"
 
 namespace almanac::server::job_test {

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "server/health/shard_reasons.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"

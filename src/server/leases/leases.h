@@ -20,8 +20,8 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "model/conditions/maintenance.h"
 #include "model/lease.h"
-#include "model/maintenance.h"
 #include "server/leases/querier_rule.h"
 #include "store/store.h"
 

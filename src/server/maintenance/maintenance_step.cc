@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "model/maintenance.h"
+#include "model/conditions/maintenance.h"
 #include "server/census/census.h"
 #include "server/fitness/readiness.h"
 #include "server/fitness/standing.h"

@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 #include "server/fitness/claims.h"
 #include "server/fitness/standing.h"
 

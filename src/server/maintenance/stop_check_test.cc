@@ -10,7 +10,7 @@
 
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/fitness/claims.h"
 
 namespace almanac::server {

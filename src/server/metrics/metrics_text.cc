@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/log_queue.h"
-#include "model/restores.h"
-#include "model/shard_jobs.h"
+#include "model/backups/restores.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
 #include "server/membership/cluster_members.h"

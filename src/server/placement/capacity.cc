@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/placement/capacity.h"
 
-#include "model/observations.h"
-#include "model/placement.h"
+#include "model/conditions/observations.h"
+#include "model/placement/placement.h"
 
 namespace almanac::server::placement {
 

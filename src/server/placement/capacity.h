@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "model/capacity.h"
 #include "model/cluster.h"
+#include "model/placement/capacity.h"
 
 namespace almanac::server::placement {
 

@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
-#include "model/homes.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/placement.h"
-#include "model/shard_jobs.h"
+#include "model/placement/homes.h"
+#include "model/placement/placement.h"
 #include "server/fitness/judge.h"
 #include "server/placement/capacity.h"
 

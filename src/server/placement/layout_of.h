@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "model/cluster.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
 #include "server/census/census_report.h"
 #include "server/placement/layout.h"
 

@@ -8,10 +8,10 @@
 
 #include "base/text/lists.h"
 #include "model/events/event.h"
-#include "model/homes.h"
+#include "model/jobs/planned_owners.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/planned_owners.h"
-#include "model/shard_jobs.h"
+#include "model/placement/homes.h"
 
 namespace almanac::server::placement {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "model/cluster.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
 
 namespace almanac::server::placement {
 

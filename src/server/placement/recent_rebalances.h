@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "model/cluster.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/placement/layout.h"
 
 namespace almanac::server::placement {

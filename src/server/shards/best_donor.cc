@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {

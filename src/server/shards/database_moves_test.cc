@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "model/homes.h"
+#include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
-#include "model/move_tasks.h"
+#include "model/placement/homes.h"
 #include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {

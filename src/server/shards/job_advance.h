@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "base/clock.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::server {
 

@@ -8,11 +8,11 @@
 
 #include "base/log.h"
 #include "base/text/quantities.h"
-#include "model/barrier_database.h"
-#include "model/copy_records.h"
+#include "model/jobs/barrier_database.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
-#include "model/move_tasks.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "server/shards/sweep.h"
 
 namespace almanac::server {

@@ -22,7 +22,7 @@
 #include "base/clock.h"
 #include "base/os/thread.h"
 #include "config/config.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/shards/job_measurements.h"
 #include "server/shards/shard_io.h"
 #include "server/shards/task_gates.h"

@@ -5,9 +5,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "testing/kits/job_test_kit.h"
 #include "wire/snapshot_codec.h"
 

@@ -10,7 +10,7 @@
 #include <map>
 
 #include "base/clock.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
 
 namespace almanac::server {
 

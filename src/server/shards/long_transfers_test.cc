@@ -3,8 +3,8 @@
 //
 // A move keeps its upload through a short failure, and takes files, not values, from the replica
 // that has the most.
+#include "model/conditions/observation_commands.h"
 #include "model/lookups.h"
-#include "model/observation_commands.h"
 #include "server/shards/best_donor.h"
 #include "testing/kits/job_test_kit.h"
 

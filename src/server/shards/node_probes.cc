@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

@@ -6,8 +6,8 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
-#include "model/move_tasks.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/move_tasks.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

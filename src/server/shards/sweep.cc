@@ -8,10 +8,10 @@
 #include <set>
 
 #include "base/log.h"
-#include "model/copy_records.h"
+#include "model/backups/restores.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/restores.h"
-#include "model/shard_jobs.h"
 
 namespace almanac::server {
 namespace {

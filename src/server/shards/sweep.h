@@ -8,7 +8,7 @@
 #pragma once
 
 #include "model/cluster.h"
-#include "model/shard_commands.h"
+#include "model/jobs/shard_commands.h"
 #include "server/census/census_report.h"
 #include "server/shards/node_probes.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "model/move_tasks.h"
+#include "model/jobs/move_tasks.h"
 
 namespace almanac::server {
 

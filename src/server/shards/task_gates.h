@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 
 namespace almanac::server {
 

@@ -3,13 +3,14 @@
 #
 # A fake data node: in this process, and as a program that packages don't install.
 if(ALMANAC_TESTS)
-  almanac_library(test_node_codec SOURCES node_codec.cc DEPS almanac_wire)
+  almanac_library(test_node_codec SOURCES protocol/node_codec.cc DEPS almanac_wire)
   almanac_library(test_data_node
     SOURCES command_sender.cc control.cc data_node.cc data_node_joining.cc data_node_periods.cc data_node_shards.cc
-            debug_vars.cc disk.cc live_data_node.cc meta_caller.cc metadata_view.cc poll_loop.cc rpc_session.cc session_link.cc
-            users_port.cc continuous_querier.cc data_node_points.cc influxql.cc points.cc shard_writer.cc
-            statement_commands.cc statement_listings.cc data_node_contents.cc
-            data_node_deletes.cc peer_records.cc plain_files.cc shard_file.cc shard_index.cc shard_store.cc stored_shard.cc
+            protocol/debug_vars.cc disk.cc live_data_node.cc meta_caller.cc metadata_view.cc poll_loop.cc rpc_session.cc session_link.cc
+            users_port.cc statements/continuous_querier.cc data_node_points.cc statements/influxql.cc protocol/points.cc
+            protocol/shard_writer.cc statements/statement_commands.cc statements/statement_listings.cc data_node_contents.cc
+            data_node_deletes.cc protocol/peer_records.cc storage/plain_files.cc storage/shard_file.cc storage/shard_index.cc
+            storage/shard_store.cc storage/stored_shard.cc
     DEPS almanac_tsm almanac_base almanac_model almanac_test_node_codec almanac_http almanac_http_client almanac_http_server almanac_tls
     PRIVATE_DEPS almanac_credentials almanac_http_json Boost::json)
   almanac_library(fake_data_node

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "testing/data_node/peer_records.h"
+#include "testing/data_node/protocol/peer_records.h"
 
 namespace almanac::testing {
 namespace {

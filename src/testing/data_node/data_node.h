@@ -19,16 +19,16 @@
 #include <vector>
 
 #include "testing/data_node/command_sender.h"
-#include "testing/data_node/continuous_querier.h"
 #include "testing/data_node/disk.h"
 #include "testing/data_node/effects.h"
 #include "testing/data_node/meta_caller.h"
 #include "testing/data_node/metadata_view.h"
-#include "testing/data_node/node_codec.h"
-#include "testing/data_node/points.h"
 #include "testing/data_node/poll_loop.h"
+#include "testing/data_node/protocol/node_codec.h"
+#include "testing/data_node/protocol/points.h"
+#include "testing/data_node/protocol/shard_writer.h"
 #include "testing/data_node/settings.h"
-#include "testing/data_node/shard_writer.h"
+#include "testing/data_node/statements/continuous_querier.h"
 
 namespace almanac::testing {
 

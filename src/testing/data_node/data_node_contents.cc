@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/numbers.h"
 #include "testing/data_node/data_node.h"
-#include "testing/data_node/peer_records.h"
+#include "testing/data_node/protocol/peer_records.h"
 
 namespace almanac::testing {
 

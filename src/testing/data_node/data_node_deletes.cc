@@ -10,8 +10,8 @@
 
 #include "base/go/go_duration.h"
 #include "testing/data_node/data_node.h"
-#include "testing/data_node/influxql.h"
-#include "testing/data_node/peer_records.h"
+#include "testing/data_node/protocol/peer_records.h"
+#include "testing/data_node/statements/influxql.h"
 
 namespace almanac::testing {
 namespace {

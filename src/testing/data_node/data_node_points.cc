@@ -8,7 +8,7 @@
 #include "base/numbers.h"
 #include "model/lookups.h"
 #include "testing/data_node/data_node.h"
-#include "testing/data_node/peer_records.h"
+#include "testing/data_node/protocol/peer_records.h"
 
 namespace almanac::testing {
 

@@ -8,8 +8,8 @@
 
 #include "base/text/hex.h"
 #include "http/json.h"
-#include "testing/data_node/node_codec.h"
-#include "testing/data_node/plain_files.h"
+#include "testing/data_node/protocol/node_codec.h"
+#include "testing/data_node/storage/plain_files.h"
 
 namespace almanac::testing {
 namespace {

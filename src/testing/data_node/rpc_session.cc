@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "http/json.h"
-#include "testing/data_node/peer_records.h"
+#include "testing/data_node/protocol/peer_records.h"
 
 namespace almanac::testing {
 namespace {

@@ -10,10 +10,10 @@
 #include "base/text/base64.h"
 #include "credentials/password.h"
 #include "http/form.h"
-#include "testing/data_node/debug_vars.h"
-#include "testing/data_node/influxql.h"
-#include "testing/data_node/statement_commands.h"
-#include "testing/data_node/statement_listings.h"
+#include "testing/data_node/protocol/debug_vars.h"
+#include "testing/data_node/statements/influxql.h"
+#include "testing/data_node/statements/statement_commands.h"
+#include "testing/data_node/statements/statement_listings.h"
 
 namespace almanac::testing {
 namespace {

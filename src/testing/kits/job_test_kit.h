@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "model/copy_records.h"
+#include "model/jobs/copy_records.h"
 #include "testing/sim/shard_world.h"
 
 namespace almanac::server::job_test {

@@ -26,7 +26,7 @@
 #include "base/go/go_time.h"
 #include "datanode/dialer.h"
 #include "datanode/node_observer.h"
-#include "testing/data_node/node_codec.h"
+#include "testing/data_node/protocol/node_codec.h"
 #include "testing/manual_clock.h"
 #include "tsm/file_writer.h"
 #include "tsm/tar.h"

@@ -8,9 +8,9 @@
 #include <sstream>
 #include <string>
 
-#include "model/copy_records.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
+#include "model/conditions/observations.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::model::transcript {
 namespace {

@@ -8,14 +8,14 @@
 
 #include "testing/kits/transcript_text.h"
 
-#include "model/copy_records.h"
-#include "model/disks.h"
-#include "model/homes.h"
-#include "model/maintenance.h"
-#include "model/observations.h"
-#include "model/placement.h"
-#include "model/restores.h"
-#include "model/shard_jobs.h"
+#include "model/backups/restores.h"
+#include "model/conditions/disks.h"
+#include "model/conditions/maintenance.h"
+#include "model/conditions/observations.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
+#include "model/placement/homes.h"
+#include "model/placement/placement.h"
 
 namespace almanac::model::transcript {
 namespace {

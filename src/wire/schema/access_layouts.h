@@ -8,7 +8,7 @@
 
 #include <tuple>
 
-#include "model/access_commands.h"
+#include "model/access/access_commands.h"
 #include "wire/protobuf/layout.h"
 
 namespace almanac::wire {

@@ -8,10 +8,10 @@
 
 #include <tuple>
 
-#include "model/disks.h"
-#include "model/homes.h"
+#include "model/conditions/disks.h"
+#include "model/conditions/maintenance.h"
 #include "model/lease_commands.h"
-#include "model/maintenance.h"
+#include "model/placement/homes.h"
 #include "wire/schema/shard_job_layouts.h"
 
 namespace almanac::wire {

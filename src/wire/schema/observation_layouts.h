@@ -8,7 +8,7 @@
 
 #include <tuple>
 
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "wire/protobuf/layout.h"
 
 namespace almanac::wire {

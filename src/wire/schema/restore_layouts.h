@@ -1,14 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Field tables for the commands of model/restore_commands.h.
+// Field tables for the commands of model/backups/restore_commands.h.
 //
 // Layer: wire, private to the codecs.
 #pragma once
 
 #include <tuple>
 
-#include "model/restore_commands.h"
+#include "model/backups/restore_commands.h"
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
 

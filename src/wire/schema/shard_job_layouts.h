@@ -8,10 +8,10 @@
 
 #include <tuple>
 
-#include "model/database_moves.h"
-#include "model/placement.h"
-#include "model/shard_commands.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/database_moves.h"
+#include "model/jobs/shard_commands.h"
+#include "model/jobs/shard_jobs.h"
+#include "model/placement/placement.h"
 #include "wire/protobuf/layout.h"
 
 namespace almanac::wire {

@@ -13,9 +13,9 @@
 
 #include "base/digest.h"
 #include "base/strong_id.h"
+#include "model/backups/restores.h"
 #include "model/cluster.h"
 #include "model/node.h"
-#include "model/restores.h"
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/event_layouts.h"

@@ -9,8 +9,8 @@
 
 #include "base/limits.h"
 #include "model/apply/retention_rules.h"
-#include "model/barrier_database.h"
 #include "model/commands.h"
+#include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 #include "server/api/api.h"
 #include "store/store.h"

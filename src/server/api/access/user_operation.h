@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "model/permissions.h"
+#include "model/access/permissions.h"
 
 namespace almanac::server {
 

@@ -1,14 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parts of a backup that are not in the protocol's Data (model/backup_extras.h).
+// The parts of a backup that are not in the protocol's Data (model/backups/backup_extras.h).
 //
 // Layer: server/api.
 #include <memory>
 #include <utility>
 #include <variant>
 
-#include "model/backup_extras.h"
+#include "model/backups/backup_extras.h"
 #include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"

@@ -15,7 +15,7 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/text/ascii.h"
-#include "model/barrier_database.h"
+#include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"

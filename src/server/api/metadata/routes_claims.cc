@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/go/go_duration.h"
+#include "model/conditions/maintenance.h"
 #include "model/lease.h"
-#include "model/maintenance.h"
 #include "server/api/metadata/routes_restores.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"

@@ -11,7 +11,7 @@
 
 #include "base/go/go_time.h"
 #include "base/limits.h"
-#include "model/restores.h"
+#include "model/backups/restores.h"
 #include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"

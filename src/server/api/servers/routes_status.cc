@@ -10,8 +10,8 @@
 
 #include "base/go/go_time.h"
 #include "base/os/await.h"
-#include "model/restores.h"
-#include "model/shard_jobs.h"
+#include "model/backups/restores.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/workload_json.h"

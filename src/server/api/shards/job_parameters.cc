@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "model/lookups.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 
 namespace almanac::server::routes {
 namespace {

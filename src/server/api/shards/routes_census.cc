@@ -14,7 +14,7 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "model/lookups.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/workload_json.h"

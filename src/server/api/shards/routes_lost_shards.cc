@@ -12,8 +12,8 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"

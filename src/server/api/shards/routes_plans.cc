@@ -8,10 +8,10 @@
 
 #include "base/numbers.h"
 #include "http/json.h"
+#include "model/conditions/observation_commands.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
-#include "model/observation_commands.h"
-#include "model/placement.h"
+#include "model/placement/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"

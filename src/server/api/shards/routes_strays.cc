@@ -6,7 +6,7 @@
 #include <ranges>
 
 #include "base/numbers.h"
-#include "model/copy_records.h"
+#include "model/jobs/copy_records.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "datanode/handoff.h"
-#include "model/disks.h"
+#include "model/conditions/disks.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

@@ -10,8 +10,8 @@
 #include <tuple>
 #include <utility>
 
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 #include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/judge.h"

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plans the refills of the copies that a change of disk has displaced (model/disks.h). The tasks'
-// steps are in steps/refill_steps.cc.
+// Plans the refills of the copies that a change of disk has displaced (model/conditions/disks.h).
+// The tasks' steps are in steps/refill_steps.cc.
 //
 // Layer: server/shards. Pure.
 #pragma once
@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "model/disks.h"
+#include "model/conditions/disks.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

@@ -7,10 +7,10 @@
 #include <tuple>
 
 #include "base/log.h"
-#include "model/copy_records.h"
+#include "model/conditions/observations.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
 #include "server/shards/removal_window.h"
 #include "server/shards/steps/next_action.h"
 #include "store/execute_and_wait.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/os/await.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/shards/orders/shard_moves.h"
 #include "store/execute_and_wait.h"

@@ -8,10 +8,10 @@
 #include <tuple>
 #include <utility>
 
-#include "model/copy_records.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/placement.h"
-#include "model/shard_jobs.h"
+#include "model/placement/placement.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/claims.h"

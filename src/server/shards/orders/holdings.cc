@@ -7,8 +7,8 @@
 
 #include "base/text/lists.h"
 #include "datanode/marker.h"
-#include "model/copy_records.h"
-#include "model/disks.h"
+#include "model/conditions/disks.h"
+#include "model/jobs/copy_records.h"
 #include "model/lookups.h"
 #include "server/fitness/standing.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {

@@ -18,9 +18,9 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/thread.h"
-#include "model/homes.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/origin.h"
-#include "model/shard_jobs.h"
+#include "model/placement/homes.h"
 #include "server/placement/layout.h"
 #include "store/store.h"
 

@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/standing.h"
 

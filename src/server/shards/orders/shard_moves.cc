@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "datanode/fixed_texts.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 #include "server/census/census.h"
 #include "server/placement/layout_of.h"
 #include "server/placement/planner.h"

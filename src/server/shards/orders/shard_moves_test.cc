@@ -14,8 +14,8 @@
 #include <gtest/gtest.h>
 
 #include "model/apply/retention_rules.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/shard_jobs.h"
 #include "server/census/inventory.h"
 #include "store/execute_and_wait.h"
 #include "testing/kits/played_data_nodes.h"

@@ -10,8 +10,8 @@
 
 #include "base/clock.h"
 #include "model/cluster.h"
-#include "model/homes.h"
-#include "model/shard_task.h"
+#include "model/jobs/shard_task.h"
+#include "model/placement/homes.h"
 
 namespace almanac::server {
 

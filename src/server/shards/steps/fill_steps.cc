@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/text/quantities.h"
-#include "model/copy_records.h"
+#include "model/jobs/copy_records.h"
 #include "server/census/lost_shards.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"

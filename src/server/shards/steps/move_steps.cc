@@ -5,8 +5,8 @@
 // steps. The driver runs a waiting task only when its gate is open (task_gates.h).
 #include <set>
 
-#include "model/disks.h"
-#include "model/move_tasks.h"
+#include "model/conditions/disks.h"
+#include "model/jobs/move_tasks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {

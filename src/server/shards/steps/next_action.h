@@ -17,9 +17,9 @@
 
 #include "base/clock.h"
 #include "model/cluster.h"
-#include "model/database_moves.h"
-#include "model/shard_commands.h"
-#include "model/shard_jobs.h"
+#include "model/jobs/database_moves.h"
+#include "model/jobs/shard_commands.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/shards/copies/shard_copies.h"
 
 namespace almanac::server {

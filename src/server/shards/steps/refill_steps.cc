@@ -4,7 +4,7 @@
 // The steps of a refill, in which an owner whose copy lacks most values gets a new upload. Files
 // are never uploaded to an owner, so these functions remove the node from the owners and go to the
 // step `clear`. That step merges the old copy into the remaining owners, and then deletes it.
-#include "model/disks.h"
+#include "model/conditions/disks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {

@@ -4,9 +4,9 @@
 // The steps that delete a copy. Only Erase() and Discard() do so without a proof that every
 // remaining owner has each of its values in flushed files.
 #include "base/text/quantities.h"
-#include "model/copy_records.h"
-#include "model/disks.h"
-#include "model/move_tasks.h"
+#include "model/conditions/disks.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/move_tasks.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {

@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "model/copy_records.h"
-#include "model/disks.h"
-#include "model/move_tasks.h"
+#include "model/conditions/disks.h"
+#include "model/jobs/copy_records.h"
+#include "model/jobs/move_tasks.h"
 #include "server/census/census_report.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"

@@ -6,9 +6,9 @@
 #include <tuple>
 #include <utility>
 
+#include "model/conditions/observations.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
 #include "server/census/activity.h"
 #include "server/census/disk_identity.h"
 #include "server/census/lost_shards.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "model/observation_commands.h"
+#include "model/conditions/observation_commands.h"
 #include "server/shards/copies/shard_copies.h"
 
 namespace almanac::server {

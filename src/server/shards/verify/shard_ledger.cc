@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
+#include "model/conditions/observations.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
 #include "server/census/activity.h"
 #include "server/fitness/judge.h"
 
@@ -32,7 +32,7 @@ struct OwnersView {
   std::int64_t modified_at = 0;
   Instant counted_at = Instant::max();  ///< When the oldest of the owners' statistics was read.
   std::int64_t started_at = 0;          ///< When the most recently started owner started.
-  bool is_displaced = false;            ///< Every owner's copy is displaced (model/disks.h).
+  bool is_displaced = false;  ///< Every owner's copy is displaced (model/conditions/disks.h).
 };
 
 OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,

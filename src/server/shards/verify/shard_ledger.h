@@ -11,7 +11,7 @@
 #include <map>
 
 #include "base/clock.h"
-#include "model/observation_commands.h"
+#include "model/conditions/observation_commands.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {

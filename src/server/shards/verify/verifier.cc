@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/log.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "model/observations.h"
 #include "server/census/activity.h"
 
 namespace almanac::server {

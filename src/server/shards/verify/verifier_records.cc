@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/log.h"
+#include "model/conditions/observations.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/conditions/observations.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "model/observations.h"
-#include "model/shard_jobs.h"
 #include "server/fitness/judge.h"
 #include "server/shards/verify/verifier.h"
 

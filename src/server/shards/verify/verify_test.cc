@@ -15,7 +15,7 @@
 #include "datanode/marker.h"
 #include "model/apply/apply.h"
 #include "model/commands.h"
-#include "model/observations.h"
+#include "model/conditions/observations.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/standing.h"
 #include "server/shards/verify/backlog.h"
