@@ -15,13 +15,14 @@ bool HasUnloadedFiles(const FileHistory& history, const NodeStatistics& statisti
   const ShardCounters* counters = statistics.Find(shard);
   if (counters == nullptr || WasReopened(*counters)) return false;
   if (StartOf(statistics) == history.started) return history.is_unloaded;
-  // A copy that was created since the node started has created the fields of its points.
+  // A copy that was created after the node's start has fields_created > 0 once it holds points.
   return history.has_had_files && counters->files == 0 && counters->fields_created == 0;
 }
 
 bool MayHideFiles(const ShardCounters& counters) {
   if (WasReopened(counters)) return false;
-  // A flush has given such a copy a file, whether or not the node has loaded the earlier ones.
+  // A copy that was loaded from disk and then written can have a file from a later flush, whether
+  // or not the node has loaded the earlier files.
   const bool is_loaded_and_written = HasReplayedLog(counters)
                                          ? counters.points > 0 || counters.cache_bytes > 0
                                          : counters.points > 0 && counters.fields_created == 0;

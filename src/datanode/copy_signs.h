@@ -17,7 +17,7 @@ namespace almanac::datanode {
 struct FileHistory {
   std::int64_t started = 0;  ///< StartOf() the process that the record describes.
   bool has_had_files = false;
-  bool is_unloaded = false;  ///< That process has opened the copy without them.
+  bool is_unloaded = false;  ///< That process has opened the copy without its files.
 };
 
 /// Reopening a copy resets the write counter of its write-ahead log, but not that of the shard.
@@ -38,7 +38,8 @@ struct FileHistory {
 [[nodiscard]] bool HasUnloadedFiles(const FileHistory& history, const NodeStatistics& statistics,
                                     ShardId shard);
 
-/// Whether only a reopening can show that the node has loaded all of the copy.
+/// Whether the counters leave it unclear that the node has loaded all of the copy. Only reopening
+/// the copy removes that uncertainty.
 [[nodiscard]] bool MayHideFiles(const ShardCounters& counters);
 
 }  // namespace almanac::datanode

@@ -25,7 +25,8 @@ Status CreateMarker(const Client& client, const std::string& address, std::uint6
       })
       .and_then([&] { return StreamsShard(client, address, path.id); })
       .and_then([&](bool has_flushed) -> Status {
-        // The flush has emptied the log. No flush follows an empty write, so that one stays in it.
+        // The flush has emptied the write-ahead log. An empty write causes no flush, so its few
+        // bytes stay in the log.
         if (has_flushed) return client.WriteShard(address, path.id, {});
         return Fail(ErrorCode::kPrecondition, "data node " + address + " cannot flush its marker");
       });

@@ -5,7 +5,7 @@
 // later. The marker's id encodes the disk's epoch, the number by which the leader knows the disk.
 // Its database is not in the metadata, so no query reads it and retention does not delete it.
 //
-// Layer: datanode. The functions with a client block.
+// Layer: datanode. The functions that take a Client are blocking.
 #pragma once
 
 #include <cstdint>
@@ -33,11 +33,13 @@ inline constexpr std::uint64_t kFirstMarkerId = std::uint64_t{1} << 62U;
 class Client;
 
 /// Creates the marker with a few bytes in its write-ahead log. With `has_file`, the marker also
-/// gets a flushed point, because some tools do not copy a directory that is empty. Repeatable.
+/// gets a flushed point, because some tools do not copy a directory that is empty. The call is
+/// idempotent.
 [[nodiscard]] Status CreateMarker(const Client& client, const std::string& address,
                                   std::uint64_t epoch, bool has_file);
 
-/// The size of the marker's files. If the node lists no more than that, it has lost its logs.
+/// Returns the size of the marker's TSM files. If the node lists no more than this size for the
+/// marker, the node has lost its write-ahead logs.
 [[nodiscard]] Result<std::uint64_t> MeasureMarkerFiles(const Client& client,
                                                        const std::string& address,
                                                        std::uint64_t epoch);

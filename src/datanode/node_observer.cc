@@ -14,19 +14,22 @@ namespace {
 using std::chrono::seconds;
 
 /// The pause after a call is this many times its duration.
-constexpr int kPausePerCall = 9;
+constexpr int kPauseToCallRatio = 9;
 /// A listing blocks during an upload, so its duration can far exceed its cost.
 constexpr seconds kListingPauseMax{10};
-/// A node walks its handoff queues without a lock, so it is asked rarely while it has any.
+/// A node walks its handoff queues without a lock, so its statistics are read rarely while it has
+/// queues.
 constexpr seconds kPauseWithQueues{1};
-/// A call that has taken this much longer than twice the last one delays no further request.
+/// A call is overdue once it has run for twice the duration of the last call plus this time. New
+/// requests do not wait for an overdue call.
 constexpr seconds kOverdueAfterExtra{2};
-/// How long a failed read of the statistics answers requests, so that each does not time out.
-constexpr seconds kFailedReadLife{10};
-/// A read gets this time for each shard of the node, beyond kStatisticsPatience. That is about six
-/// times what a node needs.
+/// How long a failed read of the statistics is cached, so that later requests do not each wait for
+/// a timeout.
+constexpr seconds kFailedReadCacheTime{10};
+/// The timeout of a read is kStatisticsPatience plus this time for each shard of the node. This is
+/// about six times what a node needs per shard.
 constexpr std::chrono::milliseconds kPatiencePerShard{1};
-/// How often a request that waits for another's call checks its stop token.
+/// How often a request that waits for the call of another request checks its stop token.
 constexpr std::chrono::milliseconds kCallPollInterval{50};
 
 bool HasSucceeded(const HeldShards& /*listing*/) { return true; }
@@ -36,10 +39,10 @@ bool IsTooLarge(const HeldShards& /*listing*/) { return false; }
 bool IsTooLarge(const NodeStatistics& statistics) { return statistics.handoff.is_too_large; }
 
 Duration PauseAfter(const HeldShards& /*listing*/, Duration cost) {
-  return std::min<Duration>(cost * kPausePerCall, kListingPauseMax);
+  return std::min<Duration>(cost * kPauseToCallRatio, kListingPauseMax);
 }
 Duration PauseAfter(const NodeStatistics& statistics, Duration cost) {
-  return std::max<Duration>(cost * kPausePerCall,
+  return std::max<Duration>(cost * kPauseToCallRatio,
                             statistics.handoff.queues.empty() ? Duration() : kPauseWithQueues);
 }
 
@@ -110,13 +113,14 @@ Result<Observed<T>> NodeObserver::Get(const NodePtr& node, Slot<T> Node::* which
     slot.failed = seen;
     slot.failed_until = Instant::min();
     if (!response) return tl::unexpected(slot.error = response.error());
-    if (IsTooLarge(*seen.value)) slot.rests_until = now + seen.took * kPausePerCall;
-    slot.failed_until = std::max<Instant>(now + kFailedReadLife, slot.rests_until);
+    if (IsTooLarge(*seen.value)) slot.pause_until = now + seen.took * kPauseToCallRatio;
+    slot.failed_until = std::max<Instant>(now + kFailedReadCacheTime, slot.pause_until);
   } else if (seen.asked_at >= slot.last.asked_at) {
-    // One slow call may only have met a pause of the node.
+    // Use the shorter of the last two durations, because a brief stall of the node can make a
+    // single call slow.
     const Duration cost = slot.last.value ? std::min(seen.took, slot.took) : seen.took;
     slot.took = seen.took;
-    slot.rests_until = now + PauseAfter(*seen.value, cost);
+    slot.pause_until = now + PauseAfter(*seen.value, cost);
     slot.last = seen;
   }
   return seen;
@@ -156,7 +160,7 @@ Result<Observed<NodeStatistics>> NodeObserver::Read(const NodeAddresses& address
   });
   if (seen && before.value && seen->value->is_listed() && seen->run == before.run &&
       StartOf(*seen->value) != StartOf(*before.value)) {
-    Unlink(address);  // The connection has outlived the process.
+    Unlink(address);  // The node has restarted, although the connection looks open.
   }
   return seen;
 }
@@ -185,13 +189,14 @@ Duration NodeObserver::PauseBefore(Report report, const std::string& address, In
   if (Knows(report, address, since)) return {};
   const std::lock_guard lock(mutex_);
   const NodePtr node = NodeAt(address);
-  const Turns& turns =
-      report == Report::kListing ? static_cast<Turns&>(node->listing) : node->statistics;
+  const ReportTiming& timing =
+      report == Report::kListing ? static_cast<ReportTiming&>(node->listing) : node->statistics;
   const Instant now = clock_.Now();
-  // A request would otherwise follow the running call at once.
-  const bool is_running = turns.running != 0 && turns.began <= since &&
-                          now - turns.began <= 2 * turns.took + kOverdueAfterExtra;
-  return std::max<Duration>(std::max(turns.rests_until, now) - now,
+  // If the running call is too old for `since`, wait for it to end. Otherwise a second call would
+  // follow it without a pause.
+  const bool is_running = timing.running != 0 && timing.began <= since &&
+                          now - timing.began <= 2 * timing.took + kOverdueAfterExtra;
+  return std::max<Duration>(std::max(timing.pause_until, now) - now,
                             is_running ? kCallPollInterval : Duration());
 }
 

@@ -1,9 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one source of what the data nodes say about themselves: the run of each, its list of shards,
-// and its statistics with its handoff queues. Both reports grow with the node's shards. So a caller
-// asks for one that is newer than some moment, and callers share their calls.
+// The only source of what the data nodes report about themselves: each node's *run* (one lifetime
+// of its process), its *listing* of shards, and its statistics with its handoff queues. The cost of
+// a listing or of statistics grows with the node's shards. A caller therefore asks for a report
+// that is newer than a given time, and callers share the calls to a node.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -39,7 +40,7 @@ using HeldShards = std::map<ShardId, HeldShard>;
 /// network can therefore change the number too.
 using NodeRun = StrongId<struct NodeRunTag>;
 
-/// The observer's effects. Thread-safe.
+/// The network calls that NodeObserver makes. Thread-safe.
 class NodeCalls {
  public:
   virtual ~NodeCalls() = default;
@@ -75,7 +76,7 @@ class NetworkNodeCalls final : public NodeCalls {
   const HandoffProbe& probe_;
 };
 
-/// A value for `since` that asks for a report from after the request.
+/// A value for `since` that accepts only a report that is fetched after the caller's request.
 inline constexpr Instant kNow = Instant::max();
 /// A value for `since` that accepts any report of the node's present run.
 inline constexpr Instant kThisRun = Instant::min();
@@ -113,52 +114,54 @@ class NodeObserver {
   [[nodiscard]] Result<Observed<NodeStatistics>> Read(const NodeAddresses& addresses, Instant since,
                                                       const std::stop_token& stop);
 
-  /// Returns the node's run, and connects to the node if that is unknown.
+  /// Returns the node's run. If the run is unknown, it first connects to the node.
   NodeRun Link(const std::string& address);
 
   // The methods below never block.
 
-  /// Whether List() or Read() would return without a call.
+  /// Whether List() or Read() would return a cached result, without calling the node.
   [[nodiscard]] bool Knows(Report report, const std::string& address, Instant since);
 
-  /// How long a caller that can wait should do so before it asks. If all such callers do, the node
-  /// spends at most a tenth of its time on that report. It is zero if Knows() holds.
+  /// Returns how long a caller that is not urgent should wait before it calls List() or Read(). If
+  /// all such callers wait, the node spends at most a tenth of its time on that report. Returns
+  /// zero if Knows() is true.
   [[nodiscard]] Duration PauseBefore(Report report, const std::string& address, Instant since);
 
   /// The newest statistics that the node has sent. The value is null if there are none.
   [[nodiscard]] Observed<NodeStatistics> LastStatistics(const std::string& address);
 
-  /// It looks at the node's connection now, and at no other.
+  /// Returns the node's run, or 0 if its idle connection is missing or closed. It does not connect.
   [[nodiscard]] NodeRun RunOf(const std::string& address);
 
-  /// Ends the node's run. Call it after an outage, because a host that crashes closes no
-  /// connection.
+  /// Closes the idle connection, which makes the node's run unknown. Call it after an outage,
+  /// because a host that crashes closes no connection.
   void Unlink(const std::string& address);
 
-  /// When the certificates expire that the node has presented in this run. It loads them only when
-  /// it starts.
+  /// Returns the expiry of the certificates that the node has presented in this run. A node loads
+  /// its certificates only when it starts.
   [[nodiscard]] std::optional<WallTime> CertificateExpiry(const std::string& address);
 
-  /// Drops what it knows of addresses that are no longer in the directory.
+  /// Drops the cached data of addresses that are no longer in the directory.
   void ForgetDeparted();
 
   [[nodiscard]] std::vector<NodeAddresses> nodes() const { return directory_(); }
 
  private:
-  /// The calls for one report of one node.
-  struct Turns {
+  /// The timing of the calls that fetch one kind of report from one node.
+  struct ReportTiming {
     std::uint64_t running = 0;  ///< The number of the newest call while it runs, otherwise 0.
-    Instant began{};            ///< Of the newest call.
-    Instant rests_until = Instant::min();
-    Duration took{};  ///< By the last call that succeeded.
+    Instant began{};            ///< When the newest call began.
+    Instant pause_until = Instant::min();
+    Duration took{};  ///< The duration of the last successful call.
   };
   template <typename T>
-  struct Slot : Turns {
+  struct Slot : ReportTiming {
     Observed<T> last{};  ///< The newest success.
-    /// The newest failure. Statistics describe theirs in a value; a listing has `error`.
+    /// The newest failure. For statistics, `failed.value` describes it; for a listing, `error`
+    /// does.
     Observed<T> failed{};
     Error error{};
-    Instant failed_until = Instant::min();  ///< It answers requests until then.
+    Instant failed_until = Instant::min();  ///< Requests get `failed` until this time.
   };
   struct Node {
     std::unique_ptr<Connection> link;  ///< Null while `run` is 0.
@@ -169,14 +172,14 @@ class NodeObserver {
   };
   using NodePtr = std::shared_ptr<Node>;
 
-  // These need mutex_.
+  // The caller of the next three functions must hold mutex_.
   [[nodiscard]] NodePtr NodeAt(const std::string& address);
   [[nodiscard]] static NodeRun CheckLink(Node& node);
-  /// Null if no known outcome is new enough.
+  /// Returns the cached result, or null if none is newer than `since`.
   template <typename T>
   [[nodiscard]] const Observed<T>* Find(Node& node, const Slot<T>& slot, Instant since) const;
 
-  /// Returns a known outcome, that of a running call, or else that of `call`.
+  /// Returns a cached result, or waits for that of a running call, or else runs `call`.
   template <typename T, typename Call>
   [[nodiscard]] Result<Observed<T>> Get(const NodePtr& node, Slot<T> Node::* which, Instant since,
                                         const std::stop_token& stop, const Call& call);

@@ -15,15 +15,15 @@
 
 namespace almanac::datanode {
 
-/// It omits the statement's text, which can hold a password in another statement of the query.
+/// The query's text is omitted, because another statement in the same query can contain a password.
 struct RunningDelete {
-  std::string database;  ///< The one that the client has selected; may be empty for a DROP.
+  std::string database;  ///< The client's default database; may be empty for a DROP.
   Duration age{};
   friend bool operator==(const RunningDelete&, const RunningDelete&) = default;
 };
 
-/// Includes killed queries, because a kill does not interrupt a delete. kCorrupt unless `json` is
-/// an object.
+/// Includes killed queries, because a kill does not interrupt a delete. Fails with kCorrupt unless
+/// `json` is an object.
 [[nodiscard]] Result<std::vector<RunningDelete>> ParseRunningDeletes(std::string_view json);
 
 }  // namespace almanac::datanode

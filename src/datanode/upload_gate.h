@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node sends neither its listing nor its statistics while it receives an upload. So this process
-// alternates between its uploads to a node and the requests that must not wait for the next one.
+// A node sends neither its listing nor its statistics while it receives an upload. This process
+// therefore holds back its new uploads to a node while it requests one of those reports.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -23,9 +23,11 @@ class UploadGate {
   /// A lease ends when it is destroyed. It must not outlive the gate.
   using Lease = std::shared_ptr<void>;
 
-  /// Waits for the running uploads to end. No new one starts during that wait or the lease.
+  /// Waits for the running uploads to end. No new upload starts during that wait, or until the
+  /// returned lease ends.
   [[nodiscard]] Result<Lease> BlockUploads(const Client& client, const std::string& address);
-  /// Waits until no lease of BlockUploads() is left.
+  /// Waits until all leases from BlockUploads() have ended. The upload counts as running until the
+  /// returned lease ends.
   [[nodiscard]] Result<Lease> BeginUpload(const Client& client, const std::string& address);
 
  private:

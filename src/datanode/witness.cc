@@ -95,7 +95,7 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::ReadOfThisRun(const Clien
   return Read(client, address, since);
 }
 
-Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
+Result<HeldShard> Witness::FindInListing(const Copy& copy, Instant since) {
   const auto listing = List(copy.client, copy.address, since);
   if (!listing) return tl::unexpected(listing.error());
   const auto found = (*listing)->find(copy.shard);
@@ -111,8 +111,9 @@ Result<HeldShard> Witness::Listed(const Copy& copy, Instant since) {
 Status Witness::EnsureSafeToFlush(const Client& client, const std::string& address, ShardId shard) {
   const FileHistory history = histories_(address, shard);
   if (!history.has_had_files) return {};
-  // A node opens its copies at its start, so any statistics of this run will do. Only a refusal
-  // needs new ones, because the copy may have been reopened or replaced since.
+  // A node opens its copies when it starts, so any statistics of this run can show that a flush is
+  // safe. Before it refuses, this function reads new statistics, because the copy may have been
+  // reopened or replaced since.
   for (const Instant since : {kThisRun, kNow}) {
     const auto statistics = Read(client, address, since);
     if (!statistics) return tl::unexpected(statistics.error());
@@ -158,7 +159,7 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
     return reopened;
   }
   // This also replaces the cached listing, which no longer describes the copy.
-  if (const auto listed = Listed(copy, kNow); !listed) {
+  if (const auto listed = FindInListing(copy, kNow); !listed) {
     return tl::unexpected(listed.error());
   }
   const std::optional<ShardCounters> counters = ReadCounters(copy.client, copy.address, copy.shard);
@@ -200,9 +201,9 @@ Result<StreamConfirmation> Witness::Compare(const Copy& copy, const StreamToConf
   if (is_counted && claim.counters->stored > 0) return whole;
 
   const Instant began = copy.client.clock().Now();
-  Result<HeldShard> listed = Listed(copy, claim.since);
+  Result<HeldShard> listed = FindInListing(copy, claim.since);
   if (claim.since < began && !(listed && AgreesWithListing(files, *listed))) {
-    listed = Listed(copy, began);
+    listed = FindInListing(copy, began);
   }
   if (!listed) return tl::unexpected(listed.error());
   if (AgreesWithListing(files, *listed)) return whole;
@@ -234,7 +235,7 @@ Result<StreamConfirmation> Witness::CompareWithoutStatistics(const Copy& copy,
                                                              const std::string& why_hidden) {
   const auto flush_and_list = [&] {
     return StreamsShard(copy.client, copy.address, copy.shard).and_then([&](bool) {
-      return Listed(copy, kNow);
+      return FindInListing(copy, kNow);
     });
   };
   Result<HeldShard> again = flush_and_list();

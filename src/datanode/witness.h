@@ -4,10 +4,10 @@
 // Decides whether the files that a data node has streamed are its whole copy of a shard.
 //
 // Layer: datanode. Blocking: for worker threads. A node does not report its own I/O errors. After
-// one, it can end a stream early with a valid end mark, or open a shard without its files. A stream
-// therefore counts as the whole copy only if a second source agrees with it: the size that the node
-// lists for the shard, or the file counters in its statistics. The class that makes this check is
-// called the witness (decision 0043).
+// one, it can end a stream early with a valid end-of-archive marker, or open a shard without its
+// files. A stream therefore counts as the whole copy only if a second source agrees with it: the
+// size that the node lists for the shard, or the file counters in its statistics. The class that
+// makes this check is called the witness (decision 0043).
 #pragma once
 
 #include <cstdint>
@@ -68,8 +68,8 @@ struct StreamToConfirm {
   bool expects_files = false;
   /// For a long stream, the result of Witness::ReadCounters() from just after it was opened.
   std::optional<ShardCounters> counters{};
-  /// A read of the statistics may wait until the node has rested from the last one. A flush or a
-  /// compaction during that wait contradicts the stream.
+  /// If true, the witness waits for NodeObserver::PauseBefore() before it reads the statistics. A
+  /// flush or a compaction during that wait makes the result kContradicted.
   bool may_wait = false;
 };
 
@@ -103,8 +103,9 @@ class Witness {
                                                    ShardId shard, const StreamToConfirm& claim);
 
   /// Makes the node load the copy again if it may not have loaded all of it. Writes to the copy
-  /// fail meanwhile, so the node must not own it, and none may be on its way. The decision rests on
-  /// statistics from after `since`. After a failure, it does not try again until the node restarts.
+  /// fail meanwhile, so the node must not own the shard, and no write may be in flight. The
+  /// decision uses statistics that were requested after `since`. After a failed reopening, the
+  /// witness does not try again until the node restarts.
   [[nodiscard]] Status ReopenIfInDoubt(const Client& client, const std::string& address,
                                        ShardId shard, Instant since);
 
@@ -113,7 +114,8 @@ class Witness {
   [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadOfThisRun(
       const Client& client, const std::string& address, ShardId shard, Instant since);
 
-  /// As in NodeObserver, but these go between this process's uploads to the node.
+  /// Like NodeObserver::List() and Read(), but these wait for this process's running uploads to the
+  /// node, and block new uploads during the call.
   [[nodiscard]] Result<std::shared_ptr<const HeldShards>> List(const Client& client,
                                                                const std::string& address,
                                                                Instant since);
@@ -133,10 +135,10 @@ class Witness {
                                                                     const FileTally& files,
                                                                     const HeldShard& listed,
                                                                     const std::string& why_hidden);
-  [[nodiscard]] Result<HeldShard> Listed(const Copy& copy, Instant since);
+  [[nodiscard]] Result<HeldShard> FindInListing(const Copy& copy, Instant since);
   /// `statistics` must come from the node's current process.
   [[nodiscard]] Status Reopen(const Copy& copy, const NodeStatistics& statistics);
-  /// Returns a null lease if the observer needs no call.
+  /// Returns a null lease if the observer has the report cached.
   [[nodiscard]] Result<UploadGate::Lease> BlockUploadsFor(NodeObserver::Report report,
                                                           const Client& client,
                                                           const std::string& address,

@@ -23,7 +23,7 @@ struct PassLease {
   NodeId from{};
   NodeId to{};
   std::int64_t duration = 0;  ///< Nanoseconds.
-  /// Unless it is 0, no node has run the queries since this time, in Unix nanoseconds.
+  /// If not 0, no node has run the continuous queries since this time, in Unix nanoseconds.
   std::int64_t idle_since = 0;
 };
 

@@ -17,11 +17,11 @@
 namespace almanac::model {
 namespace {
 
-using PlacedTasks = std::vector<std::pair<std::size_t, ShardTask>>;
+using TasksWithPositions = std::vector<std::pair<std::size_t, ShardTask>>;
 
-/// The tasks that these moves wait for, with their positions.
-PlacedTasks TasksOfMoves(const ShardJob& job, const std::set<std::uint32_t>& moves) {
-  PlacedTasks tasks;
+/// Returns the tasks of `moves` for which TakesPart() is true, with their positions in the job.
+TasksWithPositions TasksOfMoves(const ShardJob& job, const std::set<std::uint32_t>& moves) {
+  TasksWithPositions tasks;
   job.ForEachUnfinished([&](std::size_t position, const ShardTask& task) {
     if (TakesPart(task) && moves.contains(task.move)) tasks.emplace_back(position, task);
     return false;
@@ -34,14 +34,15 @@ std::vector<NodeId> StoredHomes(const Draft& draft, const std::string& database)
   return stored == nullptr ? std::vector<NodeId>() : stored->homes;
 }
 
-/// Homes that an operator has chosen since the plan stay.
+/// Stores the move's new homes, unless an operator has chosen other homes since the plan was made.
 void StoreHomesOf(Draft& draft, const DatabaseMove& move, const EntryContext& entry) {
   const DatabaseHomes* stored = RulesOf(draft.internal).Find(move.database);
   if (stored != nullptr && stored->is_chosen && stored->homes != move.former_homes) return;
   ApplyTo(draft, SetHomes{{{.database = move.database, .homes = move.homes}}}, entry);
 }
 
-/// One entry changes many shards, so a change without effect must not reset `advances_index`.
+/// Returns whether `change` was accepted. One log entry changes many shards, so a change without
+/// effect must not reset the `advances_index` that an earlier change has set.
 bool ChangeOwnersInMove(Draft& draft, const ChangeShardOwners& change, const EntryContext& entry) {
   const bool advances_index = draft.advances_index;
   const bool is_done = ApplyTo(draft, change, entry).ok();
@@ -51,7 +52,7 @@ bool ChangeOwnersInMove(Draft& draft, const ChangeShardOwners& change, const Ent
 
 /// Gives the task the result that explains why its owners could not be changed. The leader then
 /// undoes the task.
-void NoteObstacle(const Draft& draft, ShardTask& task) {
+void RecordOwnerChangeFailure(const Draft& draft, ShardTask& task) {
   const ShardPlace place = draft.shard_index.Find(draft.state.databases, task.shard);
   const bool is_live = place && place.group->is_live();
   task.result = is_live ? TaskResult::kOwnersChanged : TaskResult::kShardGone;
@@ -64,7 +65,7 @@ void JoinTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
   if (!ChangeOwnersInMove(draft,
                           {.shard = task.shard, .add = task.destination, .required = {task.source}},
                           entry)) {
-    return NoteObstacle(draft, task);
+    return RecordOwnerChangeFailure(draft, task);
   }
   task.step = TaskStep::kAdmit;
   task.wait = TaskWait::kNone;
@@ -73,17 +74,19 @@ void JoinTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
 void ReleaseTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
   ChangeShardOwners leave{.shard = task.shard, .remove = LeavingNodeOf(task)};
   if (task.kind != TaskKind::kDrop) leave.required = {task.destination};
-  // As in AdvanceTask: a drop merges its copy into all other owners, whatever disks they run on.
+  // As in AdvanceTask: a drop merges its copy into the replicas of all other owners, even displaced
+  // ones, which then stop being displaced.
   const bool passes_on = task.kind == TaskKind::kDrop && task.outcome == TaskResult::kNone &&
                          !DisksOf(draft.internal).IsDisplaced(task.shard, task.source);
-  if (!ChangeOwnersInMove(draft, leave, entry)) return NoteObstacle(draft, task);
+  if (!ChangeOwnersInMove(draft, leave, entry)) return RecordOwnerChangeFailure(draft, task);
   if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
   task.result = std::exchange(task.outcome, TaskResult::kNone);
   task.step = task.result == TaskResult::kNone ? TaskStep::kRetire : TaskStep::kFinished;
   task.wait = TaskWait::kNone;
 }
 
-/// A task that keeps its step is undone by the leader, as after CancelTask.
+/// Starts to undo the task. If this function leaves its step unchanged, the leader undoes the task,
+/// as after CancelTask.
 void UndoTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
   if (task.step == TaskStep::kQueued) {
     task.step = TaskStep::kFinished;
@@ -101,15 +104,16 @@ void UndoTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
   }
 }
 
-/// Whether a task that ends with `result` takes the rest of its move with it. A job that restores
-/// replicas keeps those that it can get, and a drain moves the shards that it can.
+/// Whether the whole move is abandoned when one of its tasks ends with `result`. A job that
+/// restores replicas keeps the replicas that it could copy, and a drain moves as many shards as it
+/// can.
 bool AbandonsMove(const ShardJob& job, const DatabaseMove& move, TaskResult result) {
   if (!IsFailure(result) || job.kind == JobKind::kHeal || !job.absent.empty()) return false;
   return job.kind != JobKind::kDrain ||
          (move.phase == MovePhase::kJoined && result != TaskResult::kRefused);
 }
 
-bool MayHold(const ShardTask& task, TaskWait wait) {
+bool CanWaitAt(const ShardTask& task, TaskWait wait) {
   if (wait > TaskWait::kCaughtUp) return false;
   if (wait != TaskWait::kCaughtUp) return task.step == TaskStep::kCopy;
   return task.step == (task.kind == TaskKind::kDrop ? TaskStep::kMerge : TaskStep::kCatchUp);
@@ -185,7 +189,7 @@ Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry
   ShardTask task = *job->tasks.at(command.task);
   if (ActiveMoveOf(*job, task) == nullptr) return Rejected("the task belongs to no active move");
   if (task.result != TaskResult::kNone) return Rejected("the task is being undone");
-  if (task.wait != command.from || !MayHold(task, command.to)) {
+  if (task.wait != command.from || !CanWaitAt(task, command.to)) {
     return Rejected("the task is at another step");
   }
   if (command.outcome >= TaskResult::kCancelled) return Rejected("the outcome is no success");
@@ -207,7 +211,8 @@ Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry
   return {};
 }
 
-// A move can end without the join: it only drops replicas, or its tasks have joined one by one.
+// A move can skip kJoined, if it only drops replicas or if its destinations have become owners one
+// by one.
 Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& entry) {
   auto job = ActiveJob(draft, command.job);
   if (!job) return job.error();
@@ -219,7 +224,7 @@ Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& e
     return Rejected("the move is in another phase");
   }
   const bool joins = command.phase == MovePhase::kJoined;
-  PlacedTasks tasks = TasksOfMoves(*job, {command.move});
+  TasksWithPositions tasks = TasksOfMoves(*job, {command.move});
   for (const auto& [position, task] : tasks) {
     if (task.wait == TaskWait::kCaughtUp ||
         (joins && (task.wait == TaskWait::kReady || HasJoined(task)))) {

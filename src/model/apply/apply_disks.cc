@@ -90,7 +90,8 @@ std::string TcpAddressIn(const PublicState& state, NodeId node) {
 }  // namespace
 
 void KeepDisks(Draft& draft, const PublicState& before, const ShardIndex& index_before) {
-  // Below this level nothing is kept, so that earlier entries replay unchanged.
+  // Below this feature level, all disk records and shard notes are dropped, so that earlier entries
+  // replay unchanged.
   const bool keeps = draft.internal.feature_level >= FeatureLevel::kDatabaseMoves;
   DropShardNotes(draft, [&](ShardId id) {
     const auto was = keeps ? DescribeLiveShard(before, index_before, id) : std::nullopt;
@@ -174,7 +175,7 @@ Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& ent
   if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {
     return Rejected("the record of the disk is malformed");
   }
-  // A rejection below discards this too.
+  // If the command is rejected below, this change of the draft is discarded too.
   if (command.kind > DiskKind::kLostLog) AbandonMovesTo(draft, command.node, entry);
   Disks disks = DisksOf(draft.internal);
   NodeDisk& disk = EditableDisk(disks, command.node);

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The marks of nodes in maintenance.
+// The command SetMaintenance, which records that a node enters or leaves maintenance.
 //
 // Layer: model.
 #include <algorithm>

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the commands on shard jobs share, and how other commands affect the moves of databases.
+// Helpers that the commands on shard jobs share, and the functions by which other commands affect
+// database moves.
 //
 // Layer: model. Only Apply() uses it.
 #pragma once
@@ -17,9 +18,9 @@
 namespace almanac::model {
 
 // apply_job.cc
-/// Cuts between UTF-8 characters.
+/// Shortens `text` to the length that a job may store, without splitting a UTF-8 character.
 [[nodiscard]] std::string ClippedJobText(const std::string& text);
-/// A copy of the job, or the rejection if it is unknown or has ended.
+/// Returns a copy of the job, or a rejection if the job is unknown or has ended.
 [[nodiscard]] tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id);
 /// Stores a new or changed job, and ends it if no task is left.
 void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry);
@@ -33,7 +34,8 @@ void MarkUnknownCopies(Draft& draft, NodeId node);
 /// homes, and gives `result` and `why` to the tasks that have no result yet.
 void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>& moves,
                   TaskResult result, const std::string& why, const EntryContext& entry);
-/// Call it when a task of an active move has got its result on its own.
+/// Call this when a task of an active move gets its result from a command on that task alone. It
+/// abandons the move if the result requires that, and ends the move if no task of it is left.
 void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryContext& entry);
 /// Abandons the moves of all jobs that have copied a shard to the node, which has lost its disk.
 void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry);
@@ -42,8 +44,8 @@ void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry);
 /// How a new shard group takes part in the move of its database.
 struct MovingGroup {
   JobId job{};
-  /// The owners of its shard. Without `is_complete`, they are the usable ones of the move's homes,
-  /// and the caller adds more if these are too few.
+  /// The owners of the group's shard. If `is_complete` is false, these are the eligible homes of
+  /// the move, and the caller adds more owners if there are too few.
   std::vector<NodeId> owners{};
   bool is_complete = false;
   std::vector<ShardTask> tasks{};  ///< To append to the job, once the shard has its id.

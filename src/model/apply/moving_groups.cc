@@ -17,7 +17,8 @@
 namespace almanac::model {
 namespace {
 
-/// The first shard of the last live group that starts before `time`, or else of the first one.
+/// The first shard of the last live group that starts before `time`, or else of the first live
+/// group.
 const Shard* NeighborShard(const RetentionPolicy& policy, UnixNanos time) {
   const Shard* neighbor = nullptr;
   policy.shard_groups.ForEach([&](const Ref<ShardGroup>& group) {
@@ -32,8 +33,9 @@ void ReplaceNode(std::vector<NodeId>& nodes, NodeId leaving, NodeId joining) {
   if (joining != NodeId() && std::ranges::count(nodes, joining) == 0) nodes.push_back(joining);
 }
 
-/// A new shard has no points to copy, so its task begins where `pattern` waits next. The merge
-/// before the join copies the points that arrive until then.
+/// A new shard has no points to copy, so its task begins at the next point at which `pattern` waits
+/// for its move. Points that arrive later are copied by the merge of replicas that precedes the
+/// join.
 ShardTask LateTaskLike(const ShardTask& pattern) {
   ShardTask task{.kind = pattern.kind,
                  .source = pattern.source,
@@ -59,8 +61,9 @@ bool IsEligible(const NewGroupPlace& place, NodeId node) {
   return std::ranges::count(place.eligible, node, &Node::id) > 0;
 }
 
-/// Returns nothing if the neighbor's tasks do not lead to the homes, or if an owner that stays is
-/// not eligible. An owner that leaves may be draining.
+/// Gives the new group the owners and tasks of NeighborShard(). Returns nothing if those tasks do
+/// not make the move's homes the owners, or if an owner that stays is not eligible. An owner that
+/// leaves may be draining.
 std::optional<MovingGroup> FollowNeighbor(const Draft& draft, const ShardJob& job,
                                           const DatabaseMove& move, const NewGroupPlace& place) {
   const Shard* neighbor = NeighborShard(place.policy, place.time);

@@ -27,7 +27,7 @@ enum class DiskKind : std::uint32_t {
   kLostLog = 2,  ///< The same disk without its write-ahead logs, so unflushed writes are lost.
   kNew = 3,      ///< It holds only what was written since the node started.
   kOld = 4,      ///< The node has used it before, so it may hold points that were deleted since.
-  kForeign = 5,  ///< Another node or cluster has marked it.
+  kForeign = 5,  ///< It has the disk marker of another node or cluster.
 };
 
 struct DisplacedCopy {
@@ -41,15 +41,16 @@ struct DisplacedCopy {
 struct NodeDisk {
   NodeId node{};
   std::uint64_t epoch = 0;
-  DiskKind kind = DiskKind::kSame;         ///< What the disk was when it replaced another.
+  DiskKind kind = DiskKind::kSame;         ///< Its kind at the last change of disk.
   std::vector<DisplacedCopy> displaced{};  ///< Sorted by shard id.
   std::int64_t log_lost_at = 0;            ///< When kLostLog was last recorded; Unix nanoseconds.
   ShardId log_lost_shard{};                ///< The newest shard at that time.
-  // From level kDatabaseMoves on. A node can open a copy without its files, and then reports it
-  // like one that was never flushed. Only these tell the two apart.
-  std::int64_t started = 0;  ///< When the process that they describe started, by the node's clock.
+  // The next three fields exist from feature level kDatabaseMoves on. A node can open a copy
+  // without its files, and then reports it like a copy that was never flushed. Only these fields
+  // tell the two cases apart.
+  std::int64_t started = 0;         ///< When the node's process started, by the node's clock.
   std::vector<ShardId> flushed{};   ///< The copies that have files; sorted.
-  std::vector<ShardId> unloaded{};  ///< Those that this process has opened without them; sorted.
+  std::vector<ShardId> unloaded{};  ///< The copies that it opened without their files; sorted.
 
   /// Null unless the node's copy of that shard is displaced.
   [[nodiscard]] const DisplacedCopy* Find(ShardId shard) const;
@@ -60,7 +61,7 @@ struct NodeDisk {
 struct Disks {
   std::vector<NodeDisk> nodes{};  ///< Sorted by node id.
 
-  /// Returns null if the leader has not marked any disk of the node yet.
+  /// Returns null if the leader has not recorded any disk of the node yet.
   [[nodiscard]] const NodeDisk* Find(NodeId node) const;
   [[nodiscard]] bool IsDisplaced(ShardId shard, NodeId node) const;
 };
@@ -73,9 +74,9 @@ struct Disks {
 /// "same", "lost-log", "new", "old" or "foreign".
 [[nodiscard]] std::string_view Name(DiskKind kind);
 
-/// Records the epoch with which the leader has just marked a node's disk. If the node has changed
-/// its disk, the same log entry marks its copies as displaced. The command is rejected unless
-/// `previous` is the recorded epoch.
+/// Records the epoch of the marker that the leader has just created on a node's disk. If the node
+/// has changed its disk, the same log entry records its copies as displaced. The command is
+/// rejected unless `previous` is the recorded epoch.
 struct RecordDisk {
   static constexpr int kType = 1085;
   static constexpr std::string_view kName = "RecordDisk";
@@ -95,8 +96,8 @@ struct NoteFiles {
   NodeId node{};
   std::uint64_t epoch = 0;
   std::int64_t started = 0;
-  std::vector<ShardId> added{};     ///< To NodeDisk::flushed.
-  std::vector<ShardId> removed{};   ///< From it.
+  std::vector<ShardId> added{};     ///< Added to NodeDisk::flushed.
+  std::vector<ShardId> removed{};   ///< Removed from NodeDisk::flushed.
   std::vector<ShardId> unloaded{};  ///< Replaces NodeDisk::unloaded.
 };
 

@@ -15,7 +15,8 @@
 
 namespace almanac::model {
 
-/// Changes where a task of a move waits. Its step stays. Rejected unless the task is at `from`.
+/// Changes ShardTask::wait, the point at which a task waits for the other tasks of its move. The
+/// task's step does not change. The command is rejected unless the task waits at `from`.
 struct HoldTask {
   static constexpr int kType = 1056;
   static constexpr std::string_view kName = "HoldTask";
@@ -30,8 +31,9 @@ struct HoldTask {
   bool is_unknown_copy = false;      ///< As in ChangeShardOwners, for the node that will leave.
 };
 
-/// Brings a move to its next phase: kJoined adds every destination to its shard, and kEnded removes
-/// every source. Rejected unless all tasks of the move wait for that.
+/// Brings a move to its next phase: kJoined makes every destination an owner of its shard, and
+/// kEnded removes every source from the owners. The command is rejected unless all tasks of the
+/// move are ready for that phase.
 struct MoveDatabase {
   static constexpr int kType = 1057;
   static constexpr std::string_view kName = "MoveDatabase";

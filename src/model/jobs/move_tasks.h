@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the tasks of a DatabaseMove (shard_task.h) have in common.
+// Predicates and accessors for the tasks of a DatabaseMove (shard_task.h).
 //
 // Layer: model. Pure.
 #pragma once
@@ -10,14 +10,16 @@
 
 namespace almanac::model {
 
-/// The move that the task belongs to. Null if it has none, or if that move changes no more owners.
+/// The move that the task belongs to. Null if it has none, or if that move has ended or was
+/// abandoned.
 [[nodiscard]] inline const DatabaseMove* ActiveMoveOf(const ShardJob& job, const ShardTask& task) {
   if (task.move == 0 || task.move > job.moves.size()) return nullptr;
   const DatabaseMove& move = job.moves[task.move - 1];
   return move.phase < MovePhase::kEnded ? &move : nullptr;
 }
 
-/// Whether the task's move must wait for it: it is not being undone, and its source has not left.
+/// Whether the move must still wait for this task: the task is not being undone, and its source has
+/// not been removed from the owners.
 [[nodiscard]] inline bool TakesPart(const ShardTask& task) {
   return task.result == TaskResult::kNone && task.step < TaskStep::kRetire;
 }
@@ -27,7 +29,7 @@ namespace almanac::model {
   return task.step == TaskStep::kAdmit || task.step == TaskStep::kCatchUp;
 }
 
-/// Whether the destination holds a finished copy, but has never owned it.
+/// Whether the destination holds a finished copy, but is not an owner yet.
 [[nodiscard]] inline bool HasWaitingCopy(const ShardTask& task) {
   return task.wait == TaskWait::kCopied || task.wait == TaskWait::kReady;
 }

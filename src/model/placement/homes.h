@@ -57,9 +57,9 @@ struct PlacementRules {
 [[nodiscard]] const PlacementRules& RulesOf(const PrivateState& state);
 [[nodiscard]] const PlacementRules& RulesOf(const Cluster& cluster);
 
-/// Returns whether the live shards of some retention policy have different owners. A query then
-/// merges the responses of several nodes, and can lose its result. It visits every shard group of
-/// the database.
+/// Returns whether the live shards of some retention policy have different owners. A query must
+/// then combine the responses of several nodes, and can return an incomplete result. This function
+/// visits every shard group of the database.
 [[nodiscard]] bool IsSplit(const Database& database);
 
 /// "spread" or "together"; "default" for kUnset.

@@ -10,7 +10,8 @@ namespace almanac::server {
 namespace {
 
 /// Returns the queue if it may hold points, otherwise null.
-const datanode::Deliveries* FilledQueue(const NodeActivity& sender, NodeId target, ShardId shard) {
+const datanode::Deliveries* FindNonEmptyQueue(const NodeActivity& sender, NodeId target,
+                                              ShardId shard) {
   const std::pair key(target, shard);
   const bool may_hold = sender.untried.contains(key) || sender.pending.contains(key);
   return may_hold ? &sender.statistics.handoff.queues.at(key) : nullptr;
@@ -70,7 +71,7 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
       }
     }
     std::erase_if(backlog.goals, [&](const auto& goal) {
-      const datanode::Deliveries* queue = FilledQueue(*activity, id, goal.first);
+      const datanode::Deliveries* queue = FindNonEmptyQueue(*activity, id, goal.first);
       return queue == nullptr || queue->bytes_read >= goal.second ||
              !OwnsKeptShard(*report.cluster, goal.first, id);
     });
@@ -87,7 +88,8 @@ void CatchUpWatch::Fill(CensusReport* report) {
       Return& watched = returns_[node.node.id];
       if (watched.at != *at) {
         watched = {*at};
-        // A node that returned under an earlier leader already has its clients.
+        // A node that returned under an earlier leader already serves clients, so it does not wait
+        // for the queues to be read.
         for (const DataNodeReport& sender : report->nodes) {
           if (*at >= report->leads_since) watched.awaited.insert(sender.node.id);
         }

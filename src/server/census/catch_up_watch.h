@@ -39,8 +39,8 @@ class CatchUpWatch {
   };
   struct Return {
     Instant at;
-    /// The nodes whose queues have yet to be read. No node is ever added, so a node that has caught
-    /// up does not lose its clients again for a fact that is merely unknown.
+    /// The nodes whose queues have yet to be read. The set only shrinks, so a node that has caught
+    /// up does not become unready again merely because some queues cannot be read.
     std::set<NodeId> awaited{};
     std::map<NodeId, HandoffBacklog> backlogs{};  ///< By sender.
   };

@@ -36,7 +36,7 @@ struct DiskFinding {
 
 /// Returns the epoch that follows `recorded`. Pass 0 for a node that has no epoch yet.
 [[nodiscard]] std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random);
-/// Returns 0 if the leader has not marked any disk of the node yet.
+/// Returns 0 if the leader has not recorded any disk of the node yet.
 [[nodiscard]] std::uint64_t RecordedEpoch(const model::Cluster& cluster, NodeId node);
 
 /// Compares the markers in `listing` with the `recorded` epoch. `started` is when the node's
@@ -58,7 +58,7 @@ struct DiskFinding {
 [[nodiscard]] datanode::FileHistory HistoryOfFiles(const model::Cluster& cluster, NodeId node,
                                                    ShardId shard);
 
-/// Whether the node has lost its write-ahead logs after `time`, when the shard already existed.
+/// Whether the node lost its write-ahead logs after `time`, and the shard existed at that loss.
 [[nodiscard]] bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard,
                                    std::int64_t time);
 

@@ -18,14 +18,15 @@
 
 namespace almanac::server {
 
-/// The copies whose last refill ended because a node failed, and which their shard still lacks.
+/// The copies whose last refill ended because a node failed, and whose shard still has too few
+/// owners.
 [[nodiscard]] std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster);
 
 /// Counts, for each node, the refills that have not ended or that will be retried.
 [[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
 
-/// For each shard whose replicas a job has made or found equal, when the newest such job started,
-/// in Unix nanoseconds.
+/// Maps each shard to the start time, in Unix nanoseconds, of the newest job that made its replicas
+/// equal or found them equal.
 [[nodiscard]] std::map<ShardId, std::int64_t> LastRepairs(const model::Cluster& cluster);
 
 }  // namespace almanac::server

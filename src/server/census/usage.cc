@@ -52,7 +52,8 @@ std::optional<std::map<std::string, std::uint64_t>> SeriesOfDatabases(const Cens
   if (std::ranges::none_of(census.nodes, &DataNodeReport::has_workload)) return std::nullopt;
   std::map<std::string, std::uint64_t> most;
   for (const DataNodeReport& node : census.nodes) {
-    // A node that is down counts with its last figures, so that its return is no growth.
+    // A node that is down counts with its last figures, so that its return does not look like
+    // growth.
     if (!node.activity) continue;
     for (const auto& [database, series] : node.activity->statistics.database_series) {
       most[database] = std::max(most[database], series);

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What running tools depend on. A `restore -merge` *claims* its database, so that no owner stops or
-// changes under it. A claim is a lease, which expires unless the tool renews it.
+// Finds the databases and nodes that running restores depend on. A `restore -merge` *claims* its
+// database, so that no owner is stopped or replaced while it runs. A claim is a lease, which
+// expires unless the tool renews it.
 //
 // Layer: server/fitness. Pure.
 #pragma once
@@ -19,12 +20,13 @@
 
 namespace almanac::server::fitness {
 
-/// The most merges that can claim one database at a time. Each has a *slot* below this number.
+/// The maximum number of `restore -merge` runs that can claim one database at a time. Each has a
+/// *slot* below this number.
 inline constexpr std::size_t kClaimSlots = 16;
 
-/// A printable text that stands for the database, and is short enough for a lease's name.
+/// Returns a printable key that identifies the database, and is short enough for a lease's name.
 [[nodiscard]] std::string ClaimKey(std::string_view database);
-/// As in "merge/0/telegraf".
+/// Returns the name of the claim's lease, such as "merge/0/telegraf".
 [[nodiscard]] std::string ClaimLeaseName(std::string_view database, std::size_t slot);
 /// The ClaimKey() of each database that is claimed at `now`.
 [[nodiscard]] std::set<std::string> HeldClaims(const model::Cluster& cluster, WallTime now);

@@ -23,7 +23,7 @@ constexpr std::chrono::minutes kRebootTimeMax{10};
 
 /// The earliest time at which a node was seen to hold points of the shard. Nodes that do not own it
 /// count only if no owner has points.
-std::optional<Instant> FirstSeen(const CensusReport& census, const JudgedShard& shard) {
+std::optional<Instant> FirstSeenWithPoints(const CensusReport& census, const JudgedShard& shard) {
   std::optional<Instant> first;
   const auto see = [&](const DataNodeReport& node) {
     const ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
@@ -42,14 +42,15 @@ std::optional<Instant> FirstSeen(const CensusReport& census, const JudgedShard& 
   return first;
 }
 
-/// Whether a listing that omits the shard proves it missing: the node should have had it by then.
+/// Whether a listing that omits the shard proves that the copy is missing: the node owned the
+/// shard, and the first write had had time to reach it.
 bool ProvesAbsence(const ShardListing& listing, NodeId node, ShardId shard, Instant written_by) {
   if (listing.asked_at < written_by + kFirstWriteSpread) return false;
   const auto then = model::FindShard(*listing.cluster, shard);
   return then && then.owners->Contains(node);
 }
 
-/// Whether the node's listing lacks the marker that is recorded, whatever other marker it has.
+/// Whether the node's listing lacks the recorded disk marker. Other markers do not matter.
 bool LacksMarker(const model::Cluster& cluster, const DataNodeReport& node) {
   if (!node.listing) return false;
   const DiskFinding& disk = node.listing->disk;
@@ -71,8 +72,8 @@ Judge::Judge(const Evidence& evidence)
     : evidence_(evidence), claims_(HeldClaims(evidence.cluster, evidence.now)) {
   nodes_.reserve(census().nodes.size());
   for (const DataNodeReport& node : census().nodes) {
-    nodes_.push_back(Examine(node));
-    // A node that is down or hung cannot be asked, so its last known queues count.
+    nodes_.push_back(DeriveNodeConditions(node));
+    // A node that is down or hung cannot be asked, so its last known handoff queues are used.
     if (node.activity) queued_.insert(node.activity->pending.begin(), node.activity->pending.end());
   }
 }
@@ -85,7 +86,7 @@ Conditions Judge::MarksOf(NodeId id) const {
   return is;
 }
 
-Conditions Judge::Examine(const DataNodeReport& node) const {
+Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   const Instant instant = census().taken_at;
   Conditions is = MarksOf(node.node.id);
   is.Set(kRefused, node.is_refused);
@@ -161,7 +162,7 @@ JudgedShard Judge::OfShard(ShardId id) const {
 }
 
 void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
-  const std::optional<Instant> written_by = FirstSeen(census(), *judged);
+  const std::optional<Instant> written_by = FirstSeenWithPoints(census(), *judged);
   judged->is_written = written_by.has_value();
   for (JudgedCopy& copy : judged->copies) {
     const ShardListing* listing = copy.node->listing.get();
@@ -181,7 +182,8 @@ void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
   }
 }
 
-// A copy on another disk is the best that there is, unless another owner may have the points.
+// A copy whose node has changed its disk is kDisplaced if another owner may have the points.
+// Otherwise no better copy exists, and it is only kOtherDisk.
 void Judge::AddDisks(JudgedShard* judged) const {
   bool is_any_displaced = false;
   for (JudgedCopy& copy : judged->copies) {
@@ -210,7 +212,7 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
       copy.conditions.Set(kUnindexed, NamesNode(verdict->unindexed, copy.id()));
       copy.conditions.Set(kIncomparable, !verdict->problem.empty());
     }
-    // A copy whose listing is as it was compared had nothing in its log.
+    // If the listings have not changed since a clean comparison, the lost log held no points.
     copy.conditions.Set(
         kLogLost,
         judged->is_written &&
@@ -233,8 +235,9 @@ void Judge::AddMissedWrites(JudgedShard* judged) const {
   }
 }
 
-// The replicated note has no time. If this leader does not have the drop in its memory, then either
-// an earlier leader has seen it, or it has been repaired. So a repair under this leader ends it.
+// The replicated note does not say when the handoff was dropped. If this leader's census does not
+// have the drop, then either an earlier leader saw it, or the shard has been repaired. Any repair
+// that started under this leader therefore clears the condition.
 bool Judge::HasDroppedHandoff(ShardId shard) const {
   if (census().dropped_handoff.contains(shard)) return true;
   const model::ShardNote* note = model::ObservationsOf(cluster()).notes.Find(shard);

@@ -25,7 +25,8 @@ struct Evidence {
   const CensusReport& census;
   const model::Cluster& cluster;  ///< At least as new as the census's own metadata.
   WallTime now{};
-  /// Listings and statistics from before this time count as unknown. By default, any age will do.
+  /// Listings and statistics from before this time count as unknown. By default, any age is
+  /// accepted.
   std::optional<Instant> since{};
   NodeId restarted{};  ///< A node that is known to have restarted since the census, or 0.
 };
@@ -41,23 +42,24 @@ struct JudgedCopy {
 struct JudgedShard {
   ShardId id;
   std::vector<JudgedCopy> copies{};  ///< One for each owner that the census knows.
-  bool is_written = false;           ///< A node lists points of it.
+  bool is_written = false;           ///< Some node lists a copy that has points.
 
   /// Null if the node has no entry in `copies`.
   [[nodiscard]] const JudgedCopy* Find(NodeId node) const;
   /// Leaves out the copies at the node's address. UpdateDataNode can give two nodes one address,
-  /// and with it one disk.
+  /// and therefore the same disk.
   void LeaveOut(const model::Node& node) {
     std::erase_if(copies,
                   [&](const JudgedCopy& copy) { return copy.address() == node.tcp_address; });
   }
 };
 
-/// Thread-compatible. Its construction visits every data node, so use one for a whole decision.
+/// Thread-compatible. The constructor visits every data node, so reuse one Judge for a whole
+/// decision.
 class Judge {
  public:
   explicit Judge(const Evidence& evidence);
-  /// Judges by the census alone, as of its time.
+  /// Uses the metadata and the time of the census itself.
   explicit Judge(const CensusReport& census)
       : Judge(Evidence{census, *census.cluster, census.taken_at_wall}) {}
 
@@ -65,9 +67,9 @@ class Judge {
   [[nodiscard]] const model::Cluster& cluster() const { return evidence_.cluster; }
   [[nodiscard]] WallTime now() const { return evidence_.now; }
 
-  /// The census need not know the node yet.
+  /// Returns the node's conditions. A node that the census does not know yet is kUnlisted.
   [[nodiscard]] Conditions OfNode(NodeId id) const;
-  /// `shard` may come from newer metadata.
+  /// Returns the conditions of each replica. `shard` may come from newer metadata than the census.
   [[nodiscard]] JudgedShard OfShard(const model::Shard& shard) const;
   /// The result has no copies if the metadata lacks the shard.
   [[nodiscard]] JudgedShard OfShard(ShardId id) const;
@@ -80,7 +82,7 @@ class Judge {
 
  private:
   [[nodiscard]] Conditions MarksOf(NodeId id) const;
-  [[nodiscard]] Conditions Examine(const DataNodeReport& node) const;
+  [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
   void AddDisks(JudgedShard* judged) const;
   void AddComparisons(const model::Shard& shard, JudgedShard* judged) const;
@@ -91,7 +93,8 @@ class Judge {
   std::vector<Conditions> nodes_;  ///< In the order of the census's nodes; without kRefilling.
   std::set<std::pair<NodeId, ShardId>> queued_;
   std::set<std::string> claims_;
-  // These two visit the tasks of jobs, so they are computed on first use.
+  // Computing these two requires a pass over the tasks of all jobs, so they are computed on first
+  // use.
   mutable std::optional<std::map<NodeId, std::size_t>> lacking_;
   mutable std::optional<std::map<ShardId, std::int64_t>> repairs_;
 };

@@ -13,7 +13,7 @@ std::string_view Name(Readiness readiness) {
   if (readiness.kind != kBarred) {
     return readiness.kind == kOk ? "ok" : readiness.kind == kLast ? "last" : "undecided";
   }
-  // The route has its own names for these two.
+  // GET /data-ready uses other names for kDetached and kRefilling.
   if (readiness.bar == Condition::kDetached) return "unknown";
   return readiness.bar == Condition::kRefilling ? "incomplete" : Name(readiness.bar);
 }

@@ -23,8 +23,9 @@ using enum Condition;
 /// The most shards or causes that one explanation names.
 constexpr std::size_t kExposureItemsMax = 5;
 
-/// The list of `standing` that names the copy. A shard's only owner has no other to lag behind.
-std::vector<NodeId>& ListFor(Conditions conditions, ShardStanding& standing) {
+/// Returns the list in `standing` to which a copy with these conditions belongs. kStarting and
+/// kDetached are ignored for a shard's only owner, which cannot lag behind another replica.
+std::vector<NodeId>& OwnerListFor(Conditions conditions, ShardStanding& standing) {
   if (!standing.is_replicated) conditions = conditions.Without({kStarting, kDetached});
   if (IsFit(conditions, Purpose::kReplica)) return standing.replicas;
   if (conditions.Has(kDown)) return standing.down;
@@ -34,7 +35,7 @@ std::vector<NodeId>& ListFor(Conditions conditions, ShardStanding& standing) {
                                                                     : standing.behind;
 }
 
-/// Whether a running owner on its own disk lists the shard's points.
+/// Whether an owner that is neither down nor displaced lists the shard's points.
 bool IsServed(const Judge& judge, const JudgedShard& shard) {
   return std::ranges::any_of(shard.copies, [&](const JudgedCopy& copy) {
     const std::optional<std::uint64_t> bytes = judge.census().BytesOf(copy.id(), shard.id);
@@ -43,7 +44,8 @@ bool IsServed(const Judge& judge, const JudgedShard& shard) {
   });
 }
 
-/// A clean verdict holds only while the listings stay the same; any other holds until the next.
+/// A clean verdict holds only while the listings stay the same; any other verdict holds until the
+/// next comparison.
 void ApplyVerdict(const Judge& judge, const model::Shard& shard, bool is_written,
                   ShardStanding* out) {
   const model::ShardVerdict* verdict =
@@ -70,7 +72,7 @@ std::optional<NodeId> LargestHolder(const CensusReport& report, ShardId shard) {
   return holder;
 }
 
-bool IsExplained(const CensusReport& report, const ShardStanding& standing) {
+bool IsExplainedByMaintenance(const CensusReport& report, const ShardStanding& standing) {
   return standing.health == ShardHealth::kUnderReplicated && standing.missing.empty() &&
          standing.replicas.size() + standing.down.size() + standing.incomplete.size() +
                  standing.behind.size() + standing.unindexed.size() >=
@@ -86,7 +88,7 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   if (standing.is_verified) ++tally->verified;
   if (!standing.incomplete.empty()) ++tally->incomplete;
   if (!standing.unindexed.empty()) ++tally->unindexed;
-  if (IsExplained(report, standing)) ++tally->explained;
+  if (IsExplainedByMaintenance(report, standing)) ++tally->explained;
   for (const NodeId node : standing.displaced) ++tally->displaced[node];
   if (standing.conflicts > 0) ++tally->conflicting;
   if (!standing.problem.empty()) ++tally->incomparable;
@@ -107,7 +109,7 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   }
 }
 
-/// Whether TallyShards() would count the same for both.
+/// Whether TallyShards() would return the same tally for both reports.
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
@@ -130,7 +132,7 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.wanted = std::min<std::size_t>(std::max(replica_n, 1U), judge.census().nodes.size());
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
-    ListFor(copy.conditions, out).push_back(copy.id());
+    OwnerListFor(copy.conditions, out).push_back(copy.id());
     if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) && IsServed(judge, judged)) {
       out.displaced.push_back(copy.id());
@@ -195,7 +197,8 @@ bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
   std::size_t incomparable = 0;
   for (const JudgedCopy& copy : shard.copies) {
     const std::optional<Condition> bar = FindBar(copy.conditions, purpose);
-    // If the replicas cannot be compared, one of them is probably damaged, so two others suffice.
+    // If the replicas cannot be compared, one of them is probably damaged, so two such copies are
+    // enough: at least one of them should be intact.
     if (!bar || (IsFit(copy.conditions.Without({kIncomparable}), purpose) && ++incomparable == 2)) {
       return true;
     }

@@ -100,7 +100,7 @@ constexpr auto kPurposeNames =
     std::to_array<std::string_view>({"replica", "stand-in", "heir", "source", "change",
                                      "destination", "clients", "stop", "give-up"});
 
-/// For each purpose, the conditions that bar it.
+/// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {
   std::array<Conditions, kPurposeNames.size()> bars;
   for (std::size_t purpose = 0; purpose < bars.size(); ++purpose) {

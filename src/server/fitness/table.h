@@ -22,7 +22,7 @@ namespace almanac::server::fitness {
 
 enum class Purpose : std::uint8_t {
   kReplica,      ///< The copy counts towards the replication factor.
-  kStandIn,      ///< The copy may be the only one, while another owner stops or is removed unread.
+  kStandIn,      ///< It may be the only copy while another owner stops, or is removed unmerged.
   kHeir,         ///< Other copies may be merged into it, in a repair or before their deletion.
   kSource,       ///< A job may fill another node from it.
   kChange,       ///< A new job may work on the shard that the copy belongs to.
@@ -32,8 +32,9 @@ enum class Purpose : std::uint8_t {
   kGiveUp,       ///< The node may be treated as lost, while it is down.
 };
 
-/// The conditions of a node come first, and also hold for each of its copies. Those that bar
-/// clients are in the order of the harm that clients would suffer, the worst first.
+/// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a
+/// purpose if it makes the node or copy unfit for it. Those that bar kClients are ordered by the
+/// harm to clients, the worst first.
 enum class Condition : std::uint8_t {
   kDown,
   kDetached,
@@ -53,7 +54,7 @@ enum class Condition : std::uint8_t {
   kDiskUnknown,
   kQueuesUnknown,
   kQueuesHidden,
-  // Of one copy.
+  // The conditions of one copy.
   kUnreadable,
   kDisplaced,
   kMissing,
@@ -104,8 +105,8 @@ class EnumSet {
 };
 using Conditions = EnumSet<Condition>;
 
-/// While a node has one of these, it is unknown what its disk holds. The leader ends them by
-/// itself.
+/// While a node has one of these, it is unknown what its disk holds. The leader clears these
+/// conditions without an operator's help.
 inline constexpr Conditions kUnsettled = {Condition::kStarting, Condition::kDiskUnknown};
 /// Only a repair or a comparison shows whether a copy with one of these lacks points.
 inline constexpr Conditions kSuspect = {Condition::kHandoffDropped, Condition::kWritesMissed,
@@ -133,9 +134,9 @@ struct Row {
 
 /// As in "data2:8088 is down". The text always contains the condition's name.
 [[nodiscard]] std::string Describe(Condition condition, std::string_view address);
-/// As in "start it". No remedy gives up points.
+/// Returns the advice that ends the condition, such as "start it". No advice causes data loss.
 [[nodiscard]] std::string Remedy(Condition condition, std::string_view address, ShardId shard);
-/// Both of the above for the condition that bars the purpose. Empty if none does.
+/// Joins Describe() and Remedy() for the first condition that bars the purpose. Empty if none does.
 [[nodiscard]] std::string WhyUnfit(Conditions conditions, Purpose purpose, std::string_view address,
                                    ShardId shard = {});
 

@@ -28,7 +28,7 @@ enum class QuerierState : std::uint8_t {
 struct QuerierNode {
   QuerierState state = QuerierState::kSound;
   bool is_in_maintenance = false;
-  std::optional<Instant> returned_at{};  ///< From its last restart or outage.
+  std::optional<Instant> returned_at{};  ///< When it came back from its last restart or outage.
 
   [[nodiscard]] bool is_ready() const {
     return state == QuerierState::kSound && !is_in_maintenance;
@@ -40,9 +40,10 @@ struct QuerierFacts {
   /// The distinct sets of owners among the recent shards of databases with continuous queries.
   std::set<std::set<NodeId>> owners{};
 
-  /// A node that the facts lack is unfit.
+  /// A node that is not in `nodes` is reported as kUnfit.
   [[nodiscard]] QuerierNode Of(NodeId node) const;
-  /// Whether `source` owns a recent shard that `runner` lacks.
+  /// Whether a query on `runner` may read from `source`, which is so if `source` owns a recent
+  /// shard that `runner` does not own.
   [[nodiscard]] bool MayRead(NodeId runner, NodeId source) const;
   /// The number of sets in `owners` that lack the node.
   [[nodiscard]] std::size_t CountLacking(NodeId node) const;

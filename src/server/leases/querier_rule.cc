@@ -13,10 +13,11 @@ namespace {
 
 using StepKind = QuerierStep::Kind;
 
-/// By default, a data node asks every second, so every idle node asks within this time.
-constexpr std::chrono::seconds kAskingRound{2};
+/// By default, a data node asks for the lease every second, so every idle node asks within this
+/// time.
+constexpr std::chrono::seconds kLeaseRequestRound{2};
 
-bool IsAway(const QuerierNode& node) { return node.state >= QuerierState::kReturning; }
+bool IsDownOrReturning(const QuerierNode& node) { return node.state >= QuerierState::kReturning; }
 
 }  // namespace
 
@@ -29,7 +30,7 @@ QuerierStep QuerierRule::Ask(const QuerierSituation& at, NodeId asker) {
         ClampedSum(at.lease.expires_wall, -at.lease.duration), 0, at.wall_now.unix_nanos);
     last_run_ = {at.now - Duration(at.wall_now.unix_nanos - renewed), WallTime{renewed}};
   }
-  return asker == at.lease.owner ? Continue(at) : TakeOver(at, asker);
+  return asker == at.lease.owner ? AnswerHolder(at) : AnswerOtherNode(at, asker);
 }
 
 void QuerierRule::NoteAbsences(const QuerierFacts& facts) {
@@ -46,12 +47,13 @@ void QuerierRule::NoteRun(const QuerierSituation& at, NodeId node) {
   last_run_ = {at.now, at.wall_now};
 }
 
-QuerierStep QuerierRule::TakeOver(const QuerierSituation& at, NodeId asker) {
+QuerierStep QuerierRule::AnswerOtherNode(const QuerierSituation& at, NodeId asker) {
   const QuerierNode node = at.facts.Of(asker);
-  const bool replaces = IsAway(at.facts.Of(at.lease.owner)) && node.state == QuerierState::kSound;
+  const bool replaces =
+      IsDownOrReturning(at.facts.Of(at.lease.owner)) && node.state == QuerierState::kSound;
   if (at.is_held && !replaces) return {StepKind::kRefuse};
   // A better node will ask again within a moment.
-  if (Successor(at, kAskingRound).value_or(asker) != asker) return {StepKind::kRefuse};
+  if (Successor(at, kLeaseRequestRound).value_or(asker) != asker) return {StepKind::kRefuse};
   const WallTime idle_since = last_run_ ? last_run_->wall : WallTime();
   handover_.reset();
   pause_.reset();
@@ -60,11 +62,12 @@ QuerierStep QuerierRule::TakeOver(const QuerierSituation& at, NodeId asker) {
   return {StepKind::kPass, asker, idle_since};
 }
 
-QuerierStep QuerierRule::Continue(const QuerierSituation& at) {
+QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
   const QuerierNode node = at.facts.Of(holder);
   is_catching_up_ = false;
-  // The census has not seen the holder return yet. Its gap is recorded once the census has.
+  // The census has not seen the holder return yet. The gap in its runs is recorded once the census
+  // sees the return.
   if (node.state == QuerierState::kDown) return {StepKind::kAcquire};
   // Cluster time stands still while all servers are down, so only the wall clock shows that gap.
   const bool has_lapsed = !at.is_held || at.wall_now.unix_nanos >= at.lease.expires_wall;
@@ -74,9 +77,9 @@ QuerierStep QuerierRule::Continue(const QuerierSituation& at) {
     NoteRun(at, holder);
     return {StepKind::kPass, holder, idle_since};
   }
-  std::set<NodeId> hazards = Hazards(at);
-  if (node.is_in_maintenance || (handover_ && !handover_->has_from_run)) {
-    // The holder may stop soon, and would take the postponed intervals with it.
+  std::set<NodeId> hazards = FindHazardousNodes(at);
+  if (node.is_in_maintenance || (handover_ && !handover_->has_predecessor_run)) {
+    // The holder may stop soon, and the intervals that a pause has postponed would then be lost.
     std::erase_if(hazards,
                   [&](NodeId id) { return at.facts.Of(id).state != QuerierState::kReturning; });
   }
@@ -90,14 +93,16 @@ QuerierStep QuerierRule::Continue(const QuerierSituation& at) {
 std::optional<QuerierStep> QuerierRule::HandOver(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
   if (handover_ && holder == handover_->to) {
-    if (!std::exchange(handover_->has_to_run, true)) return std::nullopt;
+    if (!std::exchange(handover_->has_successor_run, true)) return std::nullopt;
     const NodeId from = handover_->from;
-    if (!handover_->has_from_run && !IsAway(at.facts.Of(from))) {
+    if (!handover_->has_predecessor_run && !IsDownOrReturning(at.facts.Of(from))) {
       return QuerierStep{StepKind::kPass, from};
     }
-  } else if (handover_ && holder == handover_->from && handover_->has_to_run) {
-    if (!std::exchange(handover_->has_from_run, true)) return std::nullopt;
-    if (!IsAway(at.facts.Of(handover_->to))) return QuerierStep{StepKind::kPass, handover_->to};
+  } else if (handover_ && holder == handover_->from && handover_->has_successor_run) {
+    if (!std::exchange(handover_->has_predecessor_run, true)) return std::nullopt;
+    if (!IsDownOrReturning(at.facts.Of(handover_->to))) {
+      return QuerierStep{StepKind::kPass, handover_->to};
+    }
   }
   handover_.reset();
   if (!at.facts.Of(holder).is_in_maintenance) return std::nullopt;
@@ -125,7 +130,7 @@ bool QuerierRule::MustPause(const QuerierSituation& at, std::set<NodeId> awaited
   return true;
 }
 
-std::set<NodeId> QuerierRule::Hazards(const QuerierSituation& at) const {
+std::set<NodeId> QuerierRule::FindHazardousNodes(const QuerierSituation& at) const {
   std::set<NodeId> hazards;
   for (const auto& [id, node] : at.facts.nodes) {
     const bool is_returning = node.state == QuerierState::kReturning;
@@ -144,8 +149,9 @@ bool QuerierRule::HasRunSinceStart(const QuerierFacts& facts, NodeId node) const
 }
 
 std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duration window) const {
-  // An owner of the shards needs no pause. A former holder computes everything since its last run
-  // again, also from points that have expired since, so the most recent one does the least harm.
+  // Prefer an owner of the shards, because it needs no pause when another node stops. Next, prefer
+  // the node that recomputes least: a former holder recomputes everything since its last run, even
+  // intervals whose points have partly expired.
   using Rank = std::tuple<std::size_t, Duration, Duration, NodeId>;
   std::optional<Rank> best;
   for (const auto& [id, asked_at] : asked_at_) {
@@ -165,14 +171,14 @@ QuerierStop QuerierRule::CheckStop(const QuerierSituation& at, NodeId node) cons
     return QuerierStop::kHarmless;
   }
   if (holder == node) {
-    const bool may_find_one = at.now - leads_since_ <= kAskingRound;
+    const bool may_find_one = at.now - leads_since_ <= kLeaseRequestRound;
     return may_find_one || Successor(at, Duration(at.lease.duration)) ? QuerierStop::kHandingOver
                                                                       : QuerierStop::kNoSuccessor;
   }
-  if (handover_ && handover_->from == node && !handover_->has_from_run) {
+  if (handover_ && handover_->from == node && !handover_->has_predecessor_run) {
     return QuerierStop::kHandingOver;
   }
-  const std::set<NodeId> hazards = Hazards(at);
+  const std::set<NodeId> hazards = FindHazardousNodes(at);
   const bool is_settled = pause_ ? pause_->awaited == hazards : !hazards.contains(node);
   // A holder in maintenance pauses only for a node that is returning.
   const bool will_settle = !at.facts.Of(holder).is_in_maintenance;

@@ -24,7 +24,8 @@
 
 namespace almanac::server {
 
-/// A pause delays every result, and its intervals are lost if the holder crashes.
+/// The longest pause of the continuous queries. A pause delays every result, and the postponed
+/// intervals are lost if the holder crashes.
 inline constexpr std::chrono::minutes kQuerierPauseMax{10};
 
 /// The referenced objects must outlive the call.
@@ -40,23 +41,24 @@ struct QuerierStep {
   enum class Kind : std::uint8_t {
     kAcquire,  ///< Treat the request as one for any other lease.
     kRefuse,
-    kPause,  ///< Renew the lease, but refuse its holder.
+    kPause,  ///< Renew the lease, but refuse the holder's request, so that no node runs queries.
     kPass,   ///< Give the lease to `to`. The request is granted if it came from that node.
   };
   Kind kind = Kind::kAcquire;
   NodeId to{};
-  WallTime idle_since{};  ///< For kPass. Unless it is 0, results since then may be missing.
+  WallTime idle_since{};  ///< For kPass. If not 0, results since this time may be missing.
 };
 
-/// What the stop of a data node in maintenance would do to the queries now.
+/// How stopping a data node for maintenance would affect the continuous queries.
 enum class QuerierStop : std::uint8_t {
   kHarmless,
-  kHandingOver,  ///< The node runs them, and another node is about to take over.
+  kHandingOver,  ///< The node holds the lease, and another node is about to take over.
   kRunning,      ///< The holder has not ended a run that may read the node.
-  kNoSuccessor,  ///< The node runs them, and no ready node asks for the lease.
+  kNoSuccessor,  ///< The node holds the lease, and no ready node asks for it.
 };
 
-/// The memory of one leader; a new leader starts with a new one. Thread-compatible.
+/// Holds the in-memory state of one leader. Each new leader creates a new instance.
+/// Thread-compatible.
 class QuerierRule {
  public:
   explicit QuerierRule(Instant leads_since) : leads_since_(leads_since) {}
@@ -78,16 +80,16 @@ class QuerierRule {
     NodeId from;
     NodeId to;
     Instant since;
-    bool has_to_run = false;
-    bool has_from_run = false;
+    bool has_successor_run = false;
+    bool has_predecessor_run = false;
   };
   struct Pause {
     Instant since;
     std::set<NodeId> awaited;
   };
 
-  [[nodiscard]] QuerierStep TakeOver(const QuerierSituation& at, NodeId asker);
-  [[nodiscard]] QuerierStep Continue(const QuerierSituation& at);
+  [[nodiscard]] QuerierStep AnswerOtherNode(const QuerierSituation& at, NodeId asker);
+  [[nodiscard]] QuerierStep AnswerHolder(const QuerierSituation& at);
   [[nodiscard]] std::optional<QuerierStep> HandOver(const QuerierSituation& at);
   [[nodiscard]] bool MustPause(const QuerierSituation& at, std::set<NodeId> awaited);
   /// Notes a run of `node` that begins now.
@@ -95,22 +97,24 @@ class QuerierRule {
   void NoteAbsences(const QuerierFacts& facts);
 
   /// The nodes whose state could make a run of the holder store wrong results.
-  [[nodiscard]] std::set<NodeId> Hazards(const QuerierSituation& at) const;
-  /// The best ready node that has asked within `window`; the holder is none of them.
+  [[nodiscard]] std::set<NodeId> FindHazardousNodes(const QuerierSituation& at) const;
+  /// Returns the best ready node, other than the holder, that has asked for the lease within
+  /// `window`.
   [[nodiscard]] std::optional<NodeId> Successor(const QuerierSituation& at, Duration window) const;
   [[nodiscard]] bool HasRunSinceStart(const QuerierFacts& facts, NodeId node) const;
 
   Instant leads_since_;
   std::map<NodeId, Instant> asked_at_;
   std::map<NodeId, Instant> ran_at_;
-  std::optional<Run> last_run_;  ///< Of any node.
+  std::optional<Run> last_run_;  ///< The newest run of any node.
   std::optional<Handover> handover_;
   std::optional<Pause> pause_;
   bool is_catching_up_ = false;  ///< The holder's present run is the first after a pause.
-  /// The nodes that were in maintenance, and have not been ready since. `maintenance end` can
-  /// remove the mark while the node is still down.
+  /// The nodes that were in maintenance, and have not been ready since. `maintenance end` can end
+  /// the maintenance while the node is still down.
   std::set<NodeId> absent_;
-  std::set<NodeId> overdue_;  ///< A pause for these has timed out, and they were not ready since.
+  /// The nodes for which a pause has timed out, and which have not been ready since.
+  std::set<NodeId> overdue_;
 };
 
 }  // namespace almanac::server

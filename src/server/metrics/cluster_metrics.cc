@@ -142,7 +142,8 @@ void AddDatabases(const ClusterFacts& facts, Families& to) {
   for (const DatabaseSize& size : report.shards->databases) {
     const std::string& name = size.total.name;
     if (name == kMonitorDatabaseName) continue;
-    // A figure without an owner's part would look like growth when that owner returns.
+    // Omit a metric while an owner's report is missing. Otherwise the value would seem to grow when
+    // that owner returns.
     const auto all_owners_have = [&](auto report_of) {
       return std::ranges::all_of(size.total.owners, [&](NodeId id) {
         const DataNodeReport* owner = report.Find(id);

@@ -53,7 +53,7 @@ class DatabaseBalancer {
   }
 
  private:
-  /// What one home holds of a database.
+  /// The shards of one database that one of its homes holds.
   struct Part {
     DatabaseIndex database = 0;
     std::size_t rank = 0;
@@ -112,14 +112,14 @@ class DatabaseBalancer {
       const double error = std::abs(part.bytes - ideal);
       if (part.bytes > level * 1.5 || (best && error >= best_error)) continue;
       const auto least = static_cast<double>(homes_.mass(part.database, part.rank).least);
-      if (least >= 2 * least_level || !CanGo(part, from, to)) continue;
+      if (least >= 2 * least_level || !CanMovePart(part, from, to)) continue;
       best = i;
       best_error = error;
     }
     return best;
   }
 
-  [[nodiscard]] bool CanGo(const Part& part, NodeIndex from, NodeIndex to) const {
+  [[nodiscard]] bool CanMovePart(const Part& part, NodeIndex from, NodeIndex to) const {
     const std::vector<NodeIndex>& homes = homes_.of(part.database);
     const auto rank = static_cast<std::size_t>(std::ranges::find(homes, to) - homes.begin());
     return rank >= homes_.wanted(part.database) &&

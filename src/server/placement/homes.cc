@@ -46,7 +46,7 @@ Homes::Homes(Board* board, std::span<const NodeIndex> lost)
   }
   for (DatabaseIndex at = 0; at < states_.size(); ++at) {
     for (std::size_t rank = 0; rank < std::min(of(at).size(), wanted(at)); ++rank)
-      Count(at, rank, 1);
+      UpdateNodeTotals(at, rank, 1);
   }
 }
 
@@ -181,10 +181,10 @@ void Homes::Assign(DatabaseIndex database, std::size_t rank, NodeIndex node) {
   if (rank == homes.size()) {
     homes.push_back(node);
   } else {
-    Count(database, rank, -1);
+    UpdateNodeTotals(database, rank, -1);
     homes[rank] = node;
   }
-  Count(database, rank, 1);
+  UpdateNodeTotals(database, rank, 1);
 }
 
 void Homes::WriteTo(Plan* plan) const {
@@ -248,7 +248,7 @@ bool Homes::AssignBest(DatabaseIndex database, std::size_t rank) {
   return best != kNoNode;
 }
 
-void Homes::Count(DatabaseIndex database, std::size_t rank, int sign) {
+void Homes::UpdateNodeTotals(DatabaseIndex database, std::size_t rank, int sign) {
   const NodeIndex node = of(database)[rank];
   node_masses_[node].most += sign * mass(database, rank).most;
   node_masses_[node].least += sign * mass(database, rank).least;

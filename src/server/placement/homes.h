@@ -18,7 +18,7 @@
 
 namespace almanac::server::placement {
 
-/// Thread-compatible. The board outlives it.
+/// Thread-compatible. The board must outlive this object.
 class Homes {
  public:
   /// A home counts as *leaving* if it is draining or is in `lost`.
@@ -87,7 +87,7 @@ class Homes {
   [[nodiscard]] NodeIndex BestHome(DatabaseIndex database, std::size_t rank) const;
   /// Assigns BestHome(). Returns false, and records a lack of room, if there is none.
   bool AssignBest(DatabaseIndex database, std::size_t rank);
-  void Count(DatabaseIndex database, std::size_t rank, int sign);
+  void UpdateNodeTotals(DatabaseIndex database, std::size_t rank, int sign);
 
   Board& board_;
   const Layout& layout_;

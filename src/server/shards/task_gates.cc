@@ -44,7 +44,8 @@ TaskWindow WindowOf(const model::ShardJob& job, std::size_t queued_max,
   std::uint32_t postponed_move = 0;
   job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
     if (task.step == model::TaskStep::kQueued && is_postponed(task)) {
-      // One such task is enough to hold its move. The refills of a node that is down cannot run.
+      // One postponed task in the window is enough to make its move wait. Postponed refills are
+      // left out, because no refill of a node that is down can run.
       if (task.move != 0 && std::exchange(postponed_move, task.move) != task.move) {
         window.tasks.push_back({position, &task});
       }
@@ -67,7 +68,7 @@ TaskWindow WindowOf(const model::ShardJob& job, std::size_t queued_max,
 TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
                      const TaskWindow& window, WallTime now)
     : cluster_(cluster), job_(job), now_(now), is_complete_(window.is_complete) {
-  // The tasks of a move are consecutive, so the window has all those of the moves up to this one.
+  // The tasks of a move are consecutive, so the window covers every move up to `last_move`.
   std::uint32_t last_move = 0;
   for (const PlacedTask& placed : window.tasks) {
     const model::ShardTask& task = *placed.task;
@@ -76,9 +77,9 @@ TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
     if (model::ActiveMoveOf(job, task) != nullptr) {
       MoveTally& tally = moves_[task.move];
       tally.is_in_window = task.move <= last_move;
-      Count(placed, tally);
+      AddToTally(placed, tally);
     } else if (task.kind == model::TaskKind::kRefill && task.step <= model::TaskStep::kCopy) {
-      RefillTally& tally = refills_[KeyOf(task)];
+      RefillTally& tally = refills_[RefillKeyOf(task)];
       if (task.step != model::TaskStep::kCopy) {
         tally.has_clearing = true;
       } else if (!tally.copying) {
@@ -88,7 +89,7 @@ TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
   }
 }
 
-void TaskGates::Count(const PlacedTask& placed, MoveTally& tally) const {
+void TaskGates::AddToTally(const PlacedTask& placed, MoveTally& tally) const {
   const model::ShardTask& task = *placed.task;
   const auto note = [&](std::optional<std::size_t>& first) {
     if (!first) first = placed.position;
@@ -101,8 +102,8 @@ void TaskGates::Count(const PlacedTask& placed, MoveTally& tally) const {
       break;
     case model::TaskWait::kCopied:
       tally.has_copied = true;
-      tally.has_past_copied =
-          tally.has_past_copied || !IsCurrent(model::FindShard(cluster_, task.shard), now_);
+      tally.has_copied_past_shard =
+          tally.has_copied_past_shard || !IsCurrent(model::FindShard(cluster_, task.shard), now_);
       break;
     case model::TaskWait::kReady:
       note(tally.ready);
@@ -116,7 +117,7 @@ void TaskGates::Count(const PlacedTask& placed, MoveTally& tally) const {
 Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
   const model::ShardTask& task = *placed.task;
   if (!IsAtGate(task) || !model::TakesPart(task)) return Gate::kOpen;
-  if (task.kind == model::TaskKind::kRefill) return OfRefill(placed);
+  if (task.kind == model::TaskKind::kRefill) return GateOfRefill(placed);
   const model::DatabaseMove* move = model::ActiveMoveOf(job_, task);
   if (move == nullptr) return Gate::kOpen;
   const MoveTally& tally = moves_.at(task.move);
@@ -125,7 +126,8 @@ Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
     const bool is_last = !is_copying && !tally.unjoined && !tally.has_catching_up;
     return is_last && tally.caught_up == placed.position ? Gate::kOpen : Gate::kAwaitsCatchUp;
   }
-  // A heal has its tasks from the newest group to the oldest, and the late ones are newer still.
+  // A heal orders its tasks from the newest group to the oldest. Late tasks (ShardTask::is_late)
+  // are for groups that are even newer.
   if (move->phase == model::MovePhase::kCopying && (is_overdue || tally.has_joined)) {
     return task.is_late || tally.unjoined == placed.position ? Gate::kJoinsAlone
                                                              : Gate::kAwaitsNewer;
@@ -134,21 +136,22 @@ Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
   // The current shards are merged last, so that they lack the fewest points at the join.
   const bool is_open =
       task.wait == model::TaskWait::kCopied
-          ? !tally.has_past_copied || !IsCurrent(model::FindShard(cluster_, task.shard), now_)
+          ? !tally.has_copied_past_shard || !IsCurrent(model::FindShard(cluster_, task.shard), now_)
           : !tally.has_copied && tally.ready == placed.position;
   return is_open ? Gate::kOpen : Gate::kAwaitsCopies;
 }
 
 // A node must not delete a copy while it receives another shard of the same database
 // (removal_window.h), so all deletions come first. Then the shards join in the order of the tasks:
-// a query through another node is right while this node owns only the newest groups, without a gap.
-Gate TaskGates::OfRefill(const PlacedTask& placed) const {
-  const RefillTally& tally = refills_.at(KeyOf(*placed.task));
+// a query through another node returns correct results as long as this node owns an unbroken range
+// of the newest groups.
+Gate TaskGates::GateOfRefill(const PlacedTask& placed) const {
+  const RefillTally& tally = refills_.at(RefillKeyOf(*placed.task));
   if (tally.has_clearing) return Gate::kAwaitsDeletions;
   return tally.copying == placed.position ? Gate::kOpen : Gate::kAwaitsNewer;
 }
 
-TaskGates::RefillKey TaskGates::KeyOf(const model::ShardTask& task) const {
+TaskGates::RefillKey TaskGates::RefillKeyOf(const model::ShardTask& task) const {
   return {task.destination, model::FindShard(cluster_, task.shard).database};
 }
 

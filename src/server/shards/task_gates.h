@@ -32,7 +32,8 @@ enum class Gate : std::uint8_t {
 };
 
 [[nodiscard]] constexpr bool IsOpen(Gate gate) { return gate <= Gate::kJoinsAlone; }
-/// What a task does at a closed gate, for an operator.
+/// Returns a text for the operator that says what a task at this gate waits for; empty if it is
+/// open.
 [[nodiscard]] std::string_view Describe(Gate gate);
 
 /// Whether the task is at a point where its gate can be closed.
@@ -50,7 +51,7 @@ struct PlacedTask {
 /// number of queued tasks.
 struct TaskWindow {
   std::vector<PlacedTask> tasks;
-  bool is_complete = true;  ///< It has all unfinished tasks.
+  bool is_complete = true;  ///< The window was not cut off at the limit of queued tasks.
 };
 
 /// Ends the window at the `queued_max`th queued task, and then adds the late tasks. It leaves out
@@ -58,7 +59,7 @@ struct TaskWindow {
 [[nodiscard]] TaskWindow WindowOf(const model::ShardJob& job, std::size_t queued_max,
                                   const std::function<bool(const model::ShardTask&)>& is_postponed);
 
-/// The arguments must outlive it.
+/// Computes the gate of each task in a window. `cluster` and `job` must outlive this object.
 class TaskGates {
  public:
   TaskGates(const model::Cluster& cluster, const model::ShardJob& job, const TaskWindow& window,
@@ -68,12 +69,14 @@ class TaskGates {
   [[nodiscard]] Gate Of(const PlacedTask& placed, bool is_overdue) const;
 
  private:
-  /// What the tasks of one move are doing. A position is that of the first such task.
+  /// Summarizes the tasks of one move. Each optional member is the position of the first task in
+  /// that state.
   struct MoveTally {
-    bool is_in_window = false;  ///< So all of its tasks are, or one of them is queued.
+    /// The window has all tasks of the move, or at least one queued task of it.
+    bool is_in_window = false;
     bool has_copying = false;
     bool has_copied = false;
-    bool has_past_copied = false;  ///< Of a shard that is not current.
+    bool has_copied_past_shard = false;  ///< Like `has_copied`, for a shard that is not current.
     bool has_catching_up = false;
     bool has_joined = false;
     std::optional<std::size_t> unjoined;
@@ -86,9 +89,9 @@ class TaskGates {
   };
   using RefillKey = std::pair<NodeId, const model::Database*>;
 
-  void Count(const PlacedTask& placed, MoveTally& tally) const;
-  [[nodiscard]] Gate OfRefill(const PlacedTask& placed) const;
-  [[nodiscard]] RefillKey KeyOf(const model::ShardTask& task) const;
+  void AddToTally(const PlacedTask& placed, MoveTally& tally) const;
+  [[nodiscard]] Gate GateOfRefill(const PlacedTask& placed) const;
+  [[nodiscard]] RefillKey RefillKeyOf(const model::ShardTask& task) const;
 
   const model::Cluster& cluster_;
   const model::ShardJob& job_;

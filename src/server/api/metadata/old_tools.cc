@@ -23,7 +23,7 @@ void PrepareOldRestore(const CallPtr& call, std::function<void()> answer) {
   OnDataWorker(call, [call, answer = std::move(answer)] {
     const auto census = call->context().data.census.Refresh();
     if (!census) return call->Fail(census.error());
-    // Read after the listings, so that it covers every shard that was created meanwhile.
+    // Read after the listings, so that MaxShardID covers every shard that was created meanwhile.
     const ShardId assigned = call->context().store.view()->cluster->public_state().max_shard_id;
     for (const DataNodeReport& node : (*census)->nodes) {
       if (!node.is_listed() || node.listing->copies.empty()) continue;

@@ -25,8 +25,8 @@ namespace {
 constexpr std::chrono::minutes kClaimHoldMax{10};
 
 /// Takes the slot that `claim.owner` holds, or else a free one. Returns whether the claim is new.
-Result<bool> HoldClaim(const CallPtr& call, const std::string& database,
-                       model::AcquireLease claim) {
+Result<bool> AcquireOrRenewClaim(const CallPtr& call, const std::string& database,
+                                 model::AcquireLease claim) {
   store::Store& store = call->context().store;
   const auto cluster = store.view()->cluster;
   for (const bool wants_own : {true, false}) {
@@ -37,15 +37,15 @@ Result<bool> HoldClaim(const CallPtr& call, const std::string& database,
       if (wants_own ? !is_held || lease->owner != claim.owner : is_held) continue;
       const auto taken = store::ExecuteAndWait(store, call->context().clock, claim, call->origin());
       if (taken) return !wants_own;
-      // Rejected: another merge has just taken the slot.
+      // Rejected: another `restore -merge` has just taken the slot.
       if (taken.error().code != ErrorCode::kRejected) return tl::unexpected(taken.error());
     }
   }
   return Fail(ErrorCode::kPrecondition, "too many merges into this database are running");
 }
 
-/// A marked owner may stop at any moment, and the merge would then fail halfway.
-void WarnOfMarkedOwner(const CallPtr& call, const std::string& database) {
+/// An owner in maintenance may stop at any moment, and `restore -merge` would then fail halfway.
+void WarnOfOwnerInMaintenance(const CallPtr& call, const std::string& database) {
   const ApiContext& context = call->context();
   const auto cluster = context.store.view()->cluster;
   for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
@@ -78,11 +78,11 @@ void ClaimForMerge(const CallPtr& call) {
   OnDataWorker(call, [call, database = std::move(database), runner, hold] {
     // A lease cannot be ended, but it can be renewed for a nanosecond.
     const Result<bool> is_new =
-        HoldClaim(call, database, {"", runner, std::max<std::int64_t>(hold.count(), 1)});
+        AcquireOrRenewClaim(call, database, {"", runner, std::max<std::int64_t>(hold.count(), 1)});
     if (!is_new) return FailJobRequest(call, is_new.error());
     // Claim first and check afterwards, so that a concurrent `maintenance start` either is seen
     // here, or sees the claim.
-    if (*is_new) WarnOfMarkedOwner(call, database);
+    if (*is_new) WarnOfOwnerInMaintenance(call, database);
     call->Empty(204);
   });
 }

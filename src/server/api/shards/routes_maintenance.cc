@@ -21,7 +21,7 @@ namespace almanac::server::routes {
 namespace {
 
 constexpr Duration kMarkLifetimeByDefault = std::chrono::hours(1);
-/// With default settings a data node discards queued points after a week.
+/// Maintenance lasts at most a week, because by default a data node then discards queued points.
 constexpr Duration kMarkLifetimeMax = std::chrono::hours(7 * 24);
 
 boost::json::array ObstaclesJson(const StopObstacles& obstacles) {

@@ -22,15 +22,17 @@ constexpr std::size_t kCountedSeriesMin = 64;
 /// Reading the series starts again if a compaction removes a file before it is read, up to this
 /// many attempts in all.
 constexpr int kSeriesReadAttemptsMax = 4;
-/// A check takes statistics of this age even if they lack the copy, so that checks share them.
+/// A check accepts cached statistics up to this age even if they lack the copy, so that several
+/// checks share one read.
 constexpr std::chrono::seconds kStatisticsAgeMax{30};
 
-/// A set of series, as 64-bit digests. A collision only makes it smaller.
+/// A set of series, as 64-bit digests. A collision only lowers the count, so it causes no false
+/// alarm.
 class SeriesDigests {
  public:
   explicit SeriesDigests(MemoryBudget& budget) : budget_(budget) {}
 
-  /// kExhausted if the memory is not free.
+  /// Fails with kExhausted if the memory budget is used up.
   Status Add(std::string_view series) {
     if (digests_.size() == digests_.capacity() && !is_full_) {
       Seal();
@@ -39,7 +41,8 @@ class SeriesDigests {
     if (!is_full_) digests_.push_back(DigestOfSeries(series));
     return {};
   }
-  /// Call it after Add(), and before the functions below. It removes all marks.
+  /// Call it after Add(), and before the functions below. It sorts the set, and clears the flags
+  /// that Mark() has set.
   void Seal() {
     std::ranges::sort(digests_);
     digests_.erase(std::ranges::unique(digests_).begin(), digests_.end());
@@ -92,7 +95,7 @@ class SeriesDigests {
   bool is_full_ = false;
 };
 
-/// Decodes blocks only if the file's index does not tell, as for a key with tombstones.
+/// Decodes blocks only if the file's index is not enough to decide, as for a key with tombstones.
 Result<bool> HasUndeletedValue(FileCursor& cursor) {
   while (cursor.has_values()) {
     if (cursor.self_contained_entry() != nullptr) return true;
@@ -207,7 +210,7 @@ class IndexCheck {
       });
     });
     if (!marked) return FirstReadFailure(marked.error());
-    // A node counts no series while it reopens the shard.
+    // Count a second time, because a node reports 0 series while it reopens the shard.
     const Attempt<std::uint64_t> second = CountIndexed();
     if (!second) return tl::unexpected(second.error());
     const std::uint64_t stored = series_.CountMarked();

@@ -3,8 +3,8 @@
 //
 // Finds and repairs series that a copy has in its files, but not in its index. Queries do not
 // return such series. A node reports only how many series its index has, so the check compares that
-// number with the number in the files. It leaves uncertain series out of the latter, so that it
-// raises no false alarm.
+// number with the number in the files. It leaves uncertain series out of the count of the files, so
+// that it raises no false alarm.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once

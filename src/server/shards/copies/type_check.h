@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds fields to which two copies of a shard give different types. Each node fixes a field's type
-// at its first value, so two clients that begin at the same moment can set one type on each.
+// at its first value, so two clients that begin at the same moment can give the field a different
+// type on each node.
 //
 // Layer: server/shards. Blocking: for worker threads.
 #pragma once

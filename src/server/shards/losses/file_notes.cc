@@ -15,7 +15,8 @@ std::optional<model::NoteFiles> PlanFileNotes(const model::NodeDisk& disk,
   const bool is_new_process = notes.started != disk.started;
   for (const ShardId shard : disk.flushed) {
     const bool was_unloaded = std::ranges::binary_search(disk.unloaded, shard);
-    // A copy without files after two starts in a row has none: a DELETE has removed them unseen.
+    // If a copy shows no files after two starts in a row, it really has none: a DELETE has removed
+    // them without the leader noticing.
     if (!(is_new_process && was_unloaded) &&
         HasUnloadedFiles({disk.started, true, was_unloaded}, statistics, shard)) {
       notes.unloaded.push_back(shard);

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a plan must say about points that are lost, or that its job could bring back.
+// Adds warnings to a plan, mainly about lost points and about deleted points that its job could
+// bring back.
 //
 // Layer: server/shards. Pure.
 #pragma once

@@ -34,7 +34,7 @@ Census::ReportResult TakeSettledCensus(Census& census, const store::Store& store
     if (!report || clock.Now() >= deadline || (is_settled(**report) && epochs() == before)) {
       return report;
     }
-    // The census watches such nodes closely by itself.
+    // The census checks such nodes frequently on its own, so polling its report is enough.
     static_cast<void>(PollUntil(clock, deadline, kSettlingPollInterval,
                                 [&] { return is_settled(*census.report()); }));
   }

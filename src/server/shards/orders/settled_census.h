@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The census from which a change is planned.
+// Takes the census from which a change is planned, after short-lived conditions of the nodes have
+// ended.
 //
 // Layer: server/shards. Blocking.
 #pragma once
@@ -11,14 +12,15 @@
 
 namespace almanac::server {
 
-/// A removal also waits for the handoff of nodes that have returned. A sender queues each write
-/// behind that handoff, and fails it if no other owner takes it at once.
+/// A removal also waits for the handoff of nodes that have returned. A sender queues each new write
+/// to such a node behind that handoff, and the write fails unless another owner accepts it at once.
 inline constexpr fitness::Conditions kAwaitedByRemoval =
     fitness::kUnsettled.With({fitness::Condition::kCatchingUp});
 
-/// Lists every data node. It waits up to 15 s, and lists them again, while a node has one of the
-/// `awaited` conditions, or while disks are being recorded: a refill needs listings from after the
-/// record. The caller must still judge the result.
+/// Lists the shards of every data node. While a node has one of the `awaited` conditions, or while
+/// the leader is recording disks, it waits and lists again, for up to 15 s. (A refill needs
+/// listings that are newer than the disk's record.) The conditions may still hold after the
+/// timeout, so the caller must check the result.
 [[nodiscard]] Census::ReportResult TakeSettledCensus(Census& census, const store::Store& store,
                                                      const Clock& clock,
                                                      fitness::Conditions awaited);

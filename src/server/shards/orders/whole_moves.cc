@@ -35,7 +35,8 @@ void SortByMove(const model::Cluster& cluster, WallTime now, bool restores_repli
     Place& place = places.try_emplace(shard.database, Place{i}).first->second;
     if (shard.group->Covers(now.unix_nanos) && (*tasks)[i].bytes > 0) place.is_written = true;
   }
-  // Whether it may wait, where its database begins, its rank in the database, and its position.
+  // A task's sort key: whether it is not urgent, the position of its database's first task, its
+  // rank within the database, and its own position.
   std::vector<std::tuple<bool, std::size_t, model::UnixNanos, std::size_t>> order;
   order.reserve(tasks->size());
   for (std::size_t i = 0; i < tasks->size(); ++i) {

@@ -16,9 +16,10 @@
 namespace almanac::server {
 
 /// Returns one move for each database that is kept together and whose owners `tasks` change, and
-/// takes its homes out of `homes`. The tasks of a move become consecutive, and the moves are
-/// numbered in the order of their tasks. With `restores_replicas`, the databases that take writes
-/// come first, each from its newest group to its oldest; otherwise the current shards come last.
+/// transfers that database's entry from `homes` to the move. The tasks of a move become
+/// consecutive, and the moves are numbered in the order of their tasks. With `restores_replicas`,
+/// the databases that take writes come first, each from its newest group to its oldest; otherwise
+/// the current shards come last.
 [[nodiscard]] std::vector<model::DatabaseMove> GroupIntoMoves(const model::Cluster& cluster,
                                                               WallTime now, bool restores_replicas,
                                                               std::vector<model::ShardTask>* tasks,

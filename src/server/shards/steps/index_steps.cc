@@ -14,13 +14,13 @@ namespace almanac::server {
 namespace {
 
 /// Whether a task that ends with `result` has deleted the copy on its source.
-bool DeletesSourceWith(const model::ShardTask& task, model::TaskResult result) {
+bool HasDeletedSourceCopy(const model::ShardTask& task, model::TaskResult result) {
   using enum model::TaskKind;
   return result == model::TaskResult::kDone &&
          (task.kind == kMove || task.kind == kDrop || task.kind == kRetire || task.kind == kErase);
 }
 
-void ListSeriesOn(const std::string& address, std::uint64_t series, std::string* list) {
+void AppendSeriesCount(const std::string& address, std::uint64_t series, std::string* list) {
   if (series == 0) return;
   *list += (list->empty() ? "" : " and ") + std::to_string(series) + " series on " + address;
 }
@@ -40,8 +40,8 @@ std::optional<StepReplay::IndexFindings> StepReplay::CheckIndexes(const Nodes& o
             {Code::kUnlisted});
     if (seen == nullptr) return std::nullopt;
     found.is_any_listed = found.is_any_listed || seen->code == Code::kOk;
-    ListSeriesOn(Address(owner), seen->index.unindexed, &unindexed);
-    ListSeriesOn(Address(owner), seen->index.repaired, &repaired);
+    AppendSeriesCount(Address(owner), seen->index.unindexed, &unindexed);
+    AppendSeriesCount(Address(owner), seen->index.repaired, &repaired);
   }
   found.is_incomplete = !unindexed.empty();
   if (found.is_incomplete && repairs) {
@@ -72,7 +72,7 @@ void StepReplay::CheckIndexesBeforeFinish() {
   if (!is_last) return;
   ShardOperation repair{Kind::kIndexesAfterDeletion, node, node};
   const auto note = [&](const model::ShardTask& task, TaskResult result) {
-    if (task.source != node || !DeletesSourceWith(task, result)) return;
+    if (task.source != node || !HasDeletedSourceCopy(task, result)) return;
     const model::ShardView shard = model::FindShard(cluster_, task.shard);
     if (shard && shard.database->name != datanode::kMonitorDatabaseName) {
       repair.databases.insert(shard.database->name);

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a task of a database that moves as a whole (model::DatabaseMove) does between its ordinary
-// steps. The driver runs a waiting task only when its gate is open (task_gates.h).
+// The extra steps of a task whose database moves as a whole (model::DatabaseMove). The driver runs
+// a waiting task only when its gate is open (task_gates.h).
 #include <set>
 
 #include "model/conditions/disks.h"
@@ -12,7 +12,8 @@
 namespace almanac::server {
 namespace {
 
-/// How often a task replaces a waiting copy that has values which the owners lack.
+/// The maximum number of times that a task replaces a waiting copy that has values which the owners
+/// lack.
 constexpr unsigned kReplacedCopiesMax = 3;
 
 }  // namespace
@@ -88,7 +89,8 @@ void StepReplay::ReplaceWaitingCopy(NodeId donor) {
 }
 
 void StepReplay::JoinDatabase() {
-  // After a pause or a change of leader, the copies are too old to answer queries.
+  // After a pause or a change of leader, the waiting copies may be too old to answer queries, so
+  // they must be merged again.
   if (!memory_.is_merged) return Hold(TaskWait::kCopied);
   if (memory_.joins_alone) return Join();
   for (const NodeId node : DestinationsOfMove(false)) {
@@ -99,7 +101,8 @@ void StepReplay::JoinDatabase() {
   action_ = model::MoveDatabase{job_.id, task_.move, model::MovePhase::kJoined};
 }
 
-// A running source must not leave for a destination that has failed.
+// Checks the destinations first, because a working source must not be replaced as an owner by a
+// destination that has failed.
 void StepReplay::ReleaseDatabase() {
   for (const NodeId node : DestinationsOfMove(true)) {
     if (Ask({Kind::kConfirm, node}) == nullptr) return;

@@ -11,7 +11,7 @@
 namespace almanac::server {
 namespace {
 
-constexpr std::chrono::seconds kBetweenDeletePolls{30};
+constexpr std::chrono::seconds kDeletePollInterval{30};
 
 }  // namespace
 
@@ -25,7 +25,7 @@ void DeleteWatch::Tick() {
     running_.clear();
     next_poll_ = Instant::min();
   } else if (now >= next_poll_ && !env_.report()->nodes.empty()) {
-    next_poll_ = now + kBetweenDeletePolls;
+    next_poll_ = now + kDeletePollInterval;
     static_cast<void>(pool_.Submit([this] { Poll(); }));
   }
 }

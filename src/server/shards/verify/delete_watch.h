@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Asks the data nodes which DELETE and DROP statements are running. The replicas of a database
-// differ while one does, and a hung one can run for ever.
+// differ while such a statement runs, and a statement that hangs can run forever.
 //
 // Layer: server/shards.
 #pragma once
@@ -22,7 +22,7 @@
 
 namespace almanac::server {
 
-/// By the node that received them from their clients.
+/// The running statements, keyed by the node that received them from the client.
 using RunningDeletes = std::map<NodeId, std::vector<datanode::RunningDelete>>;
 
 struct DeleteWatchEnvironment {
@@ -43,10 +43,10 @@ class DeleteWatch {
 
   /// Asks the nodes every 30 s on the leader. Never blocks; call it a few times a second.
   void Tick();
-  /// Returns when no call of Tick() is running.
+  /// Returns when no poll that Tick() has started is running.
   void Stop() { pool_.Stop(); }
 
-  /// As of each node's last response. Empty on a follower. Never blocks.
+  /// Returns the deletes in each node's last response. Empty on a follower. Never blocks.
   [[nodiscard]] RunningDeletes running() const;
   /// Asks the nodes now, and returns the databases in which a delete was seen at `since` or later.
   [[nodiscard]] std::set<std::string> FindDeleting(Instant since);
