@@ -10,17 +10,18 @@
 namespace almanac::backup {
 namespace {
 
-/// A node's copy of a shard, if it lists one with points.
-struct OfferedCopy {
+/// What one owner's listing shows about a shard. `copy` is set if the owner has a copy with points.
+struct CopyCandidate {
   std::optional<ChosenCopy> copy{};
+  /// The copy may have cached points, which a read would flush.
   bool is_busy = false;
   std::string failure{};  ///< Why it is unknown whether the node has a copy.
 };
 
-OfferedCopy InspectListedCopy(const datanode::Client& client, datanode::Witness& witness,
-                              Instant since, const std::string& address,
-                              const datanode::HeldShards& listing,
-                              const datanode::ShardPath& shard) {
+CopyCandidate InspectListedCopy(const datanode::Client& client, datanode::Witness& witness,
+                                Instant since, const std::string& address,
+                                const datanode::HeldShards& listing,
+                                const datanode::ShardPath& shard) {
   const auto listed = listing.find(shard.id);
   if (listed == listing.end()) return {};
   const datanode::HeldShard& held = listed->second;
@@ -50,9 +51,9 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& wit
 
   ChosenCopies chosen;
   for (const ShardWork& shard : shards) {
-    OfferedCopy best;
+    CopyCandidate best;
     std::string failure;
-    const auto rank = [may_flush](const OfferedCopy& offer) {
+    const auto rank = [may_flush](const CopyCandidate& offer) {
       return offer.copy ? std::pair(may_flush || !offer.is_busy, offer.copy->bytes)
                         : std::pair(false, std::uint64_t{0});
     };
@@ -60,9 +61,9 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& wit
       if (!positions.contains(owner)) continue;
       const std::string& address = nodes[positions[owner]].tcp_address;
       const auto& listing = listings[positions[owner]];
-      OfferedCopy offer =
+      CopyCandidate offer =
           listing ? InspectListedCopy(client, witness, since, address, **listing, shard.path)
-                  : OfferedCopy{.failure = address + ": " + listing.error().message};
+                  : CopyCandidate{.failure = address + ": " + listing.error().message};
       if (!offer.failure.empty()) failure = offer.failure;
       if (rank(offer) > rank(best)) best = std::move(offer);
     }
@@ -75,7 +76,7 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& wit
   return chosen;
 }
 
-tsm::FunctionSource MeterReads(tsm::Source& source, const ReadMeter& on_read) {
+tsm::FunctionSource WithReadCallback(tsm::Source& source, const BytesReadCallback& on_read) {
   return tsm::FunctionSource([&source, &on_read](std::span<char> out) {
     return source.Read(out).and_then(
         [&](std::size_t read) { return on_read(read).map([read] { return read; }); });
@@ -84,18 +85,18 @@ tsm::FunctionSource MeterReads(tsm::Source& source, const ReadMeter& on_read) {
 
 Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
                      const ChosenCopy& copy, const ShardFileOptions& options,
-                     const ReadMeter& on_read, const SpooledFileVisitor& visit) {
+                     const BytesReadCallback& on_read, const SpooledFileVisitor& visit) {
   const ShardId id = copy.shard.id;
   const auto stream = witness.EnsureSafeToFlush(client, copy.address, id).and_then([&] {
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
   });
   if (!stream) return tl::unexpected(stream.error());
-  datanode::StreamToConfirm claim{.since = datanode::kThisRun};
+  datanode::StreamToConfirm received{.since = datanode::kThisRun};
   // A compaction can replace the files of a hot copy during a long stream.
   if (!copy.is_cold && copy.bytes > options.memory_bytes_max) {
-    claim.counters = witness.ReadCounters(client, copy.address, id);
+    received.counters = witness.ReadCounters(client, copy.address, id);
   }
-  tsm::FunctionSource counted = MeterReads(**stream, on_read);
+  tsm::FunctionSource counted = WithReadCallback(**stream, on_read);
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
     if (!next) return tl::unexpected(next.error());
@@ -107,8 +108,8 @@ Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
         });
     if (!added) return added;
   }
-  claim.files = (*stream)->tally();
-  return witness.Confirm(client, copy.address, id, claim)
+  received.files = (*stream)->tally();
+  return witness.Confirm(client, copy.address, id, received)
       .and_then([](const datanode::StreamConfirmation& confirmation) -> Status {
         if (confirmation.is_contradicted())
           return Fail(ErrorCode::kUnavailable, confirmation.reason());

@@ -21,14 +21,14 @@ namespace almanac::backup {
 struct ChosenCopy {
   datanode::ShardPath shard;
   std::string address;
-  std::uint64_t bytes = 0;  ///< As listed.
+  std::uint64_t bytes = 0;  ///< The size in the node's listing.
   bool is_cold = false;
 };
 
 struct ChosenCopies {
   std::vector<ChosenCopy> copies;
-  /// The shards that are left out because every replica may have cached points, which reading it
-  /// would flush.
+  /// The shards that are left out because every replica may have cached points, and a read would
+  /// flush them.
   std::vector<ChosenCopy> busy;
   /// The shards that are left out because no owner lists a usable copy, and at least one owner
   /// failed. The value is that owner's error.
@@ -41,16 +41,19 @@ struct ChosenCopies {
                                         const std::vector<model::Node>& nodes,
                                         const std::vector<ShardWork>& shards, bool may_flush);
 
-/// Is called with the size of each chunk that is read. If it fails, the reading stops.
-using ReadMeter = std::function<Status(std::uint64_t)>;
+/// A callback that receives the size of each chunk that is read. An error from it stops the read.
+using BytesReadCallback = std::function<Status(std::uint64_t)>;
 
-/// `source` and `on_read` must outlive the result.
-[[nodiscard]] tsm::FunctionSource MeterReads(tsm::Source& source, const ReadMeter& on_read);
+/// Returns a source that reads from `source` and reports each read to `on_read`. Both must outlive
+/// the result.
+[[nodiscard]] tsm::FunctionSource WithReadCallback(tsm::Source& source,
+                                                   const BytesReadCallback& on_read);
 
-/// Flushes the copy, and visits each of its files as CheckAndFilterFile() does. kUnavailable if the
-/// node's reports contradict the stream.
+/// Flushes the copy, and visits each of its files as CheckAndFilterFile() does. Fails with
+/// kUnavailable if the node's listing or statistics contradict the files that it sent.
 [[nodiscard]] Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
                                    const ChosenCopy& copy, const ShardFileOptions& options,
-                                   const ReadMeter& on_read, const SpooledFileVisitor& visit);
+                                   const BytesReadCallback& on_read,
+                                   const SpooledFileVisitor& visit);
 
 }  // namespace almanac::backup

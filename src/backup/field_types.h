@@ -33,14 +33,15 @@ namespace almanac::backup {
 struct TypeConflict {
   std::string field;  ///< For a message: `field "x" of measurement "t"`, in printable ASCII.
   tsm::ValueType kept = tsm::ValueType::kFloat;
-  std::vector<std::string> others;  ///< Names of types.
+  std::vector<std::string> others;  ///< The names of the types that conflict with `kept`.
 };
 
 /// Tracks the type of each field across TSM files. The first type that is seen for a field is its
 /// kept type, and any other type conflicts with it. Thread-compatible.
 class FieldTypes {
  public:
-  /// Records the fields of the file. Returns the types of those of its keys that conflict.
+  /// Records the fields of the file. Returns each type that a key in the file has although its
+  /// field has a different kept type.
   [[nodiscard]] Result<std::set<tsm::ValueType>> Add(const SpooledFile& file);
   /// Returns whether the key's field is known, and has a kept type other than `type`.
   [[nodiscard]] bool HasConflictingType(std::string_view key, tsm::ValueType type) const;

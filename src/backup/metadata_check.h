@@ -32,9 +32,9 @@ struct MetadataCheckEnvironment {
 
 /// Removes the deleted shards from `shards`, and returns their ids. Adds a doubt to each shard
 /// whose owners have changed. To distinguish a shard that was never written from a broken one, it
-/// asks each owner in `unlisted` to create its copy, which fails if the owner has a copy that it
-/// cannot open. If the shard is dropped meanwhile, the new copy is removed again. The function
-/// fails only if `read_metadata` fails.
+/// asks each owner in the shard's `unlisted` to create its copy, which fails if the owner has a
+/// copy that it cannot open. If the shard is dropped meanwhile, the new copy is removed again. The
+/// function fails only if `read_metadata` fails.
 [[nodiscard]] Result<std::vector<ShardId>> CheckAgainstMetadata(
     const MetadataCheckEnvironment& environment, std::vector<ShardWork>& shards);
 

@@ -14,14 +14,14 @@ struct ShardWriter::Part {
   ArchiveWriter writer{[this](std::string_view bytes) { return file->Append(bytes); }, &entry};
 };
 
-ShardWriter::ShardWriter(Store& store, std::string stem, ArchiveEntry blank)
-    : store_(store), stem_(std::move(stem)), blank_(std::move(blank)) {}
+ShardWriter::ShardWriter(Store& store, std::string stem, ArchiveEntry entry_template)
+    : store_(store), stem_(std::move(stem)), entry_template_(std::move(entry_template)) {}
 
 ShardWriter::~ShardWriter() = default;
 
 Result<ShardWriter::Part*> ShardWriter::Open(std::optional<tsm::ValueType> type) {
   if (const auto open = parts_.find(type); open != parts_.end()) return open->second.get();
-  ArchiveEntry entry = blank_;
+  ArchiveEntry entry = entry_template_;
   entry.type = type;
   entry.file_name = stem_ + (type ? "." + NameOfType(*type) : "") + ".tar.gz";
   return store_.Create(entry.file_name).map([&](std::unique_ptr<StoreWriter> file) {

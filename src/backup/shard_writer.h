@@ -23,9 +23,9 @@ namespace almanac::backup {
 /// Thread-compatible. Its destructor deletes the unfinished files.
 class ShardWriter {
  public:
-  /// The files' names begin with `stem`. `blank` is the template for their manifest entries, with
-  /// the shard and the time filled in.
-  ShardWriter(Store& store, std::string stem, ArchiveEntry blank);
+  /// The files' names begin with `stem`. `entry_template` is the template for their manifest
+  /// entries, with the shard and the time filled in.
+  ShardWriter(Store& store, std::string stem, ArchiveEntry entry_template);
   ~ShardWriter();
   ShardWriter(const ShardWriter&) = delete;
   ShardWriter& operator=(const ShardWriter&) = delete;
@@ -34,7 +34,8 @@ class ShardWriter {
   /// type, and goes into that type's archive instead.
   [[nodiscard]] Status Add(std::optional<tsm::ValueType> set_aside, const tsm::FileName& name,
                            std::uint64_t size, tsm::Source& content);
-  /// Commits the files. The store is not synced.
+  /// Commits the files, and returns the manifest entry of the main archive. The caller must sync
+  /// the store.
   [[nodiscard]] Result<ArchiveEntry> Finish();
 
  private:
@@ -43,7 +44,7 @@ class ShardWriter {
 
   Store& store_;
   const std::string stem_;
-  const ArchiveEntry blank_;
+  const ArchiveEntry entry_template_;
   std::map<std::optional<tsm::ValueType>, std::unique_ptr<Part>> parts_;
 };
 

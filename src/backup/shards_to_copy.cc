@@ -17,7 +17,7 @@ namespace {
 /// File times lag the clock by up to a kernel tick. After this pause, a new file has a later time
 /// than any that was listed before it.
 constexpr std::chrono::milliseconds kFileTimeLag{20};
-/// The time that the first write to a shard is given to reach all of its owners.
+/// How long to wait for the first write to a shard to reach all of its owners.
 constexpr std::chrono::milliseconds kFirstWriteLag{500};
 /// A node's backup stream rounds the modification time of each file to the nearest second.
 constexpr std::int64_t kFileTimeRoundingNs = 500'000'000;
@@ -50,8 +50,8 @@ struct UnchangedCopy {
 
 /// Returns whether the node sends a file or a tombstone that is newer than `time`. A false result
 /// is no proof, because a node can end a stream early without an error.
-Result<bool> ShowsChange(Nodes& nodes, const std::string& address, const ShardWork& shard,
-                         WallTime time) {
+Result<bool> StreamsNewerFile(Nodes& nodes, const std::string& address, const ShardWork& shard,
+                              WallTime time) {
   const auto stream = nodes.Open(address, shard.path, {.since = time.unix_nanos});
   if (!stream) return tl::unexpected(stream.error());
   return (*stream)->Next().map([&](const std::optional<datanode::ShardFile>& file) {
@@ -59,21 +59,21 @@ Result<bool> ShowsChange(Nodes& nodes, const std::string& address, const ShardWo
   });
 }
 
-/// Checks that the copy holds nothing that the archive lacks, and returns nothing if it may. It
-/// opens a stream of all files, because only that can be confirmed. It can stop at the header of
-/// the last TSM file, because a tombstone comes before its file.
-Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throttle& throttle,
-                                                   const ShardWork& shard, NodeId node) {
+/// Checks whether the archive has all data of the copy. Returns nullopt if the copy may have more.
+/// The function streams all files, because only a full stream can be confirmed. It can stop at the
+/// header of the last TSM file, because a tombstone comes before its file.
+Result<std::optional<UnchangedCopy>> CheckCopyUnchanged(Nodes& nodes, datanode::Throttle& throttle,
+                                                        const ShardWork& shard, NodeId node) {
   const std::string& address = nodes.AddressOf(node);
   const CopyStamp now = shard.copies.at(node);
   std::optional<WallTime> saved;  // The archive holds the files up to this time.
   if (shard.archive && now.bytes > kEmptyCopyBytesMax) {
     saved = shard.archive->copies.at(node).modified;
-    // Earlier releases updated the recorded time after one unconfirmed stream, so it may be too
-    // late.
+    // In a manifest from an earlier release, the recorded time may be too late, because such a
+    // release advances it after a single unconfirmed stream.
     if (shard.archive->proof == Proof::kUnrecorded)
       saved = std::min(*saved, shard.archive->copied_at);
-    const Result<bool> has_changed = ShowsChange(nodes, address, shard, *saved);
+    const Result<bool> has_changed = StreamsNewerFile(nodes, address, shard, *saved);
     if (!has_changed) return tl::unexpected(has_changed.error());
     if (*has_changed) return std::nullopt;
   }
@@ -102,12 +102,12 @@ Result<std::optional<UnchangedCopy>> FindUnchanged(Nodes& nodes, datanode::Throt
       });
 }
 
-/// Streams the copies of a shard marked kRecheck, to decide whether it must be backed up. After
-/// any failure it is backed up, and the transfer reports the error if it occurs again.
-void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
+/// Streams the copies of a shard whose `need` is kRecheck, to decide whether it must be backed up.
+/// After any failure it is backed up, and the transfer reports the error if it occurs again.
+void RecheckShardCopies(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
   shard.need = Need::kCopy;
   const bool is_unrecorded = shard.archive && shard.archive->proof == Proof::kUnrecorded;
-  bool has_archives_size = false;
+  bool matches_archive_size = false;
   std::set<NodeId> unconfirmed;
   for (const auto& entry : shard.copies) {
     const NodeId node = entry.first;
@@ -117,21 +117,21 @@ void Recheck(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
     }
     std::optional<UnchangedCopy> copy;
     static_cast<void>(nodes.Call(node, [&](const std::string&) {
-      return FindUnchanged(nodes, throttle, shard, node).map([&](const auto& found) {
+      return CheckCopyUnchanged(nodes, throttle, shard, node).map([&](const auto& found) {
         copy = found;
       });
     }));
     if (!copy || copy->confirmation.is_contradicted()) return;
     if (!copy->confirmation.is_whole()) unconfirmed.insert(node);
     if (is_unrecorded && copy->files.tsm_bytes == shard.archive->tsm_bytes)
-      has_archives_size = true;
+      matches_archive_size = true;
   }
   if (!shard.archive) {
     shard.need = Need::kNothing;
     shard.unconfirmed = std::move(unconfirmed);
     return;
   }
-  if (!unconfirmed.empty() || (is_unrecorded && !has_archives_size)) return;
+  if (!unconfirmed.empty() || (is_unrecorded && !matches_archive_size)) return;
   if (is_unrecorded && shard.copies.size() > 1) {
     shard.need = Need::kComparison;
   } else {
@@ -154,23 +154,23 @@ Listings FindShardsToCopy(Nodes& nodes, Listings listings, std::vector<ShardWork
   }
   // The nodes are listed at slightly different moments, so a new shard may appear on only some of
   // its owners. Such shards are listed again after a pause.
-  std::vector<ShardWork*> uneven;
+  std::vector<ShardWork*> partly_listed;
   for (ShardWork& shard : shards) {
     if (!shard.archive && !shard.copies.empty() && LacksCopy(listings, shard)) {
-      uneven.push_back(&shard);
+      partly_listed.push_back(&shard);
     }
   }
-  if (!uneven.empty()) {
+  if (!partly_listed.empty()) {
     SleepFor(clock, kFirstWriteLag);
     listings = nodes.List();
-    for (ShardWork* shard : uneven) shard->doubts = AssessListedCopies(listings, shard);
+    for (ShardWork* shard : partly_listed) shard->doubts = AssessListedCopies(listings, shard);
   }
   SleepFor(clock, kFileTimeLag);
   TasksByNode tasks_by_node;
   for (ShardWork& shard : shards) {
     if (shard.need != Need::kRecheck) continue;
     tasks_by_node[shard.copies.begin()->first].emplace_back(
-        [&nodes, &throttle, work = &shard] { Recheck(nodes, throttle, *work); });
+        [&nodes, &throttle, work = &shard] { RecheckShardCopies(nodes, throttle, *work); });
   }
   RunTasksByNode(tasks_by_node);
   return listings;

@@ -16,11 +16,12 @@
 namespace almanac::s3 {
 namespace {
 
-/// An attempt gets this time, plus what its bytes take at the slowest rate.
-constexpr std::chrono::seconds kAttemptTime{30};
+/// The timeout of an attempt is this time, plus the time to transfer its bytes at
+/// kBytesPerSecondMin.
+constexpr std::chrono::seconds kAttemptBaseTimeout{30};
 constexpr std::size_t kBytesPerSecondMin = 64 << 10;
 /// A server may copy every part before it responds to the completion of an upload.
-constexpr std::chrono::minutes kCompletionTime{15};
+constexpr std::chrono::minutes kCompleteUploadTimeout{15};
 constexpr std::chrono::milliseconds kFirstPause{250};
 constexpr std::chrono::seconds kPauseMax{20};
 /// An endpoint that has never responded is probably wrong, so it gets fewer attempts.
@@ -53,10 +54,10 @@ struct Client::Call {
   std::string object;  ///< The key or prefix that errors name.
   Request request;
   Body body = nullptr;
-  std::string_view root = {};       ///< If set, a success must contain this whole element.
-  std::string_view tolerated = {};  ///< An error code that the caller handles.
+  std::string_view required_element = {};  ///< If set, an XML element that a success must contain.
+  std::string_view tolerated_code = {};    ///< An error code that the caller handles.
   std::size_t download_bytes = 0;
-  Duration time = kAttemptTime;
+  Duration time = kAttemptBaseTimeout;
 };
 
 struct Client::Reply {
@@ -102,7 +103,8 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
     if (!body) return tl::unexpected(body.error());
     const std::size_t bytes = body->size() + call.download_bytes;
     http::ClientRequest request = Sign(settings_, call.request, std::move(*body), clock_.WallNow());
-    if (const Status permitted = options.permit ? options.permit() : Status(); !permitted) {
+    if (const Status permitted = options.before_attempt ? options.before_attempt() : Status();
+        !permitted) {
       return tl::unexpected(permitted.error());
     }
     request.deadline = clock_.Now() + call.time + std::chrono::seconds(bytes / kBytesPerSecondMin);
@@ -121,11 +123,12 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
       const int status = reply.response.status;
       const bool is_ok = status >= 200 && status < 300;
       // The completion of an upload can fail after the server has sent the status 200.
-      if (is_ok && (call.root.empty() || !XmlElements(reply.response.body, call.root).empty())) {
+      if (is_ok && (call.required_element.empty() ||
+                    !XmlElements(reply.response.body, call.required_element).empty())) {
         return reply;
       }
       reply.code = XmlText(reply.response.body, "Code");
-      if (!reply.code.empty() && reply.code == call.tolerated) return reply;
+      if (!reply.code.empty() && reply.code == call.tolerated_code) return reply;
       if (status == 416 && call.download_bytes > 0) return reply;
       is_transient = is_ok || std::ranges::count(kTransientStatuses, status) > 0 ||
                      std::ranges::count(kTransientCodes, reply.code) > 0;
@@ -150,7 +153,7 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
   Call call{.action = "list",
             .object = prefix,
             .request = {.query = {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}},
-            .root = "ListBucketResult"};
+            .required_element = "ListBucketResult"};
   Listing listing;
   std::set<std::string> tokens{""};
   while (tokens.size() <= kPagesMax) {
@@ -183,16 +186,17 @@ Result<Range> Client::Get(const std::string& key, std::uint64_t offset, std::siz
   const Call call{.action = "read",
                   .object = key,
                   .request = {.key = key, .headers = {{"range", range}}},
-                  .tolerated = "NoSuchKey",
+                  .tolerated_code = "NoSuchKey",
                   .download_bytes = size};
   Result<Reply> reply = Send(call, {});
   if (!reply) return tl::unexpected(reply.error());
-  if (reply->code == call.tolerated)
+  if (reply->code == call.tolerated_code)
     return Fail(ErrorCode::kNotFound, UrlOf(key) + " does not exist");
   http::ClientResponse& response = reply->response;
-  // An empty object has no first byte.
+  // An empty object has no first byte, so the server responds with 416 (Range Not Satisfiable).
   if (response.status == 416 && offset == 0) return Range();
-  // Some servers send a range with the status 200, so only the header identifies one.
+  // Some servers send a range with the status 200, so only Content-Range identifies a partial
+  // response.
   std::optional<std::uint64_t> object_size;
   if (const auto header = response.headers.Get("Content-Range")) {
     object_size = SizeInContentRange(*header, offset, response.body.size());
@@ -210,7 +214,7 @@ Status Client::Put(const std::string& key, const Body& body, const CallOptions& 
 
 Status Client::Delete(const std::string& key, const CallOptions& options) {
   const Call call{
-      .action = "delete", .object = key, .request = {"DELETE", key}, .tolerated = "NoSuchKey"};
+      .action = "delete", .object = key, .request = {"DELETE", key}, .tolerated_code = "NoSuchKey"};
   return Send(call, options).map([](auto&&) {});
 }
 
@@ -218,7 +222,7 @@ Result<Upload> Client::BeginUpload(const std::string& key) {
   const Call call{.action = "write",
                   .object = key,
                   .request = {"POST", key, {{"uploads", ""}}},
-                  .root = "UploadId"};
+                  .required_element = "UploadId"};
   return Send(call, {}).map(
       [&key](const Reply& reply) { return Upload{key, XmlText(reply.response.body, "UploadId")}; });
 }
@@ -252,11 +256,11 @@ Status Client::CompleteUpload(const Upload& upload, const std::vector<std::strin
                               {{"uploadId", upload.id}},
                               {{"content-type", "application/xml"}}},
                   .body = [&xml] { return xml; },
-                  .root = "CompleteMultipartUploadResult",
-                  .tolerated = "NoSuchUpload",
-                  .time = kCompletionTime};
-  // NoSuchUpload can mean that an attempt without a response has succeeded. The object's size
-  // decides that, and also reveals a server that has dropped a part.
+                  .required_element = "CompleteMultipartUploadResult",
+                  .tolerated_code = "NoSuchUpload",
+                  .time = kCompleteUploadTimeout};
+  // NoSuchUpload can mean that an attempt without a response has succeeded. The object's size shows
+  // whether it has, and also reveals a server that has dropped a part.
   const Result<Reply> reply = Send(call, options);
   if (!reply) return tl::unexpected(reply.error());
   const Result<Range> stored = Get(upload.key, 0, 1);
@@ -269,7 +273,7 @@ Status Client::AbortUpload(const Upload& upload, const CallOptions& options) {
   const Call call{.action = "abort the upload of",
                   .object = upload.key,
                   .request = {"DELETE", upload.key, {{"uploadId", upload.id}}},
-                  .tolerated = "NoSuchUpload"};
+                  .tolerated_code = "NoSuchUpload"};
   return Send(call, options).map([](auto&&) {});
 }
 
@@ -277,7 +281,7 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
   Call call{.action = "list the unfinished uploads in",
             .object = prefix,
             .request = {.query = {{"prefix", prefix}, {"uploads", ""}}},
-            .root = "ListMultipartUploadsResult"};
+            .required_element = "ListMultipartUploadsResult"};
   std::vector<Upload> uploads;
   std::set<std::pair<std::string, std::string>> markers{{"", ""}};
   while (markers.size() <= kPagesMax) {

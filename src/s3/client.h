@@ -51,8 +51,9 @@ struct Upload {
 using Body = std::function<Result<std::string>()>;
 
 struct CallOptions {
-  /// Runs before each attempt. Its error ends the call.
-  std::function<Status()> permit = nullptr;
+  /// Runs before each attempt. If it fails, the call returns that error without sending the
+  /// request.
+  std::function<Status()> before_attempt = nullptr;
   bool retries = true;
 };
 
@@ -67,9 +68,10 @@ class Client {
   [[nodiscard]] Random& random() const { return random_; }
   [[nodiscard]] std::string UrlOf(std::string_view key) const;
 
-  /// Lists the keys that consist of `prefix` and a rest without a slash.
+  /// Lists the objects whose keys begin with `prefix` and have no slash after it. Deeper keys
+  /// appear only as `folders`.
   [[nodiscard]] Result<Listing> List(const std::string& prefix, const CallOptions& options = {});
-  /// Returns at least one byte from `offset` on, unless the object is empty.
+  /// Requests `size` bytes from `offset` on. Returns at least one byte, unless the object is empty.
   [[nodiscard]] Result<Range> Get(const std::string& key, std::uint64_t offset, std::size_t size);
   [[nodiscard]] Status Put(const std::string& key, const Body& body, const CallOptions& options);
   /// Succeeds if the object is absent.
@@ -79,7 +81,8 @@ class Client {
   /// Returns the part's ETag. Parts are numbered from 1.
   [[nodiscard]] Result<std::string> PutPart(const Upload& upload, std::size_t number,
                                             const Body& body, const CallOptions& options);
-  /// `size` is the sum of the parts. No object may have had the upload's key before.
+  /// `size` is the total size of the parts. The upload's key must be new, because an existing
+  /// object of that size would be mistaken for the completed upload.
   [[nodiscard]] Status CompleteUpload(const Upload& upload, const std::vector<std::string>& etags,
                                       std::uint64_t size, const CallOptions& options);
   [[nodiscard]] Status AbortUpload(const Upload& upload, const CallOptions& options);

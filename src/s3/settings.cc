@@ -27,7 +27,7 @@ constexpr std::uint64_t kAttemptsMax = 100;
 using Section = std::map<std::string, std::string>;
 using Sections = std::map<std::string, Section>;
 
-bool IsWord(std::string_view text, std::string_view punctuation) {
+bool HasOnlyAlphanumericsOr(std::string_view text, std::string_view punctuation) {
   return std::ranges::all_of(text, [punctuation](char c) {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
            punctuation.find(c) != punctuation.npos;
@@ -76,12 +76,13 @@ Sections ParseSections(const std::string& text) {
   return sections;
 }
 
-/// Reads the file that the variable `name` gives, or else ~/.aws/`usual` if that exists.
+/// Reads the file whose path is in the environment variable `name`, or else
+/// ~/.aws/`default_file_name` if that exists.
 Result<Sections> ReadSections(const http::VariableReader& variable, FileSystem& files,
-                              const char* name, const std::string& usual) {
+                              const char* name, const std::string& default_file_name) {
   std::string path = variable(name);
   if (path.empty()) {
-    path = variable("HOME") + "/.aws/" + usual;
+    path = variable("HOME") + "/.aws/" + default_file_name;
     const bool exists = files.Stat(path).value_or(FileStatus()).kind != FileKind::kNone;
     if (!exists || variable("HOME").empty()) return Sections();
   }
@@ -116,7 +117,7 @@ Result<Section> ReadProfile(const http::VariableReader& variable, FileSystem& fi
   return profile;
 }
 
-std::string FirstOf(std::initializer_list<std::string> values) {
+std::string FirstNonEmptyOf(std::initializer_list<std::string> values) {
   const auto* const found = std::ranges::find_if_not(values, &std::string::empty);
   return found == values.end() ? "" : *found;
 }
@@ -156,7 +157,7 @@ Status ParseEndpoint(std::string_view url, Settings* settings) {
   settings->path = url.substr(address.size());
   if (address.find(':') == address.npos || address.ends_with(']')) address += usual_port;
   const Result<HostPort> parsed = http::ParseHostPort(address);
-  if (!has_scheme || !parsed || !IsWord(settings->path, "/-_")) {
+  if (!has_scheme || !parsed || !HasOnlyAlphanumericsOr(settings->path, "/-_")) {
     return Fail(ErrorCode::kInvalid,
                 "the endpoint for S3 is invalid; AWS_ENDPOINT_URL or endpoint_url must have the "
                 "form https://HOST[:PORT] or http://HOST[:PORT]");
@@ -173,7 +174,7 @@ Result<Location> ParseLocation(std::string_view text) {
   const std::string path = std::string(text) + "/";
   const std::size_t slash = path.find('/');
   Location location{path.substr(0, slash), path.substr(slash + 1)};
-  if (slash == 0 || slash > kBucketBytesMax || !IsWord(location.bucket, ".-_") ||
+  if (slash == 0 || slash > kBucketBytesMax || !HasOnlyAlphanumericsOr(location.bucket, ".-_") ||
       location.bucket.starts_with('.')) {
     return Fail(ErrorCode::kInvalid,
                 "the URL must have the form s3://BUCKET/PREFIX, without keys, a host or a port; "
@@ -199,27 +200,29 @@ Result<Settings> ReadSettings(const std::string& bucket, const http::VariableRea
   Settings settings;
   settings.credentials = std::move(*credentials);
   settings.bucket = bucket;
-  settings.ca_file = FirstOf({variable("AWS_CA_BUNDLE"), profile["ca_bundle"]});
-  settings.region = FirstOf(
+  settings.ca_file = FirstNonEmptyOf({variable("AWS_CA_BUNDLE"), profile["ca_bundle"]});
+  settings.region = FirstNonEmptyOf(
       {variable("AWS_REGION"), variable("AWS_DEFAULT_REGION"), profile["region"], "us-east-1"});
-  if (!IsWord(settings.region, "-_")) {
+  if (!HasOnlyAlphanumericsOr(settings.region, "-_")) {
     return Fail(ErrorCode::kInvalid, "the region for S3 is invalid; give one such as eu-west-1");
   }
-  const std::string attempts = FirstOf({variable("AWS_MAX_ATTEMPTS"), profile["max_attempts"]});
+  const std::string attempts =
+      FirstNonEmptyOf({variable("AWS_MAX_ATTEMPTS"), profile["max_attempts"]});
   if (!attempts.empty()) settings.attempts = ParseUnsigned(attempts).value_or(0);
   if (settings.attempts == 0 || settings.attempts > kAttemptsMax) {
     return Fail(ErrorCode::kInvalid,
                 "AWS_MAX_ATTEMPTS must be a number from 1 to " + std::to_string(kAttemptsMax));
   }
   const std::string endpoint =
-      FirstOf({variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"),
-               profile["s3.endpoint_url"], profile["endpoint_url"]});
+      FirstNonEmptyOf({variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"),
+                       profile["s3.endpoint_url"], profile["endpoint_url"]});
   const std::string amazon = "https://s3." + settings.region + ".amazonaws.com" +
                              (settings.region.starts_with("cn-") ? ".cn" : "");
-  if (Status parsed = ParseEndpoint(FirstOf({endpoint, amazon}), &settings); !parsed) {
+  if (Status parsed = ParseEndpoint(FirstNonEmptyOf({endpoint, amazon}), &settings); !parsed) {
     return tl::unexpected(parsed.error());
   }
-  // Amazon's certificate covers only one more label, and host names ignore case.
+  // By default, the bucket goes into the host name only if it is one lower-case DNS label: Amazon's
+  // wildcard certificate covers only one label, and host names ignore case.
   const bool is_label =
       bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == bucket.npos;
   const std::string& style = profile["s3.addressing_style"];

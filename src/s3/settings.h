@@ -38,8 +38,8 @@ struct Settings {
   bool uses_tls = true;
   std::string host;     ///< As in the Host header: with the port, unless that is the default.
   std::string path;     ///< The bucket's path, without a final slash; empty if `host` names it.
-  std::string ca_file;  ///< Authorities to trust besides the system's.
-  std::uint64_t attempts = 10;  ///< For each request. Ten take about a minute.
+  std::string ca_file;  ///< Certificate authorities to trust besides the system's.
+  std::uint64_t attempts = 10;  ///< The limit per request. Ten attempts take about a minute.
 };
 [[nodiscard]] Result<Settings> ReadSettings(const std::string& bucket,
                                             const http::VariableReader& variable,

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The main function of a program that holds the tests of several subjects. ctest has a row for each
-// subject, and names the subject's source files as arguments. Without arguments, all tests run.
+// The main function of a program that holds the tests of several subjects. A subject is a group of
+// test source files (see cmake/targets.cmake). ctest runs each subject as one test, and passes the
+// subject's source files as arguments. Without arguments, all tests run.
 #include <algorithm>
 #include <iostream>
 #include <string>
@@ -21,7 +22,8 @@ bool IsInSubject(const testing::TestInfo& test, const std::vector<std::string_vi
   });
 }
 
-/// Adds the suites of other subjects to those that GoogleTest's filter excludes.
+/// Adds the suites of other subjects to those that GoogleTest's filter excludes. Returns false if a
+/// suite has tests both inside and outside the subject.
 bool ExcludeOtherSubjects(const std::vector<std::string_view>& sources) {
   const testing::UnitTest& program = *testing::UnitTest::GetInstance();
   std::string filter = GTEST_FLAG_GET(filter);

@@ -22,7 +22,7 @@ Status AddToMergePlan(MergeReader& reader, const MergeSource& source,
   const bool names_measurements = !reader.selection().measurements.empty();
   Status read = reader.Read(source, &plan->rejections, [&](const SelectedValues& selected) {
     const std::vector<std::int64_t>& times = selected.column.times;
-    PolicyMerge& policy = plan->policies[source.policy];
+    PlannedPolicyValues& policy = plan->policies[source.policy];
     plan->values += times.size();
     policy.values += times.size();
     counts[names_measurements ? selected.measurement : std::string()] += times.size();

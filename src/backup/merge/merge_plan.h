@@ -19,19 +19,20 @@
 namespace almanac::backup {
 
 /// The values that go into one live retention policy.
-struct PolicyMerge {
+struct PlannedPolicyValues {
   std::uint64_t values = 0;
   std::uint64_t values_without_group = 0;  ///< No live shard group covers these yet.
   tsm::TimeRange times{model::kMaxTime, model::kMinTime};  ///< The range of the values' times.
 };
 
-/// Numbers of values, by named measurement. If the selection names none, the only key is empty.
+/// The number of values of each measurement that the selection names. If the selection names no
+/// measurement, the total is stored under the empty key.
 using ValueCounts = std::map<std::string, std::uint64_t>;
 
 struct MergePlan {
   std::vector<MergeSource> sources;       ///< The backup's shards that have selected values.
   std::map<ShardId, ValueCounts> counts;  ///< By shard of the backup.
-  std::map<std::string, PolicyMerge> policies;
+  std::map<std::string, PlannedPolicyValues> policies;
   std::set<ShardId> shards;  ///< The live shards that receive values.
   Rejections rejections;     ///< The rejections that are known before any write.
   std::uint64_t values = 0;  ///< The count excludes rejected values.

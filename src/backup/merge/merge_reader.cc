@@ -14,8 +14,8 @@
 namespace almanac::backup {
 namespace {
 
-/// Beyond this number, only measurements that resemble a selected one are remembered, and only
-/// up to twice as many.
+/// The reader remembers this many measurement names for suggestions. After that it adds only names
+/// that resemble a selected one, until it has twice this number.
 constexpr std::size_t kMeasurementsRememberedMax = 1000;
 constexpr std::size_t kRememberedNameBytesMax = 1024;
 
@@ -76,7 +76,7 @@ Status MergeReader::Read(const MergeSource& source, Rejections* rejections, cons
   const auto filter = [&](std::string_view key, tsm::Column& column) -> Status {
     if (const std::size_t selected = column.size(); !retained.Contains(column.times.front())) {
       column.Keep(retained);
-      rejections->Add({RejectionCause::kRetention, source.policy, measurement_, ""},
+      rejections->Add({RejectionCause::kRetention, source.policy, current_measurement_, ""},
                       selected - column.size(), too_old);
       if (column.empty()) return {};
     }
@@ -85,27 +85,27 @@ Status MergeReader::Read(const MergeSource& source, Rejections* rejections, cons
       encoder = EncoderOfKey(key, column.type);
     }
     const auto parts = datanode::KeyParts::Of(key);
-    if (encoder) return visit({parts.series, measurement_, parts.field, column, *encoder});
-    rejections->Add({RejectionCause::kEncoding, source.policy, measurement_, ""}, column.size(),
-                    encoder.error().message);
+    if (encoder) return visit({parts.series, current_measurement_, parts.field, column, *encoder});
+    rejections->Add({RejectionCause::kEncoding, source.policy, current_measurement_, ""},
+                    column.size(), encoder.error().message);
     return {};
   };
   return ReadColumns(*source.archives, filter).and_then([&] {
-    return CountSetAside(source, rejections);
+    return RejectSetAsideValues(source, rejections);
   });
 }
 
 std::set<std::string> MergeReader::UnmatchedMeasurements() const {
   std::set<std::string> names = selection_.measurements;
-  for (const std::string& name : matched_) names.erase(name);
+  for (const std::string& name : matched_measurements_) names.erase(name);
   return names;
 }
 
-Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejections) {
+Status MergeReader::RejectSetAsideValues(const MergeSource& source, Rejections* rejections) {
   for (const ArchiveEntry& part : source.archives->front().set_aside) {
     Status counted = ReadColumns({part}, [&](std::string_view key, const tsm::Column& column) {
       const std::string field(datanode::KeyParts::Of(key).field);
-      rejections->Add({RejectionCause::kSetAside, source.policy, measurement_, field},
+      rejections->Add({RejectionCause::kSetAside, source.policy, current_measurement_, field},
                       column.size(),
                       "the field had two types; see restore -set-aside " + NameOfType(column.type));
       return Status();
@@ -117,11 +117,12 @@ Status MergeReader::CountSetAside(const MergeSource& source, Rejections* rejecti
 
 Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit) {
   const auto wants_key = [this](std::string_view key) {
-    NoteMeasurementOfKey(key);
-    return selection_.measurements.empty() || selection_.measurements.contains(measurement_);
+    TrackMeasurementOfKey(key);
+    return selection_.measurements.empty() ||
+           selection_.measurements.contains(current_measurement_);
   };
   const auto note_and_visit = [&](std::string_view key, tsm::Column& column) {
-    if (!selection_.measurements.empty()) matched_.insert(measurement_);
+    if (!selection_.measurements.empty()) matched_measurements_.insert(current_measurement_);
     return visit(key, column);
   };
   PreparedShard shard(options_);
@@ -130,19 +131,20 @@ Status MergeReader::ReadColumns(const ShardArchives& archives, const ColumnVisit
   });
 }
 
-void MergeReader::NoteMeasurementOfKey(std::string_view key) {
+void MergeReader::TrackMeasurementOfKey(std::string_view key) {
   std::string name = datanode::KeyParts::Of(key).Measurement();
-  if (name == measurement_) return;
-  measurement_ = std::move(name);
+  if (name == current_measurement_) return;
+  current_measurement_ = std::move(name);
   const std::size_t count = measurements_.size();
-  if (measurement_.size() > kRememberedNameBytesMax || count == 2 * kMeasurementsRememberedMax) {
+  if (current_measurement_.size() > kRememberedNameBytesMax ||
+      count == 2 * kMeasurementsRememberedMax) {
     return;
   }
   const auto is_near = [&](const std::string& wanted) {
-    return !SuggestWord(wanted, {measurement_}).empty();
+    return !SuggestWord(wanted, {current_measurement_}).empty();
   };
   if (count < kMeasurementsRememberedMax || std::ranges::any_of(selection_.measurements, is_near)) {
-    measurements_.insert(measurement_);
+    measurements_.insert(current_measurement_);
   }
 }
 

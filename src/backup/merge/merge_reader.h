@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the archives that a merge needs, and reads the selected values from them.
+// Finds the archives that `restore -merge` needs, and reads the selected values from them.
 //
 // Layer: backup. Blocking.
 #pragma once
@@ -30,7 +30,7 @@ struct MergeSelection {
 /// A shard of the backup.
 struct MergeSource {
   ShardId shard;
-  const ShardArchives* archives = nullptr;  ///< Null if the backup has none.
+  const ShardArchives* archives = nullptr;  ///< Null if the shard has no archive.
   std::string policy;                       ///< The live policy that receives the values.
 };
 
@@ -63,8 +63,8 @@ class MergeReader {
  public:
   using Visitor = std::function<Status(const SelectedValues&)>;
 
-  /// The referenced arguments must outlive the reader. `now` is the time from which it computes
-  /// whether a value is older than the duration of its policy in `live`.
+  /// The referenced arguments must outlive the reader. The reader rejects a value whose age at
+  /// `now` exceeds the duration of its retention policy in `live`.
   MergeReader(const SavedBackup& saved, const MergeSelection& selection,
               const ShardFileOptions& options, const model::PublicState& live, WallTime now)
       : saved_(saved), selection_(selection), options_(options), live_(live), now_(now) {}
@@ -77,18 +77,19 @@ class MergeReader {
   /// Returns a bounded sample of the measurements read so far, for suggestions after a typing
   /// error. The sample favors names that resemble a selected one.
   [[nodiscard]] const std::set<std::string>& measurements() const { return measurements_; }
-  /// The named measurements of which no selected value has been read, not even a rejected one.
+  /// Returns the measurements that the selection names, but for which no selected value has been
+  /// read. A rejected value counts as read.
   [[nodiscard]] std::set<std::string> UnmatchedMeasurements() const;
   [[nodiscard]] const MergeSelection& selection() const { return selection_; }
 
  private:
-  /// Receives the selected values of a key. During the call, `measurement_` is the key's
+  /// Receives the selected values of a key. During the call, `current_measurement_` is the key's
   /// measurement.
   using ColumnVisitor = std::function<Status(std::string_view key, tsm::Column& column)>;
 
   [[nodiscard]] Status ReadColumns(const ShardArchives& archives, const ColumnVisitor& visit);
-  [[nodiscard]] Status CountSetAside(const MergeSource& source, Rejections* rejections);
-  void NoteMeasurementOfKey(std::string_view key);
+  [[nodiscard]] Status RejectSetAsideValues(const MergeSource& source, Rejections* rejections);
+  void TrackMeasurementOfKey(std::string_view key);
 
   const SavedBackup& saved_;
   const MergeSelection& selection_;
@@ -96,8 +97,8 @@ class MergeReader {
   const model::PublicState& live_;
   const WallTime now_;
   std::set<std::string> measurements_;
-  std::set<std::string> matched_;
-  std::string measurement_;
+  std::set<std::string> matched_measurements_;
+  std::string current_measurement_;
 };
 
 }  // namespace almanac::backup

@@ -22,9 +22,10 @@ constexpr std::uint64_t kMergeBatchesPerSecond = 4;
 /// The limit for all batches together. One shard of the backup can map to thousands of live shards,
 /// each with its own batch.
 constexpr std::size_t kMergeBufferBytesMax = 16 << 20;
-/// A node refuses writes for a moment while its cache is full, or while it reopens the shard.
+/// Writes are retried, because a node briefly refuses them while its cache is full, or while it
+/// reopens the shard.
 constexpr int kMergeWriteAttempts = 6;
-constexpr std::chrono::seconds kMergeWritePause{1};
+constexpr std::chrono::seconds kMergeWriteRetryPause{1};
 
 /// Returns whether the node may have stored some of the points, and permanently refuses the others.
 bool IsPartlyStored(const Status& written) {
@@ -32,7 +33,7 @@ bool IsPartlyStored(const Status& written) {
                       written.error().code == ErrorCode::kExhausted);
 }
 
-std::string NameLiveShard(ShardId shard) { return "shard " + std::to_string(shard.value()); }
+std::string FormatLiveShard(ShardId shard) { return "shard " + std::to_string(shard.value()); }
 
 }  // namespace
 
@@ -65,7 +66,7 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
     if (!group) return tl::unexpected(group.error());
     if (target == nullptr || target->group != (*group)->id || holder != previous_holder) {
       previous_holder = holder;
-      const Result<Target*> opened = Open(
+      const Result<Target*> opened = OpenTargetShard(
           policy, **group, holder != nullptr ? *holder : ShardOfSeries(**group, values.series));
       if (!opened) return tl::unexpected(opened.error());
       target = *opened;
@@ -82,7 +83,7 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
     const bool is_full =
         target->batch_points == kMergeBatchPointsMax || target->batch_bytes >= batch_bytes_max;
     if (!is_full && buffered_bytes_ < kMergeBufferBytesMax) continue;
-    if (Status sent = is_full ? Send(*target) : Flush(); !sent) return sent;
+    if (Status sent = is_full ? SendBatch(*target) : Flush(); !sent) return sent;
     part = nullptr;
   }
   return {};
@@ -90,7 +91,7 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
 
 Status MergeWriter::Flush() {
   for (auto& [id, target] : targets_) {
-    if (Status sent = Send(target); !sent) return sent;
+    if (Status sent = SendBatch(target); !sent) return sent;
   }
   return {};
 }
@@ -100,7 +101,8 @@ Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::strin
   const auto find = [&](const model::PublicState& state) {
     return FindGroupToWrite(FindLivePolicy(state, database_, policy), time);
   };
-  // A group may have been truncated, or lost a shard, since the search for misplaced points.
+  // A group may have been truncated, or lost a shard, since the search for misplaced points. The
+  // metadata of that search takes precedence, so that the points go where it expected them.
   if (const model::ShardGroup* group = find(misplaced_.live())) return group;
   if (const model::ShardGroup* group = find(live_)) return group;
   Result<model::PublicState> live = create_group_(policy, time);
@@ -112,9 +114,9 @@ Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::strin
                                             ", and did not create one");
 }
 
-Result<MergeWriter::Target*> MergeWriter::Open(const std::string& policy,
-                                               const model::ShardGroup& group,
-                                               const model::Shard& shard) {
+Result<MergeWriter::Target*> MergeWriter::OpenTargetShard(const std::string& policy,
+                                                          const model::ShardGroup& group,
+                                                          const model::Shard& shard) {
   if (const auto open = targets_.find(shard.id); open != targets_.end()) return &open->second;
   Target target{{database_, policy, shard.id}, group.id, shard.owners};
   const std::vector<model::Node>& nodes = live_.data_nodes->nodes;
@@ -122,30 +124,30 @@ Result<MergeWriter::Target*> MergeWriter::Open(const std::string& policy,
     const auto node = std::ranges::find(nodes, owner.node_id, &model::Node::id);
     if (node == nodes.end()) {
       return Fail(ErrorCode::kPrecondition,
-                  NameLiveShard(shard.id) + " has an owner that is not a data node");
+                  FormatLiveShard(shard.id) + " has an owner that is not a data node");
     }
     target.addresses.push_back(node->tcp_address);
   }
   if (target.addresses.empty()) {
-    return Fail(ErrorCode::kPrecondition, NameLiveShard(shard.id) + " has no owner");
+    return Fail(ErrorCode::kPrecondition, FormatLiveShard(shard.id) + " has no owner");
   }
   for (const std::string& owner : target.addresses) {
     if (const Status created = client_.CreateShard(owner, target.path); !created) {
-      return Annotate(created.error(), NameLiveShard(shard.id));
+      return Annotate(created.error(), FormatLiveShard(shard.id));
     }
   }
   return &targets_.emplace(shard.id, std::move(target)).first->second;
 }
 
-Status MergeWriter::Send(Target& target) {
+Status MergeWriter::SendBatch(Target& target) {
   if (target.batch_points == 0) return {};
   if (Status waited = throttle_.Take(target.batch_bytes, client_.stop()); !waited) return waited;
   const auto responses = datanode::AskEach(
-      target.addresses, [&](const std::string& owner) { return SendTo(owner, target); });
+      target.addresses, [&](const std::string& owner) { return SendBatchToOwner(owner, target); });
   // A value counts as rejected unless every owner has stored it.
-  std::vector<Dropped> worst(target.batch.size());
-  for (const Result<std::vector<Dropped>>& response : responses) {
-    if (!response) return Annotate(response.error(), NameLiveShard(target.path.id));
+  std::vector<DroppedValues> worst(target.batch.size());
+  for (const Result<std::vector<DroppedValues>>& response : responses) {
+    if (!response) return Annotate(response.error(), FormatLiveShard(target.path.id));
     for (std::size_t i = 0; i < response->size(); ++i) {
       if ((*response)[i].values > worst[i].values) worst[i] = (*response)[i];
     }
@@ -165,54 +167,54 @@ Status MergeWriter::Send(Target& target) {
   return {};
 }
 
-Result<std::vector<MergeWriter::Dropped>> MergeWriter::SendTo(const std::string& owner,
-                                                              const Target& target) const {
+Result<std::vector<MergeWriter::DroppedValues>> MergeWriter::SendBatchToOwner(
+    const std::string& owner, const Target& target) const {
   std::vector<std::string> points;
   points.reserve(target.batch_points);
   for (const auto& [field, part] : target.batch) {
     points.insert(points.end(), part.points.begin(), part.points.end());
   }
-  const Status written = Write(owner, target.path.id, points);
-  std::vector<Dropped> dropped;
+  const Status written = WriteWithRetries(owner, target.path.id, points);
+  std::vector<DroppedValues> dropped;
   if (written) return dropped;
   if (!IsPartlyStored(written)) return tl::unexpected(written.error());
   // A node gives only one reason for a request, so each field is sent again by itself.
   for (const auto& [field, part] : target.batch) {
-    Result<Dropped> next = SendField(owner, target.path.id, field, part);
+    Result<DroppedValues> next = SendField(owner, target.path.id, field, part);
     if (!next) return tl::unexpected(next.error());
     dropped.push_back(std::move(*next));
   }
   return dropped;
 }
 
-Result<MergeWriter::Dropped> MergeWriter::SendField(const std::string& owner, ShardId shard,
-                                                    const Field& field,
-                                                    const FieldPoints& part) const {
+Result<MergeWriter::DroppedValues> MergeWriter::SendField(const std::string& owner, ShardId shard,
+                                                          const Field& field,
+                                                          const FieldPoints& part) const {
   // A node counts each point of a new series against max-series-per-database, so the series are
   // first created with as few points as possible.
   std::vector<std::string> firsts;
   firsts.reserve(part.block_starts.size());
   for (const std::size_t start : part.block_starts) firsts.push_back(part.points[start]);
-  Status written = Write(owner, shard, firsts);
-  if (written || IsPartlyStored(written)) written = Write(owner, shard, part.points);
-  if (written) return Dropped();
+  Status written = WriteWithRetries(owner, shard, firsts);
+  if (written || IsPartlyStored(written)) written = WriteWithRetries(owner, shard, part.points);
+  if (written) return DroppedValues();
   if (!IsPartlyStored(written)) return tl::unexpected(written.error());
 
   const auto& [measurement, name, type] = field;
   const auto asked = client_.TypeOfField(owner, shard, measurement, name);
   if (const tsm::ValueType live = asked.value_or(type).value_or(type); live != type) {
-    return Dropped{part.points.size(), RejectionCause::kFieldType,
-                   "the field is " + NameOfType(live) + " in " + NameLiveShard(shard) + " on " +
-                       owner + ", and " + NameOfType(type) + " in the backup"};
+    return DroppedValues{part.points.size(), RejectionCause::kFieldType,
+                         "the field is " + NameOfType(live) + " in " + FormatLiveShard(shard) +
+                             " on " + owner + ", and " + NameOfType(type) + " in the backup"};
   }
   const std::optional<std::uint64_t> count = datanode::DroppedPointsOf(written.error().message);
   if (!count) return tl::unexpected(written.error());
-  return Dropped{std::min<std::uint64_t>(*count, part.points.size()), RejectionCause::kNodeLimit,
-                 written.error().message};
+  return DroppedValues{std::min<std::uint64_t>(*count, part.points.size()),
+                       RejectionCause::kNodeLimit, written.error().message};
 }
 
-Status MergeWriter::Write(const std::string& owner, ShardId shard,
-                          const std::vector<std::string>& points) const {
+Status MergeWriter::WriteWithRetries(const std::string& owner, ShardId shard,
+                                     const std::vector<std::string>& points) const {
   // After a timeout the write could still be applied, and overwrite a later one. Only a refusal
   // can therefore be retried.
   for (int attempt = 1;; ++attempt) {
@@ -220,7 +222,8 @@ Status MergeWriter::Write(const std::string& owner, ShardId shard,
     if (written || written.error().code != ErrorCode::kRejected || attempt == kMergeWriteAttempts) {
       return written;
     }
-    Status paused = datanode::PauseUnlessStopped(client_.clock(), kMergeWritePause, client_.stop());
+    Status paused =
+        datanode::PauseUnlessStopped(client_.clock(), kMergeWriteRetryPause, client_.stop());
     if (!paused) return paused;
   }
 }
@@ -239,7 +242,7 @@ Status MergeWriter::CheckOwners(const model::PublicState& live) const {
     }
     if (owners != nullptr && *owners == target.owners) continue;
     return Fail(ErrorCode::kPrecondition,
-                NameLiveShard(id) + (owners == nullptr ? " was deleted" : " got other owners") +
+                FormatLiveShard(id) + (owners == nullptr ? " was deleted" : " got other owners") +
                     " during the merge");
   }
   return {};
@@ -256,7 +259,7 @@ Status MergeWriter::CheckCopies() const {
     for (const ShardId shard : shards) {
       if (listed->contains(shard)) continue;
       return Fail(ErrorCode::kPrecondition, "data node " + owner + " lost its copy of " +
-                                                NameLiveShard(shard) + " during the merge");
+                                                FormatLiveShard(shard) + " during the merge");
     }
   }
   return {};

@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes each value of a merge to every owner of its shard. That is the shard that has its point,
-// or else the one that a data node would choose.
+// Writes the values of `restore -merge` to every owner of their target shard. The target is the
+// live shard that already has a point with the same series and time, or else the shard that a data
+// node would choose.
 //
 // Layer: backup. Blocking. It writes to port 8088, which bypasses subscriptions and hinted handoff.
 #pragma once
@@ -26,7 +27,7 @@ namespace almanac::backup {
 /// Thread-compatible. It must not be used after an error.
 class MergeWriter {
  public:
-  /// Creates the shard group for a time, and returns metadata that has it.
+  /// Creates the shard group for a time, and returns metadata that includes the group.
   using GroupCreator =
       std::function<Result<model::PublicState>(const std::string& policy, model::UnixNanos time)>;
 
@@ -67,6 +68,7 @@ class MergeWriter {
     /// The indexes in `points` at which a block of one series begins.
     std::vector<std::size_t> block_starts;
   };
+  /// A live shard that receives values, and its unsent batch.
   struct Target {
     datanode::ShardPath path;
     ShardGroupId group;
@@ -77,7 +79,7 @@ class MergeWriter {
     std::size_t batch_bytes = 0;
   };
   /// The points of one field that an owner did not store.
-  struct Dropped {
+  struct DroppedValues {
     std::uint64_t values = 0;
     RejectionCause cause = RejectionCause::kNodeLimit;
     std::string reason{};
@@ -85,26 +87,27 @@ class MergeWriter {
 
   [[nodiscard]] Result<const model::ShardGroup*> FindOrCreateGroup(const std::string& policy,
                                                                    model::UnixNanos time);
-  /// The first call for a shard creates its copies on the owners.
-  [[nodiscard]] Result<Target*> Open(const std::string& policy, const model::ShardGroup& group,
-                                     const model::Shard& shard);
-  [[nodiscard]] Status Send(Target& target);
+  /// Returns the target for `shard`. The first call for a shard creates its copies on the owners.
+  [[nodiscard]] Result<Target*> OpenTargetShard(const std::string& policy,
+                                                const model::ShardGroup& group,
+                                                const model::Shard& shard);
+  [[nodiscard]] Status SendBatch(Target& target);
   /// Returns one entry for each field of the batch, or none if the owner has stored everything.
-  [[nodiscard]] Result<std::vector<Dropped>> SendTo(const std::string& owner,
-                                                    const Target& target) const;
-  [[nodiscard]] Result<Dropped> SendField(const std::string& owner, ShardId shard,
-                                          const Field& field, const FieldPoints& part) const;
-  [[nodiscard]] Status Write(const std::string& owner, ShardId shard,
-                             const std::vector<std::string>& points) const;
+  [[nodiscard]] Result<std::vector<DroppedValues>> SendBatchToOwner(const std::string& owner,
+                                                                    const Target& target) const;
+  [[nodiscard]] Result<DroppedValues> SendField(const std::string& owner, ShardId shard,
+                                                const Field& field, const FieldPoints& part) const;
+  [[nodiscard]] Status WriteWithRetries(const std::string& owner, ShardId shard,
+                                        const std::vector<std::string>& points) const;
 
   const datanode::Client client_;
   const std::string database_;
   const MisplacedPoints& misplaced_;
-  model::PublicState live_;  ///< Also has the groups that the merge has created.
+  model::PublicState live_;  ///< Includes the groups that this writer has created.
   const GroupCreator create_group_;
   datanode::Throttle throttle_;
   std::map<ShardId, Target> targets_;
-  std::size_t buffered_bytes_ = 0;  ///< In all batches.
+  std::size_t buffered_bytes_ = 0;  ///< The total size of all unsent batches.
   std::uint64_t written_ = 0;
   Rejections rejections_;
 };

@@ -11,14 +11,16 @@
 namespace almanac::backup {
 namespace {
 
-/// A compaction can replace the files of a copy during its stream.
+/// A read is retried, because a compaction can replace a copy's files while they are streamed.
 constexpr int kSearchAttempts = 4;
 constexpr std::chrono::milliseconds kSearchRetryPause{200};
-/// The memory for a holder, apart from its series and times.
+/// The estimated memory for one Holder, apart from its series and times.
 constexpr std::size_t kHolderOverheadBytes = 200;
 
-bool TakesAllTimes(const model::RetentionPolicy& policy, const model::ShardGroup& group,
-                   tsm::TimeRange times) {
+/// Returns whether a data node would write to `group` at every time that is both in `times` and in
+/// the group's original time range.
+bool ReceivesAllWritesIn(const model::RetentionPolicy& policy, const model::ShardGroup& group,
+                         tsm::TimeRange times) {
   const std::int64_t first = std::max(times.first, group.start_time);
   const std::int64_t last = std::min(times.last, group.end_time - 1);
   bool takes_all = group.Covers(last);
@@ -38,10 +40,10 @@ MisplacedPoints::MisplacedPoints(model::PublicState live, const MergeSelection& 
     if (policy == nullptr) continue;
     const tsm::TimeRange times = merged.times;
     const auto add = [&](const model::ShardGroup& group) {
-      const bool takes_all_times = TakesAllTimes(*policy, group, times);
-      if (takes_all_times && group.shards.size() == 1) return;
+      const bool receives_all_writes = ReceivesAllWritesIn(*policy, group, times);
+      if (receives_all_writes && group.shards.size() == 1) return;
       for (const model::Shard& shard : group.shards) {
-        candidates_[shard.id] = {policy, &group, &shard, takes_all_times};
+        candidates_[shard.id] = {policy, &group, &shard, receives_all_writes};
       }
     };
     model::ForEachGroupIn(policy->shard_groups, times.first, times.last, add);
@@ -59,9 +61,10 @@ std::vector<ShardWork> MisplacedPoints::Candidates() const {
 }
 
 Status MisplacedPoints::Search(const datanode::Client& client, datanode::Witness& witness,
-                               const ShardFileOptions& options, const ReadMeter& on_read) {
+                               const ShardFileOptions& options, const BytesReadCallback& on_read) {
   if (candidates_.empty()) return {};
-  // Replicas can differ, and a repair would spread a point that only one of them has.
+  // Every replica is read, because replicas can differ, and a repair would spread a point that only
+  // one of them has.
   std::vector<ShardWork> copies;
   for (const ShardWork& shard : Candidates()) {
     for (const NodeId owner : shard.owners) copies.push_back({shard.path, {owner}});
@@ -107,7 +110,8 @@ Status MisplacedPoints::AddFile(ShardId shard, const SpooledFile& file) {
           selection_.measurements.empty() || selection_.measurements.contains(parts.Measurement());
       hashes_here = ShardOfSeries(*place.group, parts.series).id == shard;
     }
-    if (!is_selected || (hashes_here && place.takes_all_times) || !times.Overlaps(block.times)) {
+    if (!is_selected || (hashes_here && place.receives_all_writes) ||
+        !times.Overlaps(block.times)) {
       continue;
     }
     if (Status decoded = tsm::Decode(block, &column); !decoded) return decoded;
@@ -116,12 +120,13 @@ Status MisplacedPoints::AddFile(ShardId shard, const SpooledFile& file) {
       return times.Contains(time) &&
              (!hashes_here || FindGroupToWrite(place.policy, time) != place.group);
     });
-    if (Status recorded = Record(place, parts.series, misplaced); !recorded) return recorded;
+    if (Status recorded = RecordMisplacedTimes(place, parts.series, misplaced); !recorded)
+      return recorded;
   }
 }
 
-Status MisplacedPoints::Record(const Candidate& place, std::string_view series,
-                               const std::vector<std::int64_t>& times) {
+Status MisplacedPoints::RecordMisplacedTimes(const Candidate& place, std::string_view series,
+                                             const std::vector<std::int64_t>& times) {
   if (times.empty()) return {};
   std::vector<Holder>& holders = holders_[place.policy->name][std::string(series)];
   auto holder = std::ranges::find(holders, place.shard, &Holder::shard);

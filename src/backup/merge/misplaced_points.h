@@ -1,10 +1,11 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the live points that a merge would double. A point is *misplaced* if a data node would now
-// send it to another shard than the one that has it: its group has lost a shard, which changes the
-// shard of most series, or was truncated before the point's time. The metadata does not show
-// whether a group has lost a shard, so the merge reads the shards.
+// Finds the live points that `restore -merge` would duplicate in a second shard. A point is
+// *misplaced* if it is stored in one shard, but a data node would send a new write of it to
+// another. This happens if its group has lost a shard, which changes the shard of most series, or
+// if its group was truncated before the point's time. The metadata does not show whether a group
+// has lost a shard, so the search has to read the shards.
 //
 // Layer: backup. Blocking.
 #pragma once
@@ -24,7 +25,7 @@
 
 namespace almanac::backup {
 
-/// The most memory for misplaced points. A point takes 8 bytes, however many fields it has.
+/// The memory limit for misplaced points. A point takes 8 bytes, however many fields it has.
 inline constexpr std::size_t kMisplacedBytesMax = 512 << 20;
 
 /// Thread-compatible.
@@ -47,15 +48,16 @@ class MisplacedPoints {
   /// The shards that can have misplaced points within the plan's times.
   [[nodiscard]] std::vector<ShardWork> Candidates() const;
 
-  /// Reads every copy of the candidates on the nodes that respond. Fails if a copy cannot be read,
-  /// or if only a node that does not respond may have a shard's points.
+  /// Reads every replica of the candidate shards on the nodes that respond. Fails if a replica
+  /// cannot be read, or if an owner of a shard fails and no other owner has a copy with points.
   [[nodiscard]] Status Search(const datanode::Client& client, datanode::Witness& witness,
-                              const ShardFileOptions& options, const ReadMeter& on_read);
+                              const ShardFileOptions& options, const BytesReadCallback& on_read);
 
-  /// Records the misplaced points in a file of a candidate. kExhausted at the limit on memory.
+  /// Records the misplaced points in a file of a candidate shard. Fails with kExhausted if the
+  /// memory limit is exceeded.
   [[nodiscard]] Status AddFile(ShardId shard, const SpooledFile& file);
 
-  /// Empty for a series without misplaced points.
+  /// Returns the shards that have misplaced points of the series, if any.
   [[nodiscard]] const std::vector<Holder>& HoldersOf(const std::string& policy,
                                                      std::string_view series) const;
   /// The shards that have misplaced points.
@@ -66,12 +68,12 @@ class MisplacedPoints {
     const model::RetentionPolicy* policy = nullptr;
     const model::ShardGroup* group = nullptr;
     const model::Shard* shard = nullptr;
-    /// Whether a write goes to this group at each of the times that it spans in the plan.
-    bool takes_all_times = false;
+    /// Whether this group receives all writes in the part of its time range that the plan covers.
+    bool receives_all_writes = false;
   };
 
-  [[nodiscard]] Status Record(const Candidate& place, std::string_view series,
-                              const std::vector<std::int64_t>& times);
+  [[nodiscard]] Status RecordMisplacedTimes(const Candidate& place, std::string_view series,
+                                            const std::vector<std::int64_t>& times);
 
   const model::PublicState live_;
   const MergeSelection& selection_;

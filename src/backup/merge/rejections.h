@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts and names the values of a backup that a merge cannot store.
+// Counts and names the values of a backup that `restore -merge` cannot store.
 //
 // Layer: backup. Pure.
 #pragma once
@@ -19,21 +19,22 @@ namespace almanac::backup {
 enum class RejectionCause : std::uint8_t {
   kFieldType,  ///< The field has another type in the live shard.
   kRetention,  ///< The values are older than the live policy's duration.
-  kNodeLimit,  ///< A node dropped them, as at its limit on series or tag values.
-  kEncoding,   ///< No write can express them.
-  kSetAside,   ///< The backup has them in a separate archive, because their field had two types.
+  kNodeLimit,  ///< A node dropped the values, for example at its series or tag value limit.
+  kEncoding,   ///< The values cannot be encoded in a write request.
+  kSetAside,   ///< The values are in a separate archive, because their field had two types.
 };
 /// The names of the causes in JSON output, in the order of RejectionCause.
 inline constexpr std::array<std::string_view, 5> kRejectionCauseNames{
     "field-type", "retention", "node-limit", "encoding", "set-aside"};
 
-/// The most subjects that are reported by name. The values of further subjects are only counted,
-/// which bounds the memory and the output.
+/// The maximum number of subjects that are reported by name. The values of further subjects are
+/// only counted, which bounds the memory and the output.
 inline constexpr std::size_t kRejectionsNamedMax = 100;
 
 /// Thread-compatible.
 class Rejections {
  public:
+  /// The key by which rejected values are grouped in the report.
   struct Subject {
     RejectionCause cause = RejectionCause::kFieldType;
     std::string policy;

@@ -31,7 +31,7 @@ class ValueCursor {
   [[nodiscard]] bool has_value() const { return at_ < column_.size(); }
   [[nodiscard]] std::int64_t time() const { return column_.times[at_]; }
   /// Decodes blocks until a value is available, or until the key has no more values within `times`.
-  [[nodiscard]] Status Fill(std::string_view key, tsm::TimeRange times) {
+  [[nodiscard]] Status DecodeUntilValue(std::string_view key, tsm::TimeRange times) {
     while (!has_value() && is_at(key)) {
       if (times.Overlaps(block_->times)) {
         if (const Status decoded = tsm::Decode(*block_, &column_); !decoded) {
@@ -54,7 +54,7 @@ class ValueCursor {
       out->Add(time(), column_.values[at_]);
     }
   }
-  /// Consumes all decoded values at once. Call it only directly after Fill().
+  /// Consumes all decoded values at once. Call it only directly after DecodeUntilValue().
   [[nodiscard]] tsm::Column& TakeColumn() {
     at_ = column_.size();
     return column_;
@@ -64,26 +64,26 @@ class ValueCursor {
   PreparedShard::OpenFile file_;
   const tsm::Block* block_ = nullptr;
   tsm::Column column_;
-  std::size_t at_ = 0;  ///< In `column_`.
+  std::size_t at_ = 0;  ///< The index of the current value in `column_`.
 };
 
 Status ReadKeyOfOneFile(std::string_view key, ValueCursor& cursor, const ValueQuery& query) {
   while (true) {
-    if (Status filled = cursor.Fill(key, query.times); !filled) return filled;
+    if (Status filled = cursor.DecodeUntilValue(key, query.times); !filled) return filled;
     if (!cursor.has_value()) return {};
     if (Status visited = query.visit(key, cursor.TakeColumn()); !visited) return visited;
   }
 }
 
-/// Merges the values of `key` from several files in time order. If files have the same time, the
-/// value of the one that is last in `holders` wins.
-Status JoinKey(std::string_view key, const std::vector<ValueCursor*>& holders,
-               const ValueQuery& query) {
+/// Merges the values of `key` from several files in time order. If several files have a value for
+/// the same time, the file that is last in `cursors_at_key` wins.
+Status ReadKeyOfSeveralFiles(std::string_view key, const std::vector<ValueCursor*>& cursors_at_key,
+                             const ValueQuery& query) {
   tsm::Column joined;
   for (std::optional<std::int64_t> previous;;) {
     const ValueCursor* winner = nullptr;
-    for (ValueCursor* cursor : holders) {
-      if (Status filled = cursor->Fill(key, query.times); !filled) return filled;
+    for (ValueCursor* cursor : cursors_at_key) {
+      if (Status filled = cursor->DecodeUntilValue(key, query.times); !filled) return filled;
       if (cursor->has_value() && (winner == nullptr || cursor->time() <= winner->time())) {
         winner = cursor;
       }
@@ -97,7 +97,7 @@ Status JoinKey(std::string_view key, const std::vector<ValueCursor*>& holders,
     }
     previous = time;
     winner->CopyValue(&joined);
-    for (ValueCursor* cursor : holders) {
+    for (ValueCursor* cursor : cursors_at_key) {
       if (cursor->has_value() && cursor->time() == time) cursor->SkipValue();
     }
     if (joined.size() < tsm::kBlockValuesUsual && joined.text.size() < kJoinedTextBytesMax)
@@ -107,8 +107,8 @@ Status JoinKey(std::string_view key, const std::vector<ValueCursor*>& holders,
   }
 }
 
-Status SkipKey(std::string_view key, const std::vector<ValueCursor*>& holders) {
-  for (ValueCursor* cursor : holders) {
+Status SkipKey(std::string_view key, const std::vector<ValueCursor*>& cursors_at_key) {
+  for (ValueCursor* cursor : cursors_at_key) {
     while (cursor->is_at(key)) {
       if (Status moved = cursor->NextBlock(); !moved) return moved;
     }
@@ -116,24 +116,26 @@ Status SkipKey(std::string_view key, const std::vector<ValueCursor*>& holders) {
   return {};
 }
 
-Status JoinFiles(std::vector<ValueCursor>& cursors, const ValueQuery& query) {
+Status ReadFilesInKeyOrder(std::vector<ValueCursor>& cursors, const ValueQuery& query) {
   for (ValueCursor& cursor : cursors) {
     if (Status moved = cursor.NextBlock(); !moved) return moved;
   }
   std::string key;
-  std::vector<ValueCursor*> holders;
+  std::vector<ValueCursor*> cursors_at_key;
   while (true) {
-    holders.clear();
+    cursors_at_key.clear();
     for (ValueCursor& cursor : cursors) {
-      if (cursor.block() == nullptr || (!holders.empty() && cursor.block()->key > key)) continue;
-      if (cursor.block()->key != key) holders.clear();
+      if (cursor.block() == nullptr || (!cursors_at_key.empty() && cursor.block()->key > key))
+        continue;
+      if (cursor.block()->key != key) cursors_at_key.clear();
       key = cursor.block()->key;
-      holders.push_back(&cursor);
+      cursors_at_key.push_back(&cursor);
     }
-    if (holders.empty()) return {};
-    Status read = !query.wants_key(key) ? SkipKey(key, holders)
-                  : holders.size() == 1 ? ReadKeyOfOneFile(key, *holders.front(), query)
-                                        : JoinKey(key, holders, query);
+    if (cursors_at_key.empty()) return {};
+    Status read = !query.wants_key(key) ? SkipKey(key, cursors_at_key)
+                  : cursors_at_key.size() == 1
+                      ? ReadKeyOfOneFile(key, *cursors_at_key.front(), query)
+                      : ReadKeyOfSeveralFiles(key, cursors_at_key, query);
     if (!read) return read;
   }
 }
@@ -148,7 +150,7 @@ Status ReadShardValues(const PreparedShard& shard, const ValueQuery& query) {
       if (!file) return tl::unexpected(file.error());
       cursors.emplace_back(std::move(*file));
     }
-    if (Status joined = JoinFiles(cursors, query); !joined) return joined;
+    if (Status joined = ReadFilesInKeyOrder(cursors, query); !joined) return joined;
   }
   return {};
 }

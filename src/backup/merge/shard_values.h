@@ -17,7 +17,8 @@
 
 namespace almanac::backup {
 
-/// The most files that are read at once. Each takes about 0.5 MiB of memory, plus one block.
+/// The maximum number of files that are read at once. Each takes about 0.5 MiB of memory, plus one
+/// block.
 inline constexpr std::size_t kFilesJoinedMax = 128;
 
 struct ValueQuery {

@@ -94,28 +94,31 @@ Result<bool> IsRewriteOf(const SpooledFile& bytes, const SpooledMember& file,
 
 Status RenameByPrecedence(const SpooledFile& bytes, const NewerArchives& archives,
                           std::vector<SpooledMember>* members) {
-  const auto first_age = [&](const SpooledMember& file) {
+  const auto oldest_archive_age = [&](const SpooledMember& file) {
     return archives.AgesOf(file.name).greatest;
   };
   std::vector<SpooledMember> by_age = *members;
-  std::ranges::stable_sort(by_age, std::greater(), first_age);
-  // The files that the node must have deleted, each with the age of the archive that proves it.
+  std::ranges::stable_sort(by_age, std::greater(), oldest_archive_age);
+  // The files that the node must have deleted before it restarted its generation numbers. The value
+  // is the age (see ArchiveAges) of the archive that proves the deletion.
   std::map<tsm::FileName, std::size_t> deleted;
   for (const SpooledMember& file : by_age) {
     std::vector<SpooledMember> inputs;
-    std::vector<tsm::FileName> rivals;
+    std::vector<tsm::FileName> outranking_files;
     for (const SpooledMember& other : *members) {
-      if (first_age(other) <= first_age(file) || deleted.contains(other.name)) continue;
+      if (oldest_archive_age(other) <= oldest_archive_age(file) || deleted.contains(other.name))
+        continue;
       if (other.name < file.name) inputs.push_back(other);
-      if (other.name > file.name && archives.AgesOf(other.name).least > first_age(file)) {
-        rivals.push_back(other.name);
+      if (other.name > file.name && archives.AgesOf(other.name).least > oldest_archive_age(file)) {
+        outranking_files.push_back(other.name);
       }
     }
-    if (rivals.empty()) continue;
+    if (outranking_files.empty()) continue;
     const Result<bool> is_rewrite = IsRewriteOf(bytes, file, inputs);
     if (!is_rewrite) return tl::unexpected(is_rewrite.error());
     if (*is_rewrite) continue;
-    for (const tsm::FileName& rival : rivals) deleted[rival] = first_age(file);
+    for (const tsm::FileName& outranking : outranking_files)
+      deleted[outranking] = oldest_archive_age(file);
   }
   if (deleted.empty()) return {};
   std::ranges::stable_sort(*members, std::greater(), [&](const SpooledMember& file) {

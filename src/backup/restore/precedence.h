@@ -6,7 +6,8 @@
 // Layer: backup. On a data node, the file with the greater name wins. That gives the wrong value if
 // the shard restarted its generation numbers between two backups, which happens after all of its
 // files were deleted. Letting the newer archive always win would be wrong too: it can hold a
-// compacted file with old values, which an unchanged file in the older archive overwrites.
+// compacted file with old values, and an unchanged file in the older archive can hold the values
+// that overwrote them.
 #pragma once
 
 #include <cstdint>

@@ -14,15 +14,15 @@ namespace almanac::backup {
 namespace {
 
 /// A key is "<prefix>almanac.lock.<holder>.<serial>", and each renewal raises the serial.
-constexpr std::string_view kLockStem = "almanac.lock.";
+constexpr std::string_view kLockKeyPrefix = "almanac.lock.";
 constexpr std::chrono::seconds kRenewalAge{10};
 constexpr std::chrono::seconds kOverdueAge{20};
 constexpr std::chrono::seconds kRenewerPause{1};
 constexpr int kRenewalRoundsMax = 3;
 constexpr std::chrono::milliseconds kContentionPauseMin{200};
 constexpr std::uint64_t kContentionJitterMs = 2000;
-/// Contenders can keep each other out for a few rounds after a lock has expired.
-constexpr Duration kAcquirePatience = kBucketLockExpiry + std::chrono::seconds(30);
+/// This exceeds the expiry, because contenders can block each other for a few rounds afterwards.
+constexpr Duration kLockAcquireTimeout = kBucketLockExpiry + std::chrono::seconds(30);
 
 Result<std::string> LockContent() { return "held by influxd-ctl backup\n"; }
 
@@ -31,9 +31,9 @@ const s3::Object* FindLockKey(const s3::Listing& listing, const std::string& key
   return found == listing.objects.end() ? nullptr : &*found;
 }
 
-/// Writes `own`, deletes the expired keys, and returns the keys of the other runs.
-Result<std::vector<std::string>> Contend(s3::Client& client, const std::string& stem,
-                                         const std::string& own) {
+/// Writes the lock key `own`, deletes the expired keys, and returns the keys of other backups.
+Result<std::vector<std::string>> WriteKeyAndListOthers(s3::Client& client, const std::string& stem,
+                                                       const std::string& own) {
   if (Status written = client.Put(own, LockContent, {}); !written) {
     return tl::unexpected(written.error());
   }
@@ -75,14 +75,15 @@ Result<std::unique_ptr<BucketLock>> BucketLock::Acquire(s3::Client& client,
                                                         const std::string& prefix,
                                                         const std::function<void()>& on_wait) {
   const Clock& clock = client.clock();
-  const std::string stem = prefix + std::string(kLockStem);
-  const Deadline deadline = clock.Now() + kAcquirePatience;
+  const std::string stem = prefix + std::string(kLockKeyPrefix);
+  const Deadline deadline = clock.Now() + kLockAcquireTimeout;
   std::set<std::string> first_seen;
   while (true) {
-    // Each round has a new name, so that a delayed deletion cannot remove the next round's key.
+    // Each round uses a new key, so that a delayed deletion cannot remove the next round's key.
     std::unique_ptr<BucketLock> lock(
         new BucketLock(client, stem, stem + std::to_string(client.random().Next()) + "."));
-    const Result<std::vector<std::string>> others = Contend(client, stem, lock->KeyOf(0));
+    const Result<std::vector<std::string>> others =
+        WriteKeyAndListOthers(client, stem, lock->KeyOf(0));
     if (!others) return tl::unexpected(others.error());
     if (others->empty()) {
       try {
@@ -117,7 +118,7 @@ BucketLock::~BucketLock() {
   }
   stop_requested_.NotifyAll();
   renewer_.reset();
-  // A key that cannot be deleted expires.
+  // Each deletion is tried twice. A key that remains expires by itself.
   for (std::uint64_t serial = held_serial_; serial <= last_serial_; ++serial) {
     if (!client_.Delete(KeyOf(serial), {.retries = false}) &&
         !client_.Delete(KeyOf(serial), {.retries = false})) {
@@ -130,9 +131,9 @@ std::string BucketLock::KeyOf(std::uint64_t serial) const {
   return holder_ + std::to_string(serial);
 }
 
-// The monotonic clock stops while the machine is suspended, so the wall clock counts too. A jump of
-// that clock costs only an early renewal.
-bool BucketLock::IsOlderThan(Duration age) const {
+// The monotonic clock stops while the machine is suspended, so the wall clock is checked too. A
+// jump of the wall clock causes only an early renewal.
+bool BucketLock::IsLastRenewalOlderThan(Duration age) const {
   const Clock& clock = client_.clock();
   return clock.Now() - renewed_at_ > age ||
          clock.WallNow().unix_nanos - renewed_at_wall_.unix_nanos > age.count();
@@ -168,7 +169,7 @@ Status BucketLock::Renew(const s3::CallOptions& options) {
 Status BucketLock::Check() {
   const std::lock_guard lock(mutex_);
   // A renewal that needed many attempts can be overdue as soon as it ends.
-  for (int round = 0; state_ && IsOlderThan(kOverdueAge); ++round) {
+  for (int round = 0; state_ && IsLastRenewalOlderThan(kOverdueAge); ++round) {
     state_ = round < kRenewalRoundsMax
                  ? Renew({})
                  : Fail(ErrorCode::kUnavailable, "the server is too slow to renew the lock " +
@@ -192,7 +193,7 @@ void BucketLock::KeepRenewed() {
     }
     const std::lock_guard lock(mutex_);
     // A failure is retried in the next round, or by Check().
-    if (state_ && IsOlderThan(kRenewalAge)) static_cast<void>(Renew({.retries = false}));
+    if (state_ && IsLastRenewalOlderThan(kRenewalAge)) static_cast<void>(Renew({.retries = false}));
   }
 }
 

@@ -1,14 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// A lock on a prefix in a bucket. It needs only listings that show every finished write and
-// deletion, because some servers ignore conditional writes.
+// A lock on a prefix in a bucket. It does not use conditional writes, because some servers ignore
+// the conditions. It requires only that a listing shows every finished write and deletion.
 //
 // Layer: backup. A contender writes a key with a unique name, deletes the expired keys of others,
-// and holds the lock if a listing then shows its key alone. The holder renews the lock by writing
-// a new key, and has kept it if a listing still shows the previous one: a successor would have
-// deleted that. Ages are differences between the server's own times, so the hosts' clocks need not
-// agree.
+// and holds the lock if a listing then shows its key alone. The holder renews the lock by writing a
+// new key. It still holds the lock if a listing then shows its previous key, because a new holder
+// would have deleted that key. Ages are differences between the server's own times, so the hosts'
+// clocks need not agree.
 #pragma once
 
 #include <cstdint>
@@ -28,8 +28,9 @@ inline constexpr std::chrono::seconds kBucketLockExpiry{60};
 /// Thread-safe. It renews itself on a thread, until it is destroyed.
 class BucketLock {
  public:
-  /// Waits for the lock of a run that was killed to expire, and calls `on_wait` once if it waits.
-  /// kUnavailable if the holder renews its lock meanwhile. `client` must outlive the lock.
+  /// Takes the lock. If the lock is held, it calls `on_wait` once and waits for the lock to expire,
+  /// because the holder may have been killed. Fails with kUnavailable if the holder renews its lock
+  /// meanwhile. `client` must outlive the lock.
   [[nodiscard]] static Result<std::unique_ptr<BucketLock>> Acquire(
       s3::Client& client, const std::string& prefix, const std::function<void()>& on_wait);
   ~BucketLock();
@@ -46,8 +47,8 @@ class BucketLock {
   BucketLock(s3::Client& client, std::string stem, std::string holder);
 
   [[nodiscard]] std::string KeyOf(std::uint64_t serial) const;
-  // The next two need `mutex_`.
-  [[nodiscard]] bool IsOlderThan(Duration age) const;
+  // The caller of the next two functions must hold `mutex_`.
+  [[nodiscard]] bool IsLastRenewalOlderThan(Duration age) const;
   [[nodiscard]] Status Renew(const s3::CallOptions& options);
   void KeepRenewed();
 

@@ -17,9 +17,10 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::size_t kRangeBytes = 7 << 20;
-constexpr std::size_t kPartSizes = 5;
-/// S3 cannot append, so the journal is rewritten: after this pause, or after ten times as long as
-/// the last rewrite took. A kill loses the records since then, and their archives are copied again.
+constexpr std::size_t kPartSizeCount = 5;
+/// S3 cannot append, so the whole journal is rewritten periodically. The pause is ten times the
+/// duration of the last rewrite, within these limits. If the process is killed, the records since
+/// the last rewrite are lost, and the next backup copies their archives again.
 constexpr std::chrono::seconds kJournalPauseMin{1};
 constexpr std::chrono::seconds kJournalPauseMax{60};
 
@@ -34,7 +35,7 @@ class MemoryBudget {
 
   /// Waits until `bytes` are free, and reserves them while `use` runs.
   template <typename Use>
-  auto With(std::uint64_t bytes, const Use& use) {
+  auto RunWithReserved(std::uint64_t bytes, const Use& use) {
     std::unique_lock lock(mutex_);
     freed_.Wait(lock, [&] { return free_ >= bytes; });
     free_ -= bytes;
@@ -59,10 +60,11 @@ struct Bucket {
   const ShardFileOptions spool{.files = options.files,
                                .scratch_directory = options.scratch_directory,
                                .memory_bytes_max = options.part_bytes};
-  MemoryBudget budget{options.part_bytes << (kPartSizes - 1)};
+  MemoryBudget budget{options.part_bytes << (kPartSizeCount - 1)};
   std::unique_ptr<BucketLock> lock{};
-  /// For every change. A backup of only the metadata takes no lock.
-  const s3::CallOptions if_locked{[this] { return lock ? lock->Check() : Status(); }};
+  /// The options for requests that change the bucket: each attempt first checks that the lock is
+  /// still held. `lock` is null for a backup of only the metadata.
+  const s3::CallOptions write_options{[this] { return lock ? lock->Check() : Status(); }};
 };
 
 class ObjectReader final : public StoreReader {
@@ -125,9 +127,10 @@ class ObjectWriter final : public StoreWriter {
 
   Status Commit() override {
     s3::Client& client = *bucket_.client;
-    if (!upload_) return client.Put(key_, [this] { return ReadPart(); }, bucket_.if_locked);
+    if (!upload_) return client.Put(key_, [this] { return ReadPart(); }, bucket_.write_options);
     return SendPart()
-        .and_then([&] { return client.CompleteUpload(*upload_, etags_, size_, bucket_.if_locked); })
+        .and_then(
+            [&] { return client.CompleteUpload(*upload_, etags_, size_, bucket_.write_options); })
         .map([this] { upload_.reset(); });
   }
 
@@ -137,7 +140,7 @@ class ObjectWriter final : public StoreWriter {
   }
 
   Status BeginPart() {
-    if (etags_.size() == kPartSizes * bucket_.options.parts_of_one_size) {
+    if (etags_.size() == kPartSizeCount * bucket_.options.parts_of_one_size) {
       return Fail(ErrorCode::kExhausted, bucket_.client->UrlOf(key_) + " exceeds the limit of " +
                                              FormatBytes(size_) +
                                              " for one archive; back this shard up to a directory");
@@ -157,9 +160,9 @@ class ObjectWriter final : public StoreWriter {
       if (!begun) return tl::unexpected(begun.error());
       upload_ = std::move(*begun);
     }
-    Result<std::string> etag = bucket_.budget.With(part_->size(), [this] {
+    Result<std::string> etag = bucket_.budget.RunWithReserved(part_->size(), [this] {
       return bucket_.client->PutPart(
-          *upload_, etags_.size() + 1, [this] { return ReadPart(); }, bucket_.if_locked);
+          *upload_, etags_.size() + 1, [this] { return ReadPart(); }, bucket_.write_options);
     });
     if (!etag) return tl::unexpected(etag.error());
     etags_.push_back(std::move(*etag));
@@ -218,7 +221,7 @@ class BucketStore final : public Store {
       const std::string name = inner.substr(prefix.size());
       files.push_back({name.substr(0, name.find('/')), FileKind::kDirectory});
     }
-    // Some tools mark a folder with an object that has the folder's name.
+    // Some tools represent a folder by an object that has the folder's name.
     std::erase_if(files, [](const StoredFile& file) { return file.name.empty(); });
     if (files.empty()) {
       return Fail(ErrorCode::kNotFound, bucket_.client->UrlOf(prefix) + " has no objects");
@@ -233,7 +236,8 @@ class BucketStore final : public Store {
     return std::make_unique<ObjectReader>(*bucket_.client, KeyOf(name), std::move(*first));
   }
 
-  // Some servers create a mistyped bucket at the first write, but a listing of it fails.
+  // Checks with a listing that the bucket exists. A write cannot check that, because some servers
+  // create a missing bucket at the first write, even if its name was mistyped.
   Status Prepare() override {
     return bucket_.client->List(KeyOf(std::string(kJournalName))).map([](auto&&) {});
   }
@@ -260,7 +264,7 @@ class BucketStore final : public Store {
   }
 
   Status Write(const std::string& name, std::string_view bytes) override {
-    return bucket_.client->Put(KeyOf(name), BodyOf(bytes), bucket_.if_locked);
+    return bucket_.client->Put(KeyOf(name), BodyOf(bytes), bucket_.write_options);
   }
 
   Result<std::unique_ptr<JournalWriter>> OpenJournal(std::string kept) override {
@@ -274,7 +278,7 @@ class BucketStore final : public Store {
   }
 
   Status Remove(const std::string& name) override {
-    return bucket_.client->Delete(KeyOf(name), bucket_.if_locked);
+    return bucket_.client->Delete(KeyOf(name), bucket_.write_options);
   }
 
   // Every change is already durable. A sync precedes each commit and the deletion of archives, so
@@ -294,7 +298,7 @@ class BucketStore final : public Store {
       const std::string name = upload.key.substr(bucket_.options.prefix.size());
       if (name.find('/') != name.npos || !TimeInFileName(name) || !name.ends_with(".tar.gz"))
         continue;
-      if (Status aborted = bucket_.client->AbortUpload(upload, bucket_.if_locked); !aborted)
+      if (Status aborted = bucket_.client->AbortUpload(upload, bucket_.write_options); !aborted)
         return aborted;
     }
     return {};

@@ -19,13 +19,14 @@ namespace almanac::backup {
 struct BucketOptions {
   std::string location;  ///< The URL, for messages.
   std::string prefix;    ///< Empty, or ends with a slash.
-  /// The larger parts of a large archive wait in temporary files.
+  /// For the temporary files that buffer upload parts larger than `part_bytes`.
   FileSystem& files;
   std::string scratch_directory;
-  /// Receives what the user should know although the run continues.
+  /// Receives warnings for the user.
   std::function<void(const std::string&)> warn;
-  /// The size of an upload's first parts. S3 allows no smaller ones. It doubles after each
-  /// `parts_of_one_size`, four times, because S3 allows only 10,000 parts.
+  /// The size of an upload's first parts. The default is the minimum that S3 allows. The size
+  /// doubles after every `parts_of_one_size` parts, at most four times, because S3 allows only
+  /// 10,000 parts.
   std::size_t part_bytes = 5 << 20;
   std::size_t parts_of_one_size = 2000;
 };

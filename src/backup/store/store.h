@@ -51,7 +51,7 @@ class StoreWriter {
   [[nodiscard]] virtual Status Commit() = 0;
 };
 
-/// Extends the journal. A crash can lose or tear what was appended after the last Sync().
+/// Appends to the journal. A crash can lose all or part of what was appended after the last Sync().
 /// Thread-compatible.
 class JournalWriter {
  public:
@@ -78,23 +78,24 @@ class Store {
   /// kNotFound if the location does not exist.
   [[nodiscard]] Result<StoredFiles> List() { return ListFolder(""); }
   [[nodiscard]] virtual Result<StoredFiles> ListFolder(const std::string& folder) = 0;
-  /// Follows a symbolic link.
+  /// Opens a file for reading. It follows a symbolic link.
   [[nodiscard]] virtual Result<std::unique_ptr<StoreReader>> Open(const std::string& name) = 0;
   /// Returns the whole file, or kCorrupt if it has more than `bytes_max` bytes.
   [[nodiscard]] Result<std::string> Read(const std::string& name, std::uint64_t bytes_max);
 
   /// Creates the location if necessary. It never creates a bucket.
   [[nodiscard]] virtual Status Prepare() = 0;
-  /// Calls Prepare(), and keeps other runs out until this object is destroyed. kUnavailable if
-  /// another run holds the lock. If the lock is lost, all later changes fail.
+  /// Calls Prepare(), and locks the location until this object is destroyed. Fails with
+  /// kUnavailable if another process holds the lock. If the lock is lost, all later changes fail.
   [[nodiscard]] virtual Status Lock() = 0;
 
   [[nodiscard]] virtual Result<std::unique_ptr<StoreWriter>> Create(const std::string& name) = 0;
   /// Creates or replaces a file, atomically and durably.
   [[nodiscard]] virtual Status Write(const std::string& name, std::string_view bytes) = 0;
-  /// Continues the journal after `kept`, which is the start of its present content.
+  /// Opens the journal for appending after `kept`, which must be a prefix of its current content.
   [[nodiscard]] virtual Result<std::unique_ptr<JournalWriter>> OpenJournal(std::string kept) = 0;
-  /// For small files. After a crash, both names may exist.
+  /// Use it only for small files, because a bucket has to copy the content. After a crash, both
+  /// names may exist.
   [[nodiscard]] virtual Status Rename(const std::string& from, const std::string& to) = 0;
   /// Succeeds if the file is absent.
   [[nodiscard]] virtual Status Remove(const std::string& name) = 0;

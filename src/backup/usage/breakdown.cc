@@ -12,7 +12,7 @@ namespace {
 
 /// The bytes that an index stores with each key: its length, its type and its number of blocks.
 constexpr std::size_t kIndexKeyOverheadBytes = 5;
-/// An estimate of the memory for a name, besides its text: in a map, and later in the report.
+/// The estimated memory that a name needs in a map and later in the report, besides its text.
 constexpr std::size_t kNameOverheadBytes = 300;
 
 }  // namespace
@@ -46,19 +46,19 @@ Breakdown::Sums* Breakdown::AddSeries(std::string_view series) {
   }
   Sums& sums = found->second;
   if (is_full()) return &sums;
-  CountText(series, &sums.series);
+  AddToCounter(series, &sums.series);
   for (const auto& [key, value] : parts.Tags()) {
     auto tag = sums.tags.find(key);
     if (tag == sums.tags.end()) {
       memory_bytes_ += kNameOverheadBytes + 2 * key.size();
       tag = sums.tags.try_emplace(std::string(key)).first;
     }
-    CountText(value, &tag->second);
+    AddToCounter(value, &tag->second);
   }
   return &sums;
 }
 
-void Breakdown::CountText(std::string_view text, DistinctCounter* counter) {
+void Breakdown::AddToCounter(std::string_view text, DistinctCounter* counter) {
   memory_bytes_ -= counter->memory_bytes();
   counter->Add(text);
   memory_bytes_ += counter->memory_bytes();

@@ -31,10 +31,10 @@ struct MeasurementUsage {
   /// The size of its keys in the files' indexes, which grows with the number of series.
   std::uint64_t index_bytes = 0;
   std::uint64_t series = 0;
-  std::vector<TagUsage> tags{};  ///< Those with the most values first.
+  std::vector<TagUsage> tags{};  ///< Sorted by number of values, descending.
 };
 
-/// Its memory is bounded. Thread-compatible.
+/// Accumulates the usage of each measurement in bounded memory. Thread-compatible.
 class Breakdown {
  public:
   /// The default limit. It is enough for about 200,000 small measurements, or for 2,000 counters of
@@ -64,7 +64,7 @@ class Breakdown {
   /// Counts the series and its tags, and returns the sums of its measurement. Returns null for a
   /// new measurement once the memory is used up.
   [[nodiscard]] Sums* AddSeries(std::string_view series);
-  void CountText(std::string_view text, DistinctCounter* counter);
+  void AddToCounter(std::string_view text, DistinctCounter* counter);
 
   const std::size_t memory_bytes_max_;
   std::size_t memory_bytes_ = 0;

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts distinct texts in at most 64 KiB.
+// Counts distinct strings in at most 64 KiB.
 //
 // Layer: backup. Pure.
 #pragma once

@@ -16,9 +16,9 @@ Status UsageReader::ReadCopy(const datanode::Client& client, datanode::Witness& 
                        std::bind_front(&UsageReader::AddFile, this));
 }
 
-Status UsageReader::ReadSaved(Store& store, const ShardArchives& archives) {
+Status UsageReader::ReadArchivedShard(Store& store, const ShardArchives& archives) {
   const auto add = [this](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
-    tsm::FunctionSource counted = MeterReads(content, on_read_);
+    tsm::FunctionSource counted = WithReadCallback(content, on_read_);
     return CheckAndFilterFile(name, size, counted, {}, options_,
                               std::bind_front(&UsageReader::AddFile, this));
   };

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads shards into a Breakdown: one replica of each from the data nodes, or their archives.
+// Reads shards into a Breakdown: either one replica of each shard from the data nodes, or the
+// shards' archives from a backup.
 //
 // Layer: backup. Blocking.
 #pragma once
@@ -16,19 +17,20 @@ namespace almanac::backup {
 /// Thread-compatible. The constructor's arguments must outlive it.
 class UsageReader {
  public:
-  UsageReader(const ShardFileOptions& options, const ReadMeter& on_read, Breakdown* breakdown)
+  UsageReader(const ShardFileOptions& options, const BytesReadCallback& on_read,
+              Breakdown* breakdown)
       : options_(options), on_read_(on_read), breakdown_(*breakdown) {}
 
-  /// After an error, the breakdown may have a part of the shard.
+  /// After an error, the breakdown may include a part of the shard's data.
   [[nodiscard]] Status ReadCopy(const datanode::Client& client, datanode::Witness& witness,
                                 const ChosenCopy& copy);
-  [[nodiscard]] Status ReadSaved(Store& store, const ShardArchives& archives);
+  [[nodiscard]] Status ReadArchivedShard(Store& store, const ShardArchives& archives);
 
  private:
   [[nodiscard]] Status AddFile(const SpooledFile& file);
 
   const ShardFileOptions& options_;
-  const ReadMeter& on_read_;
+  const BytesReadCallback& on_read_;
   Breakdown& breakdown_;
 };
 

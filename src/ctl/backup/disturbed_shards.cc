@@ -15,8 +15,8 @@
 namespace almanac::ctl {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstRestPause{250};
-constexpr std::chrono::seconds kRestPauseMax{5};
+constexpr std::chrono::milliseconds kSettlePollPauseMin{250};
+constexpr std::chrono::seconds kSettlePollPauseMax{5};
 
 bool DoOwnersRespond(const datanode::Client& client, const model::PublicState& state,
                      const backup::Selection& selection, const Disturbance& disturbance) {
@@ -38,8 +38,10 @@ std::optional<model::PublicState> AwaitRest(Invocation& invocation, const datano
                                             const Disturbance& disturbance, Deadline deadline) {
   const Clock& clock = client.clock();
   JobClient jobs(invocation);
-  for (Duration pause = kFirstRestPause;; pause = std::min<Duration>(2 * pause, kRestPauseMax)) {
-    // The jobs are read first, so that the metadata has the owners with which they have ended.
+  for (Duration pause = kSettlePollPauseMin;;
+       pause = std::min<Duration>(2 * pause, kSettlePollPauseMax)) {
+    // The jobs are read first, so that the metadata includes the owner changes of every finished
+    // job.
     const auto held = jobs.FindHolders(disturbance.shards);
     auto current = ReadCurrentMetadata(invocation);
     if (!current || !current->is_confirmed) return std::nullopt;
@@ -48,7 +50,7 @@ std::optional<model::PublicState> AwaitRest(Invocation& invocation, const datano
          DoOwnersRespond(client, current->state, selection, disturbance))) {
       return std::move(current->state);
     }
-    if (pause == kFirstRestPause) {
+    if (pause == kSettlePollPauseMin) {
       invocation.out() << "Waiting for a job or a data node, to read "
                        << backup::NameShardIds(
                               {disturbance.shards.begin(), disturbance.shards.end()})

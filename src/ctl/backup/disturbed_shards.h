@@ -1,8 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Waits for the end of the moves and restarts that have given shards of a backup a doubt, so that
-// the backup can read those shards again. A backup thus never has to keep a job from running.
+// A shard move or a node restart during a backup can give a shard a doubt: its archive may lack
+// acknowledged points. This file waits until the move or restart has ended, so that the backup can
+// read the shard again. A backup therefore never has to block a shard job.
 //
 // Layer: ctl.
 #pragma once
@@ -20,12 +21,13 @@ namespace almanac::ctl {
 
 struct Disturbance {
   std::set<ShardId> shards;
-  /// The nodes that did not respond when the backup began. It does not wait for them.
+  /// The nodes that did not respond when the backup began. The backup does not wait for them.
   std::set<NodeId> absent;
 };
 
-/// Waits until no job holds one of the shards and their owners respond, or until `deadline`.
-/// Returns the metadata of that moment, or nothing if no server sends it.
+/// Waits until no shard job has work left on the shards and their owners respond, or until
+/// `deadline`. Returns the metadata at that moment, or nullopt if no server confirms current
+/// metadata.
 [[nodiscard]] std::optional<model::PublicState> AwaitRest(Invocation& invocation,
                                                           const datanode::Client& client,
                                                           const backup::Selection& selection,

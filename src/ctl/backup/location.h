@@ -17,14 +17,17 @@
 
 namespace almanac::ctl {
 
-/// TMPDIR, or else /var/tmp: /tmp is often in memory, and a shard can be large.
+/// Returns TMPDIR, or else /var/tmp. It avoids /tmp, because that is often in memory, and a shard
+/// can be large.
 [[nodiscard]] std::string ScratchDirectory(const Environment& environment);
 
-/// Changes nothing, and sends no request. An unknown `scheme://` is a usage error.
+/// Returns the store for a directory or an s3:// URL, without changing it or sending a request. An
+/// unknown `scheme://` is a usage error.
 [[nodiscard]] tl::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
     Invocation& invocation, const std::string& location);
 
-/// Finds the backups that `path` selects. It names a location, or a manifest in one.
+/// Finds the backups that `path` selects. `path` names a directory, an s3:// prefix, or a manifest
+/// in either.
 [[nodiscard]] tl::expected<backup::BackupChoices, CommandError> FindBackupsAt(
     Invocation& invocation, const std::string& path);
 

@@ -48,7 +48,8 @@ std::optional<Duration> ParseDurationTerms(std::string_view text) {
   return Duration(total);
 }
 
-/// Reads what follows `now()`, and returns how long before now that is.
+/// Parses the offset that follows `now()`, such as "-1h". Returns it as an age, which is positive
+/// for a time in the past.
 std::optional<Duration> ParseAgeAfterNow(std::string_view text) {
   SkipFrontSpaces(text);
   if (text.empty()) return Duration::zero();

@@ -28,10 +28,10 @@ namespace {
 /// The pause between requests. Each one reads the statistics of every data node, so they must not
 /// be more frequent.
 constexpr std::chrono::seconds kMaintenanceStepPause{1};
-/// Enough for several elections.
-constexpr std::chrono::seconds kMaintenanceLeaderPatience{15};
+/// How long a request is retried without a leader. This is enough for several elections.
+constexpr std::chrono::seconds kMaintenanceLeaderTimeout{15};
 constexpr Duration kMaintenanceLifetimeByDefault = std::chrono::hours(1);
-/// POST /maintenance refuses a longer mark.
+/// POST /maintenance refuses to put a node in maintenance for longer than this.
 constexpr Duration kMaintenanceLifetimeMax = std::chrono::hours(7 * 24);
 
 struct MaintenanceFlags {
@@ -61,7 +61,7 @@ std::vector<std::string> TextsIn(const boost::json::object& step, std::string_vi
   return texts;
 }
 
-bool HasObstacleWith(const boost::json::object& step, std::string_view flag) {
+bool HasObstacleWithFlag(const boost::json::object& step, std::string_view flag) {
   return std::ranges::any_of(http::JsonObjects(step, "obstacles"),
                              [flag](const auto& each) { return http::JsonFlag(each, flag); });
 }
@@ -70,7 +70,7 @@ bool IsDataNodeStep(const boost::json::object& step) {
   return http::JsonText(step, "type") == "data";
 }
 
-std::string MaintainedName(const boost::json::object& step) {
+std::string DescribeStepNode(const boost::json::object& step) {
   return (IsDataNodeStep(step) ? "data node " : "meta node ") + http::JsonText(step, "address");
 }
 
@@ -82,22 +82,22 @@ class MaintenanceRun {
         flags_(flags),
         node_(std::move(node)),
         leader_(invocation,
-                {.patience = kMaintenanceLeaderPatience, .is_transient = IsTransientStepFailure}) {}
+                {.patience = kMaintenanceLeaderTimeout, .is_transient = IsTransientStepFailure}) {}
 
   CommandResult Start() {
     const JsonReply before = Send("start", /*is_dry_run=*/true);
     if (!before) return tl::unexpected(before.error());
     if (flags_.dry_run) return PrintStartPlan(*before);
     JsonReply step = Await("start");
-    const bool may_be_marked = step || !is_refused_;
+    const bool may_be_in_maintenance = step || !is_refused_;
     if (step) {
-      Delay(*step, "load balancers to take it out");
+      WaitForLoadBalancers(*step, "load balancers to take it out");
       step = Await("confirm");
     }
     if (!step) {
-      // Undo only a maintenance that this run began. One that an earlier run began may protect a
-      // node that is down now.
-      if (may_be_marked && !before->contains("until")) RemoveMark(&step.error());
+      // Undo only a maintenance that this run began. If an earlier run began it, the node may
+      // already be stopped, and must stay in maintenance.
+      if (may_be_in_maintenance && !before->contains("until")) UndoMaintenanceStart(&step.error());
       return tl::unexpected(step.error());
     }
     const std::vector<std::string> outages = TextsIn(*step, "outages");
@@ -108,7 +108,7 @@ class MaintenanceRun {
       invocation_.Warn(warning);
     }
     const std::string until = http::JsonText(*step, "until");
-    invocation_.Report("You may stop " + MaintainedName(*step) + "; it is in maintenance until " +
+    invocation_.Report("You may stop " + DescribeStepNode(*step) + "; it is in maintenance until " +
                            until.substr(0, until.find_first_of(".Z")) + "Z",
                        FieldsOf(*step).Text("until", until).Texts("outages", outages));
     return {};
@@ -119,11 +119,11 @@ class MaintenanceRun {
     if (!step) return tl::unexpected(step.error());
     if (flags_.dry_run) {
       return PrintPlan(invocation_, "maintenance",
-                       {{"end the maintenance of " + PrintableText(MaintainedName(*step))},
+                       {{"end the maintenance of " + PrintableText(DescribeStepNode(*step))},
                         TextsIn(*step, "obstacles")});
     }
-    Delay(*step, "load balancers to take it back");
-    invocation_.Report("Maintenance has ended: " + MaintainedName(*step) + " is ready",
+    WaitForLoadBalancers(*step, "load balancers to take it back");
+    invocation_.Report("Maintenance has ended: " + DescribeStepNode(*step) + " is ready",
                        FieldsOf(*step));
     return {};
   }
@@ -171,7 +171,7 @@ class MaintenanceRun {
     const auto is_over = [&] {
       step = Send(action);
       obstacles = step ? FormatList(TextsIn(*step, "obstacles"), "; ") : step.error().message;
-      if (step ? obstacles.empty() || HasObstacleWith(*step, "permanent") : !is_leaderless_) {
+      if (step ? obstacles.empty() || HasObstacleWithFlag(*step, "permanent") : !is_leaderless_) {
         return true;
       }
       if (flags_.wait > Duration()) report.Show({.text = "Waiting: " + obstacles});
@@ -182,20 +182,22 @@ class MaintenanceRun {
                                       kMaintenanceStepPause, is_over);
     is_refused_ = step && !obstacles.empty() && !step->contains("until");
     if (!step || obstacles.empty()) return step;
-    // The server turns this obstacle into a warning after a minute; a shorter -wait does so sooner.
+    // The server turns the obstacle "continuous-queries" into a warning after a minute. If -wait
+    // ends earlier, this command does the same.
     if (std::ranges::all_of(http::JsonObjects(*step, "obstacles"), [](const auto& each) {
           return http::JsonText(each, "code") == "continuous-queries";
         })) {
       invocation_.Warn(obstacles + "; its stop can leave a gap in their results");
       return step;
     }
-    CommandError error{false, action == "end" ? "" : MaintainedName(*step) + " must not stop: ",
+    CommandError error{false, action == "end" ? "" : DescribeStepNode(*step) + " must not stop: ",
                        "see: " + invocation_.RunHere("status")};
     error.message += obstacles;
     if (!is_in_time && flags_.wait > Duration()) {
       error.message += " (waited " + FormatGoDuration(flags_.wait) + ")";
     }
-    // -force also overrides an outage that waiting would avoid, but that is not advised.
+    // Suggest -force only for permanent obstacles. It also overrides temporary ones, but waiting
+    // avoids their outage.
     const bool needs_force =
         std::ranges::all_of(http::JsonObjects(*step, "obstacles"), [](const auto& each) {
           return http::JsonFlag(each, "needs-force") && http::JsonFlag(each, "permanent");
@@ -205,21 +207,21 @@ class MaintenanceRun {
   }
 
   /// Waits for -delay so that load balancers notice the change. Only data nodes are behind them.
-  void Delay(const boost::json::object& step, std::string_view purpose) {
+  void WaitForLoadBalancers(const boost::json::object& step, std::string_view purpose) {
     if (!IsDataNodeStep(step) || flags_.delay == Duration()) return;
     invocation_.out() << "Waiting " << FormatGoDuration(flags_.delay) << " for " << purpose
                       << std::endl;
     SleepFor(clock_, flags_.delay);
   }
 
-  void RemoveMark(CommandError* error) {
+  void UndoMaintenanceStart(CommandError* error) {
     if (Send("end")) return;
     error->next = "the node may remain in maintenance; run: " +
                   invocation_.RunHere("maintenance end " + ShellWord(node_));
   }
 
   CommandResult PrintStartPlan(const boost::json::object& step) {
-    Plan plan{{"put " + PrintableText(MaintainedName(step)) + " in maintenance for " +
+    Plan plan{{"put " + PrintableText(DescribeStepNode(step)) + " in maintenance for " +
                FormatGoDuration(flags_.lifetime())},
               TextsIn(step, "obstacles")};
     for (std::string& problem : plan.against) problem = PrintableText(problem);

@@ -13,16 +13,16 @@
 namespace almanac::ctl {
 namespace {
 
-/// Ends the second restore of `restore -cluster`. Left alone, it would tell a later run that the
-/// first one has added its databases.
-CommandResult AbandonClusterRest(Invocation& invocation, const ShownRestore& first) {
+/// Aborts the follow-up restore of `restore -cluster` (see cluster_restore.h). If it stayed open, a
+/// later run would conclude that the restore `first` had added its databases.
+CommandResult AbandonFollowUpRestore(Invocation& invocation, const ShownRestore& first) {
   RestoreClient meta(invocation, NewRestoreRunnerId());
   const auto open = meta.List();
   if (!open) return tl::unexpected(open.error());
-  const auto rest =
-      std::ranges::find(*open, SourceOfClusterRest(first.source), &ShownRestore::source);
-  if (rest == open->end()) return {};
-  return meta.Take(rest->id).and_then([&] { return meta.Abort({}); });
+  const auto follow_up =
+      std::ranges::find(*open, FollowUpRestoreSource(first.source), &ShownRestore::source);
+  if (follow_up == open->end()) return {};
+  return meta.Take(follow_up->id).and_then([&] { return meta.Abort({}); });
 }
 
 }  // namespace
@@ -47,7 +47,7 @@ CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& clie
     unreached.push_back(id);
     invocation.Warn("copies may remain on " + node.address + ": " + removed.error().message);
   }
-  if (CommandResult ended = AbandonClusterRest(invocation, *shown); !ended) return ended;
+  if (CommandResult ended = AbandonFollowUpRestore(invocation, *shown); !ended) return ended;
   return meta.Abort(std::move(unreached));
 }
 

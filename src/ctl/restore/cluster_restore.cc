@@ -13,7 +13,7 @@
 namespace almanac::ctl {
 namespace {
 
-constexpr std::size_t kDatabasesInTheWayNamed = 10;
+constexpr std::size_t kExistingDatabasesNamedMax = 10;
 
 std::string DescribeSubscription(const model::CreateSubscription& subscription) {
   std::vector<std::string> shown;
@@ -40,7 +40,7 @@ std::size_t CountDemotedAdmins(const std::vector<model::RestoredUser>& saved,
 
 }  // namespace
 
-std::string SourceOfClusterRest(const std::string& source) { return source + "-rest"; }
+std::string FollowUpRestoreSource(const std::string& source) { return source + "-rest"; }
 
 CommandResult CheckClusterRestore(const Invocation& invocation, const backup::SavedBackup& saved) {
   const backup::Manifest& manifest = saved.manifest;
@@ -72,27 +72,28 @@ ClusterRestore::ClusterRestore(Invocation& invocation, const backup::SavedBackup
       meta_(invocation, NewRestoreRunnerId()) {}
 
 void ClusterRestore::Review(const RestoreTarget& target, RestoreReview* review) {
-  source_ = SourceOfClusterRest(review->source);
-  ReviewEmptiness(target, review);
-  ReviewAccess(target, review);
+  source_ = FollowUpRestoreSource(review->source);
+  ReviewClusterIsEmpty(target, review);
+  ReviewUsersAndRoles(target, review);
   const bool omits = selection_.options.omits_subscriptions;
   for (const model::CreateSubscription& subscription : selection_.subscriptions) {
     std::vector<std::string>& list = omits ? review->unrestored.others : review->would;
     list.push_back((omits ? "" : "create ") + DescribeSubscription(subscription));
   }
-  has_other_id_ = saved_.manifest.cluster_id != target.state.cluster_id;
+  has_other_cluster_id_ = saved_.manifest.cluster_id != target.state.cluster_id;
   review->would.emplace_back("keep this cluster's id, nodes and labels");
 }
 
-void ClusterRestore::ReviewEmptiness(const RestoreTarget& target, RestoreReview* review) {
-  const auto rest = std::ranges::find(target.open, source_, &ShownRestore::source);
-  has_databases_ = rest != target.open.end() &&
+void ClusterRestore::ReviewClusterIsEmpty(const RestoreTarget& target, RestoreReview* review) {
+  const auto follow_up = std::ranges::find(target.open, source_, &ShownRestore::source);
+  has_databases_ = follow_up != target.open.end() &&
                    std::ranges::count(target.open, review->source, &ShownRestore::source) == 0 &&
                    std::ranges::all_of(selection_.databases, [&](const auto& database) {
                      return target.state.databases.Find(database.name) != nullptr;
                    });
   if (has_databases_) {
-    review->would = {"continue restore " + std::to_string(rest->id) + ", whose databases exist"};
+    review->would = {"continue restore " + std::to_string(follow_up->id) +
+                     ", whose databases exist"};
     return;
   }
   for (const ShownRestore& open : target.open) {
@@ -111,12 +112,12 @@ void ClusterRestore::ReviewEmptiness(const RestoreTarget& target, RestoreReview*
   review->against.push_back(
       {false,
        "-cluster needs an empty cluster, and this one has the " +
-           NameList("database", names, kDatabasesInTheWayNamed),
+           NameList("database", names, kExistingDatabasesNamedMax),
        "check that this is the new cluster; if it has no points that you need, stop its clients, "
        "run DROP DATABASE, and repeat the command"});
 }
 
-void ClusterRestore::ReviewAccess(const RestoreTarget& target, RestoreReview* review) {
+void ClusterRestore::ReviewUsersAndRoles(const RestoreTarget& target, RestoreReview* review) {
   const model::FinishRestore& finish = selection_.finish;
   for (const model::RestoredUser& user : finish.users) {
     if (target.state.users.Find(user.name) == nullptr) {
@@ -158,13 +159,13 @@ CommandResult ClusterRestore::Begin() {
 }
 
 CommandResult ClusterRestore::Finish() {
-  // The subscriptions precede the users, so that they miss no write of a restored user.
+  // Create the subscriptions before the users, so that they receive every write of a restored user.
   CommandResult done =
       meta_.ReadMetadata()
           .and_then([&](const model::PublicState& live) {
-            return AddSubscriptions(live).and_then([&] { return MakeWayForUsers(live); });
+            return AddSubscriptions(live).and_then([&] { return PrepareUserReplacement(live); });
           })
-          .and_then([&] { return MakeWayForRoles(); })
+          .and_then([&] { return DeleteReplacedRoles(); })
           .and_then([&] { return meta_.Finish(selection_.finish); });
   if (done) return done;
   meta_.Release();
@@ -188,9 +189,10 @@ CommandResult ClusterRestore::AddSubscriptions(const model::PublicState& live) {
   return {};
 }
 
-/// The finish adds only the users that are missing, so existing ones are dropped first. Admins are
-/// changed in place instead: while a cluster has no admin, a data node lets any client create one.
-CommandResult ClusterRestore::MakeWayForUsers(const model::PublicState& live) {
+/// FinishRestore adds only the users that are missing, so existing ones are dropped first. Admins
+/// are changed in place instead: while a cluster has no admin, a data node lets any client create
+/// one.
+CommandResult ClusterRestore::PrepareUserReplacement(const model::PublicState& live) {
   const std::vector<model::RestoredUser>& users = selection_.finish.users;
   const bool loses_admins = CountDemotedAdmins(users, live) > 0;
   std::vector<model::Command> commands;
@@ -213,7 +215,7 @@ CommandResult ClusterRestore::MakeWayForUsers(const model::PublicState& live) {
   return {};
 }
 
-CommandResult ClusterRestore::MakeWayForRoles() {
+CommandResult ClusterRestore::DeleteReplacedRoles() {
   const auto present = meta_.ReadRoles();
   if (!present) return tl::unexpected(present.error());
   for (const model::Grantee& role : selection_.finish.roles) {
@@ -229,8 +231,8 @@ void ClusterRestore::Report() {
                          .Texts("replaced-users", replaced_users_)
                          .Texts("replaced-roles", replaced_roles_)
                          .Number("subscriptions", omits ? 0 : selection_.subscriptions.size())
-                         .Flag("needs-new-directory", has_other_id_));
-  if (!has_other_id_) return;
+                         .Flag("needs-new-directory", has_other_cluster_id_));
+  if (!has_other_cluster_id_) return;
   invocation_.out() << "This cluster has a new id, so its backups need a new directory or prefix\n";
 }
 

@@ -4,10 +4,10 @@
 // What `restore -cluster` adds to a restore of databases: the subscriptions, and the replacement of
 // existing users and roles.
 //
-// No single command does all that. A second restore, which has no databases, therefore records that
-// this work is pending. It begins before the databases appear, and its finish adds the users and
-// roles. If the tool stops in between, `status` reports an open restore, and a repetition of the
-// command does what remains.
+// No single replicated command does all that. A second, follow-up restore, which has no databases,
+// therefore records that this work is pending. It begins before the databases are added, and its
+// FinishRestore command adds the users and roles. If the tool stops in between, `status` reports an
+// open restore, and running `restore -cluster` again does the remaining work.
 //
 // Layer: ctl.
 #pragma once
@@ -19,10 +19,11 @@
 
 namespace almanac::ctl {
 
-/// The source of the second restore that belongs to the restore of `source`.
-[[nodiscard]] std::string SourceOfClusterRest(const std::string& source);
+/// Returns the `source` that identifies the follow-up restore, given that of the main restore.
+[[nodiscard]] std::string FollowUpRestoreSource(const std::string& source);
 
-/// Fails if the backup is not whole, or if the caller is a user, whose password could be replaced.
+/// Fails unless the backup covers a whole cluster. Also fails if the caller authenticates as a
+/// user, because the restore could replace that user's password.
 [[nodiscard]] CommandResult CheckClusterRestore(const Invocation& invocation,
                                                 const backup::SavedBackup& saved);
 
@@ -32,7 +33,8 @@ class ClusterRestore {
   ClusterRestore(Invocation& invocation, const backup::SavedBackup& saved,
                  const backup::RestoreSelection& selection);
 
-  /// Adds the plan for users, roles and subscriptions to `review`, and the reasons against it.
+  /// Adds the plan for users, roles and subscriptions to `review`, with any problems that prevent
+  /// it.
   void Review(const RestoreTarget& target, RestoreReview* review);
   /// Whether an earlier run has added the databases. Valid after Review().
   [[nodiscard]] bool has_databases() const { return has_databases_; }
@@ -45,11 +47,11 @@ class ClusterRestore {
   void Report();
 
  private:
-  void ReviewEmptiness(const RestoreTarget& target, RestoreReview* review);
-  void ReviewAccess(const RestoreTarget& target, RestoreReview* review);
+  void ReviewClusterIsEmpty(const RestoreTarget& target, RestoreReview* review);
+  void ReviewUsersAndRoles(const RestoreTarget& target, RestoreReview* review);
   [[nodiscard]] CommandResult AddSubscriptions(const model::PublicState& live);
-  [[nodiscard]] CommandResult MakeWayForUsers(const model::PublicState& live);
-  [[nodiscard]] CommandResult MakeWayForRoles();
+  [[nodiscard]] CommandResult PrepareUserReplacement(const model::PublicState& live);
+  [[nodiscard]] CommandResult DeleteReplacedRoles();
 
   Invocation& invocation_;
   const backup::SavedBackup& saved_;
@@ -59,7 +61,7 @@ class ClusterRestore {
   std::vector<std::string> replaced_users_;
   std::vector<std::string> replaced_roles_;
   bool has_databases_ = false;
-  bool has_other_id_ = false;
+  bool has_other_cluster_id_ = false;
 };
 
 }  // namespace almanac::ctl

@@ -51,7 +51,7 @@ std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
 }
 
 /// The selected databases that are kept together and have points, the largest first.
-std::vector<SizedDatabase> SizeTogetherDatabases(
+std::vector<SizedDatabase> MeasureDatabasesKeptTogether(
     const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
     const std::function<bool(const std::string&)>& is_together) {
   std::vector<SizedDatabase> sized;
@@ -123,7 +123,8 @@ CommandResult RestoredHomes::ChooseRules(const backup::RestoreSelection& selecti
   if (selection.rules.empty()) return {};
   const bool is_cluster = selection.options.is_cluster;
   // A cluster below feature level 7 can store no rule.
-  CommandResult can_store = Post("", model::PlacementRule::kTogether, {}, /*is_dry_run=*/true);
+  CommandResult can_store =
+      PostPlacementRule("", model::PlacementRule::kTogether, {}, /*is_dry_run=*/true);
   if (!can_store && is_cluster) return can_store;
   for (const model::SetPlacementRule& saved : selection.rules) {
     const std::string& name = saved.database;
@@ -156,7 +157,7 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
   if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
   const std::vector<SizedDatabase> databases =
-      SizeTogetherDatabases(saved, selection, [&](const std::string& name) {
+      MeasureDatabasesKeptTogether(saved, selection, [&](const std::string& name) {
         const model::PlacementRule own = PlannedRule(target.rules, name);
         return (own == model::PlacementRule::kUnset ? PlannedRule(target.rules, "") : own) ==
                model::PlacementRule::kTogether;
@@ -184,12 +185,14 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
 CommandResult RestoredHomes::Store() {
   for (const auto& [database, change] : changes_) {
     if (change.wanted == change.earlier) continue;
-    if (CommandResult stored = Post(database, change.wanted, {}); !stored) return stored;
+    if (CommandResult stored = PostPlacementRule(database, change.wanted, {}); !stored)
+      return stored;
   }
   for (const Choice& choice : choices_) {
     const auto rule =
         choice.homes.empty() ? model::PlacementRule::kSpread : model::PlacementRule::kTogether;
-    if (CommandResult stored = Post(choice.database, rule, choice.homes); !stored) return stored;
+    if (CommandResult stored = PostPlacementRule(choice.database, rule, choice.homes); !stored)
+      return stored;
   }
   return {};
 }
@@ -203,7 +206,7 @@ void RestoredHomes::Release(bool has_begun) {
     if (!has_begun && change.wanted != change.earlier) resets[database] = change.earlier;
   }
   for (const auto& [database, rule] : resets) {
-    if (const CommandResult reset = Post(database, rule, {}); !reset) {
+    if (const CommandResult reset = PostPlacementRule(database, rule, {}); !reset) {
       return invocation_.Warn(
           (database.empty() ? "the cluster" : "database " + database) +
           " may keep a placement rule of this restore: " + reset.error().message);
@@ -211,8 +214,9 @@ void RestoredHomes::Release(bool has_begun) {
   }
 }
 
-CommandResult RestoredHomes::Post(const std::string& database, model::PlacementRule rule,
-                                  const std::vector<NodeId>& homes, bool is_dry_run) {
+CommandResult RestoredHomes::PostPlacementRule(const std::string& database,
+                                               model::PlacementRule rule,
+                                               const std::vector<NodeId>& homes, bool is_dry_run) {
   FormFields form = {{"in-advance", "true"}, {"rule", std::string(model::Name(rule))}};
   if (!database.empty()) form.emplace_back("db", database);
   if (is_dry_run) form.emplace_back("dry-run", "true");

@@ -30,9 +30,9 @@ class RestoredHomes {
                                      const RestoreTarget& target, RestoreReview* review);
   /// Stores the choices in the cluster. Call it before the restore begins.
   [[nodiscard]] CommandResult Store();
-  /// Resets the databases to the rules that they had before Store(). If the restore has begun, they
-  /// keep their homes and the backup's rules, and a database that did not fit stays spread. A
-  /// failure only prints a warning.
+  /// Resets the databases to the rules that they had before Store(). If the restore has begun, the
+  /// databases keep their homes and the backup's rules, and a database that did not fit stays
+  /// spread. A failure only prints a warning.
   void Release(bool has_begun);
 
  private:
@@ -49,14 +49,17 @@ class RestoredHomes {
 
   [[nodiscard]] CommandResult ChooseRules(const backup::RestoreSelection& selection,
                                           const RestoreTarget& target, RestoreReview* review);
-  /// The database's own rule after the changes, or the cluster's for an empty name.
+  /// Returns the rule that is set for `database` once `changes_` are stored, or kUnset. An empty
+  /// name selects the cluster's default rule.
   [[nodiscard]] model::PlacementRule PlannedRule(const model::PlacementRules& stored,
                                                  const std::string& database) const;
-  [[nodiscard]] CommandResult Post(const std::string& database, model::PlacementRule rule,
-                                   const std::vector<NodeId>& homes, bool is_dry_run = false);
+  [[nodiscard]] CommandResult PostPlacementRule(const std::string& database,
+                                                model::PlacementRule rule,
+                                                const std::vector<NodeId>& homes,
+                                                bool is_dry_run = false);
 
   Invocation& invocation_;
-  std::map<std::string, RuleChange> changes_;  ///< By database; the cluster's has no name.
+  std::map<std::string, RuleChange> changes_;  ///< By database; "" is the cluster's default.
   std::vector<Choice> choices_;
 };
 

@@ -25,15 +25,15 @@
 namespace almanac::ctl {
 namespace {
 
-/// How often a merge checks that the shards still have the owners to which it writes.
+/// How often `restore -merge` checks that the shards still have the owners to which it writes.
 constexpr std::chrono::seconds kOwnerCheckInterval{5};
 
-tl::unexpected<CommandError> NothingMerged(CommandError error) {
+tl::unexpected<CommandError> FailBeforeAnyWrite(CommandError error) {
   error.message += "; nothing was written";
   return tl::unexpected(std::move(error));
 }
 
-CommandResult VerdictOfMerge(const backup::Rejections& rejections) {
+CommandResult FailIfValuesRejected(const backup::Rejections& rejections) {
   if (rejections.total() == 0) return {};
   CommandError error{false, FormatCount(rejections.total(), "value") + " cannot be stored",
                      "remove the causes and repeat the command, or restore the database under "
@@ -57,28 +57,30 @@ class MergeRun {
         meta_(invocation) {}
 
   CommandResult Run(const CommandFlags& flags, const backup::RestoreSelection& held) {
-    if (CommandResult found = FindDatabase(flags); !found) return NothingMerged(found.error());
+    if (CommandResult found = FindDatabase(flags); !found) return FailBeforeAnyWrite(found.error());
     const auto sources = backup::SelectMergeSources(saved_, selection_);
-    WarnOfBackup(held, sources);
-    backup::MergeReader reader(saved_, selection_, file_options_, planned_, clock_.WallNow());
+    WarnOfBackupProblems(held, sources);
+    backup::MergeReader reader(saved_, selection_, file_options_, metadata_at_planning_,
+                               clock_.WallNow());
     CommandResult planned = Plan(reader, sources);
     if (planned) planned = CheckSelection(reader, sources);
-    if (!planned) return NothingMerged(planned.error());
+    if (!planned) return FailBeforeAnyWrite(planned.error());
     const auto obstacles = FindObstacles();
-    if (!obstacles) return NothingMerged(obstacles.error());
-    if (!flags.dry_run && !obstacles->empty()) return NothingMerged(obstacles->front());
+    if (!obstacles) return FailBeforeAnyWrite(obstacles.error());
+    if (!flags.dry_run && !obstacles->empty()) return FailBeforeAnyWrite(obstacles->front());
     const std::vector<std::string> would = ShowPlan(flags);
     if (flags.dry_run) return EndDryRun(would, *obstacles);
     if (!flags.yes && plan_.values > 0) {
       if (!invocation_.Confirm("Merge these values of " + saved_.manifest.name + "?")) {
-        return NothingMerged({false, "not confirmed", ""});
+        return FailBeforeAnyWrite({false, "not confirmed", ""});
       }
-      if (CommandResult clear = CheckObstacles(); !clear) return NothingMerged(clear.error());
+      if (CommandResult clear = CheckObstacles(); !clear) return FailBeforeAnyWrite(clear.error());
     }
     MergeClaim claim(invocation_, selection_.database);
     claim.Take();
     backup::MisplacedPoints misplaced(target_.state, selection_, plan_);
-    if (CommandResult found = Search(flags, misplaced); !found) return NothingMerged(found.error());
+    if (CommandResult found = SearchMisplacedPoints(flags, misplaced); !found)
+      return FailBeforeAnyWrite(found.error());
     return Merge(reader, misplaced);
   }
 
@@ -86,8 +88,8 @@ class MergeRun {
   CommandResult FindDatabase(const CommandFlags& flags) {
     auto live = meta_.CheckRights().and_then([this] { return meta_.ReadMetadata(); });
     if (!live) return tl::unexpected(live.error());
-    planned_ = std::move(*live);
-    if (planned_.databases.Find(selection_.database) == nullptr) {
+    metadata_at_planning_ = std::move(*live);
+    if (metadata_at_planning_.databases.Find(selection_.database) == nullptr) {
       const bool is_renamed = selection_.database != selection_.saved.database;
       return tl::unexpected(CommandError{
           false, "database " + selection_.database + " does not exist",
@@ -97,13 +99,13 @@ class MergeRun {
                                   (flags.data_tls ? " -data-tls " : " ") +
                                   ShellWord(saved_.store->PathOf(saved_.manifest.name)))});
     }
-    return CheckDataTls(invocation_, flags, planned_.data_nodes->nodes);
+    return CheckDataTls(invocation_, flags, metadata_at_planning_.data_nodes->nodes);
   }
 
-  void WarnOfBackup(const backup::RestoreSelection& held,
-                    const std::vector<backup::MergeSource>& sources) {
+  void WarnOfBackupProblems(const backup::RestoreSelection& held,
+                            const std::vector<backup::MergeSource>& sources) {
     const std::vector<ShardId> omitted =
-        backup::FindUnrestoredItems(saved_, held, planned_, {}).shards;
+        backup::FindUnrestoredItems(saved_, held, metadata_at_planning_, {}).shards;
     const std::set<ShardId> may_have_had_points(omitted.begin(), omitted.end());
     std::set<ShardId> shards;
     std::vector<ShardId> lacking;
@@ -125,7 +127,8 @@ class MergeRun {
                    "Read " + std::to_string(done) + " of " + FormatCount(sources.size(), "shard")});
       const backup::MergeSource& source = sources[done];
       const Status added = backup::AddToMergePlan(
-          reader, source, backup::FindLivePolicy(planned_, selection_.database, source.policy),
+          reader, source,
+          backup::FindLivePolicy(metadata_at_planning_, selection_.database, source.policy),
           &plan_);
       if (!added) return OperationError(added.error().message);
     }
@@ -134,7 +137,8 @@ class MergeRun {
 
   CommandResult CheckSelection(const backup::MergeReader& reader,
                                const std::vector<backup::MergeSource>& sources) {
-    WarnOfFullerBackup(invocation_, older_, selection_, sources, plan_, planned_);
+    WarnIfOlderBackupHasMore(invocation_, older_, selection_, sources, plan_,
+                             metadata_at_planning_);
     backup::MergeSelection unmatched = selection_;
     unmatched.measurements = reader.UnmatchedMeasurements();
     if (!plan_.sources.empty() && unmatched.measurements.empty()) return {};
@@ -158,8 +162,9 @@ class MergeRun {
     });
   }
 
-  /// Finds the misplaced points, and checks that their shards can take values too.
-  CommandResult Search(const CommandFlags& flags, backup::MisplacedPoints& misplaced) {
+  /// Finds the misplaced points, and checks that the shards that have them can also be written to.
+  CommandResult SearchMisplacedPoints(const CommandFlags& flags,
+                                      backup::MisplacedPoints& misplaced) {
     const std::vector<backup::ShardWork> candidates = misplaced.Candidates();
     if (candidates.empty()) return {};
     auto access = OpenStatisticsAccess(invocation_, flags);
@@ -244,15 +249,16 @@ class MergeRun {
             .Number("rejected-values", plan_.rejections.total())
             .Raw("rejected", DescribeRejections(selection_.database, plan_.rejections).json)
             .ToString());
-    if (!obstacles.empty()) return NothingMerged(obstacles.front());
-    return VerdictOfMerge(plan_.rejections);
+    if (!obstacles.empty()) return FailBeforeAnyWrite(obstacles.front());
+    return FailIfValuesRejected(plan_.rejections);
   }
 
   CommandResult Merge(backup::MergeReader& reader, const backup::MisplacedPoints& misplaced) {
     MergeRecord record{
         selection_.database, saved_.manifest.name,    DescribeMergeSelection(selection_), false,
         plan_.values,        plan_.rejections.total()};
-    if (CommandResult begun = meta_.Record(record); !begun) return NothingMerged(begun.error());
+    if (CommandResult begun = meta_.Record(record); !begun)
+      return FailBeforeAnyWrite(begun.error());
     backup::MergeWriter writer(client_, selection_.database, misplaced, bytes_per_second_,
                                std::bind_front(&MergeRun::CreateGroup, this));
     if (const Status written = Write(reader, writer); !written) {
@@ -282,14 +288,14 @@ class MergeRun {
                            .Number("values", record.values)
                            .Number("rejected-values", record.rejected)
                            .Raw("rejected", rejected.json));
-    return VerdictOfMerge(writer.rejections());
+    return FailIfValuesRejected(writer.rejections());
   }
 
   Status Write(backup::MergeReader& reader, backup::MergeWriter& writer) {
     ProgressReport report(invocation_, {});
     Instant check_at = clock_.Now() + kOwnerCheckInterval;
     const auto check_owners = [&] {
-      return ReadLive().and_then([&](const model::PublicState& live) {
+      return ReadLiveMetadata().and_then([&](const model::PublicState& live) {
         check_at = clock_.Now() + kOwnerCheckInterval;
         return writer.CheckOwners(live);
       });
@@ -313,18 +319,18 @@ class MergeRun {
 
   Result<model::PublicState> CreateGroup(const std::string& policy, model::UnixNanos time) {
     const CommandResult created = meta_.CreateGroup(selection_.database, policy, time);
-    return created ? ReadLive() : Remember(created.error());
+    return created ? ReadLiveMetadata() : SaveMetaFailure(created.error());
   }
 
-  Result<model::PublicState> ReadLive() {
+  Result<model::PublicState> ReadLiveMetadata() {
     auto live = meta_.ReadMetadata();
-    if (!live) return Remember(live.error());
+    if (!live) return SaveMetaFailure(live.error());
     return std::move(*live);
   }
 
   /// Saves a meta server's CommandError for the final report, and returns a plain Error for the
   /// backup library, whose type cannot carry those details.
-  tl::unexpected<Error> Remember(const CommandError& error) {
+  tl::unexpected<Error> SaveMetaFailure(const CommandError& error) {
     meta_failure_ = error;
     return Fail(ErrorCode::kUnavailable, error.message);
   }
@@ -338,7 +344,7 @@ class MergeRun {
   const std::uint64_t bytes_per_second_;
   const backup::ShardFileOptions file_options_;
   MergeClient meta_;
-  model::PublicState planned_;  ///< The metadata from which the plan was made.
+  model::PublicState metadata_at_planning_;  ///< The metadata from which the plan was made.
   backup::MergePlan plan_;
   MergeTarget target_;
   std::optional<CommandError> meta_failure_;

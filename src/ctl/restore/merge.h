@@ -21,7 +21,7 @@ namespace almanac::ctl {
 struct MergeOptions {
   backup::MergeSelection selection;
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
-  OlderBackups older{};                ///< None if the user has named the backup.
+  OlderBackups older{};                ///< Empty if the user has named a manifest.
 };
 
 /// Reads the selected archives, shows the plan, asks for confirmation, and writes the values. It
@@ -33,7 +33,8 @@ struct MergeOptions {
                                           const backup::RestoreSelection& held,
                                           const MergeOptions& options);
 
-/// The command line that merges what a restore with `flags` would create as `database`.
+/// Returns a `restore -merge` command line that selects the same data as a restore with `flags`. It
+/// names `database` if `flags` have no -db.
 [[nodiscard]] std::string SuggestMerge(const Invocation& invocation, const CommandFlags& flags,
                                        const backup::SavedBackup& saved,
                                        const std::string& database);

@@ -10,13 +10,14 @@
 namespace almanac::ctl {
 namespace {
 
-/// Outlasts an election, and is the time for which a killed merge delays other commands.
-constexpr std::chrono::seconds kClaimHold{15};
+/// How long a claim lasts without renewal. It is longer than an election. A killed `restore -merge`
+/// delays other commands for this long.
+constexpr std::chrono::seconds kMergeClaimLifetime{15};
 constexpr std::chrono::seconds kClaimRenewalInterval{2};
-constexpr std::chrono::seconds kClaimRequestPatience{4};
+constexpr std::chrono::seconds kClaimRequestTimeout{4};
 
 RetryRule ClaimRetryRule() {
-  return {.patience = kClaimHold,
+  return {.patience = kMergeClaimLifetime,
           .is_transient =
               [](const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; },
           .is_transient_if_alone = [](const Refusal&) { return true; }};
@@ -26,8 +27,8 @@ RetryRule ClaimRetryRule() {
 
 MergeClaim::MergeClaim(Invocation& invocation, std::string database)
     : invocation_(invocation),
-      own_invocation_(invocation.Fork()),
-      leader_(own_invocation_, ClaimRetryRule()),
+      renewer_invocation_(invocation.Fork()),
+      leader_(renewer_invocation_, ClaimRetryRule()),
       database_(std::move(database)),
       runner_(SystemRandom().Next() >> 32U) {}
 
@@ -44,13 +45,14 @@ MergeClaim::~MergeClaim() {
 }
 
 void MergeClaim::Take() {
-  const Answer answer = LeaderClient(invocation_, ClaimRetryRule()).Ask(Request(kClaimHold));
+  const Answer answer =
+      LeaderClient(invocation_, ClaimRetryRule()).Ask(Request(kMergeClaimLifetime));
   // Servers of version 0.4.0 and earlier have no claims.
   if (!answer && answer.error().status == 404) return;
   if (!answer) {
     invocation_.Warn("other commands may disturb the merge: " + answer.error().message);
   }
-  renewer_.emplace("merge-claim", [this] { Renew(); });
+  renewer_.emplace("merge-claim", [this] { RenewUntilEnded(); });
 }
 
 Question MergeClaim::Request(Duration hold) const {
@@ -61,18 +63,18 @@ Question MergeClaim::Request(Duration hold) const {
                    {"runner", std::to_string(runner_)},
                    {"hold", FormatGoDuration(hold)}},
           .expected = 204,
-          .patience = kClaimRequestPatience,
+          .patience = kClaimRequestTimeout,
           .is_probe = true};
 }
 
-void MergeClaim::Renew() {
-  const Clock& clock = own_invocation_.environment().clock;
+void MergeClaim::RenewUntilEnded() {
+  const Clock& clock = renewer_invocation_.environment().clock;
   std::unique_lock lock(mutex_);
   while (
       !ended_.WaitUntil(lock, clock.Now() + kClaimRenewalInterval, [this] { return has_ended_; })) {
     lock.unlock();
     // After a failure, the next attempt goes to another server.
-    static_cast<void>(leader_.Attempt(Request(kClaimHold)));
+    static_cast<void>(leader_.Attempt(Request(kMergeClaimLifetime)));
     lock.lock();
   }
 }

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The claim of `restore -merge` on its database. While it lasts, no owner is cleared for
-// maintenance or removed, and no job begins on the database's shards.
+// The claim of `restore -merge` on its database. While it lasts, no owner of the database's shards
+// may stop for maintenance or be removed, and no shard job begins on those shards.
 //
 // Layer: ctl.
 #pragma once
@@ -19,7 +19,7 @@
 namespace almanac::ctl {
 
 /// A thread renews the claim, because one write of the merge can take longer than the claim lasts.
-/// The destructor ends the claim. That of a killed process expires.
+/// The destructor ends the claim. If the process is killed, the claim expires.
 class MergeClaim {
  public:
   MergeClaim(Invocation& invocation, std::string database);
@@ -27,15 +27,16 @@ class MergeClaim {
   MergeClaim(const MergeClaim&) = delete;
   MergeClaim& operator=(const MergeClaim&) = delete;
 
-  /// Only warns if the claim is not granted, because a merge is correct without it.
+  /// Requests the claim, and starts to renew it. A failure only prints a warning, because `restore
+  /// -merge` is correct without the claim.
   void Take();
 
  private:
   [[nodiscard]] Question Request(Duration hold) const;
-  void Renew();
+  void RenewUntilEnded();
 
   Invocation& invocation_;
-  Invocation own_invocation_;  ///< For the thread, because an Invocation is not thread-safe.
+  Invocation renewer_invocation_;  ///< For the thread, because an Invocation is not thread-safe.
   LeaderClient leader_;
   const std::string database_;
   const std::uint64_t runner_;

@@ -14,8 +14,8 @@
 namespace almanac::ctl {
 namespace {
 
-/// Enough for several elections.
-constexpr std::chrono::seconds kMergeLeaderPatience{30};
+/// How long a request is retried without a leader. This is enough for several elections.
+constexpr std::chrono::seconds kMergeLeaderTimeout{30};
 /// The recorded selection is cut to this display width. A column takes at most two bytes, and a
 /// server accepts 4096 bytes.
 constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
@@ -24,7 +24,7 @@ constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
 
 MergeClient::MergeClient(Invocation& invocation)
     : invocation_(invocation),
-      leader_(invocation, {.patience = kMergeLeaderPatience,
+      leader_(invocation, {.patience = kMergeLeaderTimeout,
                            .is_transient =
                                [](const Refusal& refusal) {
                                  return refusal.status == 0 || refusal.status >= 500;

@@ -17,7 +17,7 @@
 
 namespace almanac::ctl {
 
-/// The details that the cluster's event history records when a merge begins and ends.
+/// The details that the cluster's event history records when `restore -merge` begins and ends.
 struct MergeRecord {
   std::string database;
   std::string backup;
@@ -35,7 +35,7 @@ class MergeClient {
 
   explicit MergeClient(Invocation& invocation);
 
-  /// Fails unless the caller has the rights of a restore.
+  /// Fails unless the caller has the permissions that a restore requires.
   [[nodiscard]] CommandResult CheckRights();
   [[nodiscard]] Reply<model::PublicState> ReadMetadata();
   /// Creates the shard group for `time`. It also succeeds if a group already covers that time.

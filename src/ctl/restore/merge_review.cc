@@ -15,7 +15,7 @@
 namespace almanac::ctl {
 namespace {
 
-/// The most measurements, shards or groups that one message names.
+/// The maximum number of measurements, shards or groups that one message names.
 constexpr std::size_t kMergeNamesShownMax = 10;
 
 void FindPolicyObstacles(const backup::MergeSelection& selection, const backup::MergePlan& plan,
@@ -44,7 +44,7 @@ void FindPolicyObstacles(const backup::MergeSelection& selection, const backup::
 /// The owners that cannot take the merge's writes, each with the affected shards. They either do
 /// not respond or have no working copy.
 struct UnreadyOwners {
-  std::map<NodeId, std::vector<ShardId>> silent;
+  std::map<NodeId, std::vector<ShardId>> unresponsive;
   std::map<NodeId, std::vector<ShardId>> without_copy;
 
   void Add(const model::Shard& shard, const backup::TargetNodes& nodes) {
@@ -53,7 +53,7 @@ struct UnreadyOwners {
     for (const model::ShardOwner owner : shard.owners) {
       const auto node = nodes.find(owner.node_id);
       if (node == nodes.end() || !node->second.shards) {
-        silent[owner.node_id].push_back(shard.id);
+        unresponsive[owner.node_id].push_back(shard.id);
         continue;
       }
       has_points = has_points || node->second.Find(shard.id) != nullptr;
@@ -78,7 +78,7 @@ void FindOwnerObstacles(const Invocation& invocation, const backup::MergePlan& p
     if (!plan.shards.contains(id) || !place.group->is_live()) continue;
     owners.Add(*std::ranges::find(place.group->shards, id, &model::Shard::id), target.nodes);
   }
-  for (const auto& [id, shards] : owners.silent) {
+  for (const auto& [id, shards] : owners.unresponsive) {
     const auto node = target.nodes.find(id);
     const bool is_known = node != target.nodes.end();
     obstacles->push_back({false,

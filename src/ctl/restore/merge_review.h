@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `restore -merge` says before and after its writes: the plan, the obstacles, and the values
-// that it cannot store.
+// The messages of `restore -merge` before and after its writes: the plan, the obstacles, and the
+// values that it cannot store.
 //
 // Layer: ctl. Pure.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace almanac::ctl {
 
-/// The state of the cluster into which a merge writes.
+/// The state of the cluster into which `restore -merge` writes.
 struct MergeTarget {
   model::PublicState state;
   backup::TargetNodes nodes;

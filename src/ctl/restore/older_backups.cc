@@ -13,12 +13,14 @@
 namespace almanac::ctl {
 namespace {
 
-/// A week of daily backups. Each costs the plan a read of the archives that differ.
+/// This covers a week of daily backups. Each comparison reads the archives not yet counted.
 constexpr int kOlderBackupsComparedMax = 7;
-/// An older backup has far more values if it has this many times those of the chosen one.
-constexpr std::uint64_t kFullerBackupFactor = 2;
+/// An older backup causes a warning if it has at least this many times as many values as the chosen
+/// backup.
+constexpr std::uint64_t kMoreValuesWarningFactor = 2;
 
-/// Equal for two backups that share the archives of a shard. Empty if it has none.
+/// Returns a key that identifies the archives of a shard, so backups that share those archives have
+/// the same key. It is empty if the shard has no archive.
 std::string KeyOfArchives(const backup::MergeSource& source) {
   std::string key;
   if (source.archives == nullptr) return key;
@@ -30,7 +32,8 @@ void AddValueCounts(const backup::ValueCounts& more, backup::ValueCounts* sum) {
   for (const auto& [measurement, count] : more) (*sum)[measurement] += count;
 }
 
-/// `known` has the counts by KeyOfArchives(), and gets those of the archives that are read.
+/// Counts the selected values in `saved`. `*known` caches the counts by KeyOfArchives(), so that no
+/// archive is read twice.
 Result<backup::ValueCounts> CountSavedValues(Invocation& invocation,
                                              const backup::SavedBackup& saved,
                                              const backup::MergeSelection& selection,
@@ -59,10 +62,10 @@ Result<backup::ValueCounts> CountSavedValues(Invocation& invocation,
 
 }  // namespace
 
-void WarnOfFullerBackup(Invocation& invocation, OlderBackups older,
-                        const backup::MergeSelection& selection,
-                        const std::vector<backup::MergeSource>& sources,
-                        const backup::MergePlan& plan, const model::PublicState& live) {
+void WarnIfOlderBackupHasMore(Invocation& invocation, OlderBackups older,
+                              const backup::MergeSelection& selection,
+                              const std::vector<backup::MergeSource>& sources,
+                              const backup::MergePlan& plan, const model::PublicState& live) {
   std::map<std::string, backup::ValueCounts> known;
   backup::ValueCounts chosen;
   for (const backup::MergeSource& source : sources) {
@@ -82,7 +85,7 @@ void WarnOfFullerBackup(Invocation& invocation, OlderBackups older,
       continue;
     }
     for (const auto& [measurement, count] : *counts) {
-      if (count < kFullerBackupFactor * chosen[measurement]) continue;
+      if (count < kMoreValuesWarningFactor * chosen[measurement]) continue;
       return invocation.Warn(
           "the older backup " + names.back() + " holds " + FormatCount(count, "value") + " of " +
           (measurement.empty() ? "the selection" : "measurement \"" + measurement + "\"") +

@@ -15,16 +15,16 @@ namespace almanac::ctl {
 
 /// The backups that precede the chosen one, and how they are read.
 struct OlderBackups {
-  backup::BackupChoices choices{};  ///< It may have no manifest.
+  backup::BackupChoices choices{};  ///< Its list of manifests may be empty.
   backup::ArchiveChoice archive_choice = backup::ArchiveChoice::kNewest;
 };
 
-/// Counts the selected values in the latest few of `older`, newest first, and warns of the first
-/// backup that has far more than `plan`. It reads no archive twice, and none of the chosen backup's
-/// `sources`. A backup that cannot be read gets a warning too.
-void WarnOfFullerBackup(Invocation& invocation, OlderBackups older,
-                        const backup::MergeSelection& selection,
-                        const std::vector<backup::MergeSource>& sources,
-                        const backup::MergePlan& plan, const model::PublicState& live);
+/// Counts the selected values in the most recent backups of `older`, newest first, and warns about
+/// the first one that has at least twice as many as `plan`. It reads no archive twice, and none of
+/// the chosen backup's `sources`. A backup that cannot be read gets a warning too.
+void WarnIfOlderBackupHasMore(Invocation& invocation, OlderBackups older,
+                              const backup::MergeSelection& selection,
+                              const std::vector<backup::MergeSource>& sources,
+                              const backup::MergePlan& plan, const model::PublicState& live);
 
 }  // namespace almanac::ctl

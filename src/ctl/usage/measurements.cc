@@ -29,24 +29,25 @@ namespace {
 constexpr std::size_t kUnreadShardsNamed = 10;
 
 /// One shard to read.
-struct UsageStep {
+struct ShardToMeasure {
   ShardId shard;
   std::uint64_t bytes = 0;
   std::function<Status(backup::UsageReader&)> read;
 };
 
 struct UsagePlan {
-  std::vector<UsageStep> steps{};
+  std::vector<ShardToMeasure> steps{};
   std::vector<ShardId> busy{};
   std::map<ShardId, std::string> unread{};
 };
 
-/// Returns the bytes that it read, and adds the shards that failed to the plan's `unread`.
-std::uint64_t ReadSteps(Invocation& invocation, const BackupOptions& options, UsagePlan* plan,
-                        backup::Breakdown* breakdown) {
+/// Reads the plan's shards into `*breakdown`. Returns the number of bytes read, and adds the shards
+/// that failed to the plan's `unread`.
+std::uint64_t ReadPlannedShards(Invocation& invocation, const BackupOptions& options,
+                                UsagePlan* plan, backup::Breakdown* breakdown) {
   const Environment& environment = invocation.environment();
   backup::TransferProgress progress{.shards = plan->steps.size()};
-  for (const UsageStep& step : plan->steps) progress.bytes += step.bytes;
+  for (const ShardToMeasure& step : plan->steps) progress.bytes += step.bytes;
   invocation.out() << "Reading " << FormatCount(progress.shards, "shard") << ", about "
                    << FormatBytes(progress.bytes) << "..." << std::endl;
 
@@ -62,7 +63,7 @@ std::uint64_t ReadSteps(Invocation& invocation, const BackupOptions& options, Us
   const backup::ShardFileOptions files{*environment.files, ScratchDirectory(environment),
                                        tsm::CheckDepth::kChecksums, options.selection.times};
   backup::UsageReader reader(files, on_read, breakdown);
-  for (const UsageStep& step : plan->steps) {
+  for (const ShardToMeasure& step : plan->steps) {
     if (const Status read = step.read(reader); !read)
       plan->unread[step.shard] = read.error().message;
     ++progress.shards_done;
@@ -79,7 +80,7 @@ std::string ShardIdsJson(const std::vector<ShardId>& shards) {
 CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
                            const BackupOptions& options, UsagePlan plan) {
   backup::Breakdown breakdown;
-  const std::uint64_t bytes_read = ReadSteps(invocation, options, &plan, &breakdown);
+  const std::uint64_t bytes_read = ReadPlannedShards(invocation, options, &plan, &breakdown);
   const std::vector<backup::MeasurementUsage> measurements = breakdown.Measurements();
   if (breakdown.is_full()) {
     invocation.Warn(
@@ -106,15 +107,15 @@ CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
                              .Raw("measurements", MeasurementUsageJson(measurements))
                              .ToString());
   }
-  ReportUncounted(invocation, UsageSource::kShardFiles);
+  ReportUncountedFiles(invocation, UsageSource::kShardFiles);
   if (unread.empty()) return {};
   return OperationError("the report lacks all or part of " + backup::NameShardIds(unread));
 }
 
 }  // namespace
 
-CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given,
-                               const BackupOptions& options) {
+CommandResult ReportClusterMeasurements(Invocation& invocation, const CommandFlags& given,
+                                        const BackupOptions& options) {
   const auto metadata = ReadCurrentMetadata(invocation);
   if (!metadata) return tl::unexpected(metadata.error());
   if (const Status known = backup::CheckSelection(metadata->state, options.selection); !known) {
@@ -164,8 +165,9 @@ CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given
   return RunUsagePlan(invocation, flags, options, std::move(plan));
 }
 
-CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
-                              const BackupOptions& options, const backup::SavedBackup& saved) {
+CommandResult ReportBackupMeasurements(Invocation& invocation, const CommandFlags& flags,
+                                       const BackupOptions& options,
+                                       const backup::SavedBackup& saved) {
   if (!backup::CheckSelection(saved.metadata.state, options.selection)) {
     return OperationError("nothing in " + saved.manifest.name + " matches " +
                           backup::Describe(options.selection));
@@ -177,7 +179,7 @@ CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
     if (archives == saved.archives.end()) continue;
     plan.steps.push_back({shard.path.id, backup::TarBytesOf(archives->second),
                           [&saved, archives](backup::UsageReader& reader) {
-                            return reader.ReadSaved(*saved.store, archives->second);
+                            return reader.ReadArchivedShard(*saved.store, archives->second);
                           }});
   }
   return RunUsagePlan(invocation, flags, options, std::move(plan));

@@ -14,10 +14,12 @@ namespace almanac::ctl {
 
 // If a shard cannot be read, these functions print their report without it, and then fail.
 
-[[nodiscard]] CommandResult BreakDownCluster(Invocation& invocation, const CommandFlags& given,
-                                             const BackupOptions& options);
-[[nodiscard]] CommandResult BreakDownBackup(Invocation& invocation, const CommandFlags& flags,
-                                            const BackupOptions& options,
-                                            const backup::SavedBackup& saved);
+[[nodiscard]] CommandResult ReportClusterMeasurements(Invocation& invocation,
+                                                      const CommandFlags& given,
+                                                      const BackupOptions& options);
+[[nodiscard]] CommandResult ReportBackupMeasurements(Invocation& invocation,
+                                                     const CommandFlags& flags,
+                                                     const BackupOptions& options,
+                                                     const backup::SavedBackup& saved);
 
 }  // namespace almanac::ctl

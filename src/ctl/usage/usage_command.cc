@@ -35,7 +35,7 @@ CommandResult ListClusterUsage(Invocation& invocation) {
   }
   invocation.SetAnswer(boost::json::serialize(usage));
   PrintDatabaseUsage(usage, invocation.out());
-  ReportUncounted(invocation, UsageSource::kListings);
+  ReportUncountedFiles(invocation, UsageSource::kListings);
   return {};
 }
 
@@ -71,7 +71,7 @@ CommandResult ListBackupUsage(Invocation& invocation, const backup::SavedBackup&
   const boost::json::object usage{{"total", sizes.size()}, {"databases", std::move(databases)}};
   invocation.SetAnswer(boost::json::serialize(usage));
   PrintDatabaseUsage(usage, invocation.out());
-  ReportUncounted(invocation, UsageSource::kShardFiles);
+  ReportUncountedFiles(invocation, UsageSource::kShardFiles);
   return {};
 }
 
@@ -91,7 +91,7 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
     invocation.Warn("the backup holds only " + limit);
   }
   return flags.database.empty() ? ListBackupUsage(invocation, *saved)
-                                : BreakDownBackup(invocation, flags, options, *saved);
+                                : ReportBackupMeasurements(invocation, flags, options, *saved);
 }
 
 CommandResult ReportUsage(Invocation& invocation, const CommandFlags& flags,
@@ -107,7 +107,7 @@ CommandResult ReportUsage(Invocation& invocation, const CommandFlags& flags,
   if (!arguments.empty()) return ReportOnBackup(invocation, flags, *options);
   if (CommandResult chosen = ChooseServer(invocation); !chosen) return chosen;
   return flags.database.empty() ? ListClusterUsage(invocation)
-                                : BreakDownCluster(invocation, flags, *options);
+                                : ReportClusterMeasurements(invocation, flags, *options);
 }
 
 CommandResult RunUsage(Invocation& invocation, const CommandFlags& flags,

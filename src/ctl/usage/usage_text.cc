@@ -37,7 +37,7 @@ std::string TagKeysText(const backup::MeasurementUsage& usage) {
   return text;
 }
 
-/// A measurement with more series than this is shown even if it is small.
+/// Returns the number of series above which a measurement is shown even if it is small.
 std::uint64_t SeriesThreshold(const std::vector<backup::MeasurementUsage>& measurements) {
   if (measurements.size() <= kMostSeriesShown) return 0;
   std::vector<std::uint64_t> counts;
@@ -49,7 +49,7 @@ std::uint64_t SeriesThreshold(const std::vector<backup::MeasurementUsage>& measu
 
 }  // namespace
 
-void ReportUncounted(Invocation& invocation, UsageSource source) {
+void ReportUncountedFiles(Invocation& invocation, UsageSource source) {
   const bool has_logs = source == UsageSource::kListings;
   std::vector<std::string> keys = {"series-files", "tsi1-indexes", "hinted-handoff"};
   if (!has_logs) keys.emplace_back("write-ahead-logs");

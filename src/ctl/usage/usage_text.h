@@ -17,11 +17,11 @@
 
 namespace almanac::ctl {
 
-/// What a report has measured.
+/// Where a report's sizes come from: the data nodes' shard listings, or the shards' TSM files.
 enum class UsageSource : std::uint8_t { kListings, kShardFiles };
 
 /// Prints what the sizes of a report leave out, and adds that to its JSON.
-void ReportUncounted(Invocation& invocation, UsageSource source);
+void ReportUncountedFiles(Invocation& invocation, UsageSource source);
 
 /// Prints `usage`, which has the format of a response to GET /usage. A column is left out if the
 /// databases have no value for it.
