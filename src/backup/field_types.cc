@@ -82,7 +82,7 @@ bool FieldTypes::HasConflictingType(std::string_view key, tsm::ValueType type) c
   return field != measurement->second.end() && field->second.kept != type;
 }
 
-bool FieldTypes::KeepLatest() {
+bool FieldTypes::KeepLatestTypes() {
   bool has_changed = false;
   for (auto& [measurement, fields] : measurements_) {
     for (auto& [name, field] : fields) {

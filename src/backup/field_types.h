@@ -46,7 +46,7 @@ class FieldTypes {
   /// Returns whether the key's field is known, and has a kept type other than `type`.
   [[nodiscard]] bool HasConflictingType(std::string_view key, tsm::ValueType type) const;
   /// Makes the last type that was seen for each field its kept type. Returns whether any changed.
-  [[nodiscard]] bool KeepLatest();
+  [[nodiscard]] bool KeepLatestTypes();
   /// Returns the first ten fields that have conflicting types.
   [[nodiscard]] std::vector<TypeConflict> Conflicts() const;
 

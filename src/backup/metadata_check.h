@@ -19,7 +19,7 @@
 namespace almanac::backup {
 
 /// How long to wait, after a copy is found missing, for the metadata to show its shard as deleted.
-inline constexpr std::chrono::seconds kDropPatience{10};
+inline constexpr std::chrono::seconds kDropWaitTimeout{10};
 
 /// The referenced objects belong to the caller.
 struct MetadataCheckEnvironment {
@@ -27,7 +27,7 @@ struct MetadataCheckEnvironment {
   const Selection& selection;
   /// Returns the current metadata.
   std::function<Result<model::PublicState>()> read_metadata;
-  Duration patience = kDropPatience;
+  Duration patience = kDropWaitTimeout;
 };
 
 /// Removes the deleted shards from `shards`, and returns their ids. Adds a doubt to each shard

@@ -187,7 +187,7 @@ Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard
   attempt.failed = NodeId();
   // If the copies disagree on a field's type, the preferred copy should win, but it is read last.
   // In that case its types are adopted, and the caller writes the archive once more.
-  attempt.has_changed_types = attempt.may_change_types && attempt.types.KeepLatest();
+  attempt.has_changed_types = attempt.may_change_types && attempt.types.KeepLatestTypes();
   if (attempt.has_changed_types) return Fail(ErrorCode::kRejected, "the copies differ in a type");
   return weakest;
 }

@@ -226,7 +226,7 @@ CommandResult ResolveTimeFlags(const Command& command, CommandFlags* flags,
     const std::string name = "-" + std::string(flag.name);
     const std::optional<WallTime> time = ParseFlagTime(text, now);
     if (!time) {
-      return NewError({true, "invalid " + name + ": " + text, std::string(kTimeSpellings)});
+      return NewError({true, "invalid " + name + ": " + text, std::string(kTimeFormatAdvice)});
     }
     is_rewritten = is_rewritten || !ParseGoTime(text);
     text = FormatGoTime(*time);

@@ -85,9 +85,8 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client
       .map([](const auto& seen) { return seen.value; });
 }
 
-Result<std::shared_ptr<const NodeStatistics>> Witness::ReadOfThisRun(const Client& client,
-                                                                     const std::string& address,
-                                                                     ShardId shard, Instant since) {
+Result<std::shared_ptr<const NodeStatistics>> Witness::ReadStatisticsWithShard(
+    const Client& client, const std::string& address, ShardId shard, Instant since) {
   auto statistics = Read(client, address, kThisRun);
   if (!statistics || !(*statistics)->is_listed() || (*statistics)->Find(shard) != nullptr) {
     return statistics;

@@ -111,7 +111,7 @@ class Witness {
 
   /// Returns any statistics of the node's present run that have the shard, or else statistics from
   /// after `since`.
-  [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadOfThisRun(
+  [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadStatisticsWithShard(
       const Client& client, const std::string& address, ShardId shard, Instant since);
 
   /// Like NodeObserver::List() and Read(), but these wait for this process's running uploads to the

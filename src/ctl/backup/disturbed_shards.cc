@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kSettlePollPauseMin{250};
 constexpr std::chrono::seconds kSettlePollPauseMax{5};
 
 bool DoOwnersRespond(const datanode::Client& client, const model::PublicState& state,
-                     const backup::Selection& selection, const Disturbance& disturbance) {
+                     const backup::Selection& selection, const DisturbedShards& disturbance) {
   std::set<NodeId> owners;
   for (const backup::ShardWork& shard : backup::SelectShards(state, selection)) {
     if (disturbance.shards.contains(shard.path.id))
@@ -33,9 +33,11 @@ bool DoOwnersRespond(const datanode::Client& client, const model::PublicState& s
 
 }  // namespace
 
-std::optional<model::PublicState> AwaitRest(Invocation& invocation, const datanode::Client& client,
-                                            const backup::Selection& selection,
-                                            const Disturbance& disturbance, Deadline deadline) {
+std::optional<model::PublicState> AwaitShardsSettled(Invocation& invocation,
+                                                     const datanode::Client& client,
+                                                     const backup::Selection& selection,
+                                                     const DisturbedShards& disturbance,
+                                                     Deadline deadline) {
   const Clock& clock = client.clock();
   JobClient jobs(invocation);
   for (Duration pause = kSettlePollPauseMin;;

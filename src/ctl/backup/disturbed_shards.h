@@ -19,7 +19,7 @@
 
 namespace almanac::ctl {
 
-struct Disturbance {
+struct DisturbedShards {
   std::set<ShardId> shards;
   /// The nodes that did not respond when the backup began. The backup does not wait for them.
   std::set<NodeId> absent;
@@ -28,10 +28,8 @@ struct Disturbance {
 /// Waits until no shard job has work left on the shards and their owners respond, or until
 /// `deadline`. Returns the metadata at that moment, or nullopt if no server confirms current
 /// metadata.
-[[nodiscard]] std::optional<model::PublicState> AwaitRest(Invocation& invocation,
-                                                          const datanode::Client& client,
-                                                          const backup::Selection& selection,
-                                                          const Disturbance& disturbance,
-                                                          Deadline deadline);
+[[nodiscard]] std::optional<model::PublicState> AwaitShardsSettled(
+    Invocation& invocation, const datanode::Client& client, const backup::Selection& selection,
+    const DisturbedShards& disturbance, Deadline deadline);
 
 }  // namespace almanac::ctl

@@ -164,12 +164,12 @@ class PointBackup {
   /// leaves out those that would have a doubt again, and returns whether any remain.
   bool SelectDisturbed(const std::map<ShardId, backup::ShardWork>& done,
                        const CurrentMetadata& saved) {
-    Disturbance disturbance{{}, absent_};
+    DisturbedShards disturbance{{}, absent_};
     for (const backup::ShardWork& shard : shards_) {
       if (shard.is_disturbed && !shard.doubts.empty()) disturbance.shards.insert(shard.path.id);
     }
     if (disturbance.shards.empty()) return false;
-    const std::optional<model::PublicState> state = AwaitRest(
+    const std::optional<model::PublicState> state = AwaitShardsSettled(
         invocation_, client_, options_.selection, disturbance, clock_.Now() + options_.patience);
     if (!state) return false;
     std::vector<model::Node> present = state->data_nodes->nodes;
@@ -322,10 +322,10 @@ class PointBackup {
       if (!current) return Fail(ErrorCode::kUnavailable, current.error().message);
       return current->state;
     };
-    auto deleted =
-        backup::CheckAgainstMetadata({*nodes_, options_.selection, read,
-                                      std::min<Duration>(options_.patience, backup::kDropPatience)},
-                                     shards_);
+    auto deleted = backup::CheckAgainstMetadata(
+        {*nodes_, options_.selection, read,
+         std::min<Duration>(options_.patience, backup::kDropWaitTimeout)},
+        shards_);
     if (!deleted) return tl::unexpected(current.error());
     if (deleted->empty()) return *deleted;
     *saved = std::move(*current);

@@ -14,7 +14,7 @@
 namespace almanac::ctl {
 
 /// The advice after a value that ParseFlagTime() has refused.
-inline constexpr std::string_view kTimeSpellings =
+inline constexpr std::string_view kTimeFormatAdvice =
     "write it as 2026-12-28, \"2026-12-28 10:00\" (UTC), in RFC 3339, or as an age such as 7d or "
     "\"now()-1h\"";
 

@@ -181,7 +181,7 @@ CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
   const Environment& environment = invocation.environment();
   const auto since = SinceParameter(flags.since, environment.clock.WallNow());
   if (!since) {
-    return NewError({true, "invalid -since: " + flags.since, std::string(kTimeSpellings)});
+    return NewError({true, "invalid -since: " + flags.since, std::string(kTimeFormatAdvice)});
   }
   if (flags.follow && environment.end_on_interrupt != nullptr) environment.end_on_interrupt();
   EventReader reader(invocation, flags, *since);

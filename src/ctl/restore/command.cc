@@ -216,7 +216,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
     merge->older = {*choices, archive_choice};
     merge->older.choices.manifests.pop_back();
   }
-  return MergeSelected(invocation, flags, client, *saved, *selection, *merge);
+  return RunRestoreMerge(invocation, flags, client, *saved, *selection, *merge);
 }
 
 /// A server that cannot list the data nodes leaves the flags as they are; the restore reports why.

@@ -107,8 +107,8 @@ bool WouldSpreadingSplit(const model::RestoredDatabase& database, std::size_t no
 
 }  // namespace
 
-model::PlacementRule RestoredHomes::PlannedRule(const model::PlacementRules& stored,
-                                                const std::string& database) const {
+model::PlacementRule RestorePlacementPlanner::PlannedRule(const model::PlacementRules& stored,
+                                                          const std::string& database) const {
   if (const auto change = changes_.find(database); change != changes_.end()) {
     return change->second.wanted;
   }
@@ -117,8 +117,9 @@ model::PlacementRule RestoredHomes::PlannedRule(const model::PlacementRules& sto
   return own == nullptr ? model::PlacementRule::kUnset : own->rule;
 }
 
-CommandResult RestoredHomes::ChooseRules(const backup::RestoreSelection& selection,
-                                         const RestoreTarget& target, RestoreReview* review) {
+CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelection& selection,
+                                                   const RestoreTarget& target,
+                                                   RestoreReview* review) {
   constexpr auto kUnset = model::PlacementRule::kUnset;
   if (selection.rules.empty()) return {};
   const bool is_cluster = selection.options.is_cluster;
@@ -150,9 +151,9 @@ CommandResult RestoredHomes::ChooseRules(const backup::RestoreSelection& selecti
   return {};
 }
 
-CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
-                                    const backup::RestoreSelection& selection,
-                                    const RestoreTarget& target, RestoreReview* review) {
+CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
+                                              const backup::RestoreSelection& selection,
+                                              const RestoreTarget& target, RestoreReview* review) {
   // If this run resumes an open restore, the owners of its shards have already been chosen.
   if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
@@ -182,7 +183,7 @@ CommandResult RestoredHomes::Choose(const backup::SavedBackup& saved,
   return {};
 }
 
-CommandResult RestoredHomes::Store() {
+CommandResult RestorePlacementPlanner::Store() {
   for (const auto& [database, change] : changes_) {
     if (change.wanted == change.earlier) continue;
     if (CommandResult stored = PostPlacementRule(database, change.wanted, {}); !stored)
@@ -197,7 +198,7 @@ CommandResult RestoredHomes::Store() {
   return {};
 }
 
-void RestoredHomes::Release(bool has_begun) {
+void RestorePlacementPlanner::Release(bool has_begun) {
   std::map<std::string, model::PlacementRule> resets;
   for (const Choice& choice : choices_) {
     if (!has_begun || !choice.homes.empty()) resets[choice.database] = choice.earlier;
@@ -214,9 +215,10 @@ void RestoredHomes::Release(bool has_begun) {
   }
 }
 
-CommandResult RestoredHomes::PostPlacementRule(const std::string& database,
-                                               model::PlacementRule rule,
-                                               const std::vector<NodeId>& homes, bool is_dry_run) {
+CommandResult RestorePlacementPlanner::PostPlacementRule(const std::string& database,
+                                                         model::PlacementRule rule,
+                                                         const std::vector<NodeId>& homes,
+                                                         bool is_dry_run) {
   FormFields form = {{"in-advance", "true"}, {"rule", std::string(model::Name(rule))}};
   if (!database.empty()) form.emplace_back("db", database);
   if (is_dry_run) form.emplace_back("dry-run", "true");

@@ -19,9 +19,9 @@
 namespace almanac::ctl {
 
 /// Thread-compatible.
-class RestoredHomes {
+class RestorePlacementPlanner {
  public:
-  explicit RestoredHomes(Invocation& invocation) : invocation_(invocation) {}
+  explicit RestorePlacementPlanner(Invocation& invocation) : invocation_(invocation) {}
 
   /// Chooses the rules and homes without storing them. Adds a warning to `review` for each database
   /// that a stored rule splits, or for which too few nodes have room.

@@ -352,14 +352,14 @@ class MergeRun {
 
 }  // namespace
 
-CommandResult MergeSelected(Invocation& invocation, const CommandFlags& flags,
-                            const datanode::Client& client, const backup::SavedBackup& saved,
-                            const backup::RestoreSelection& held, const MergeOptions& options) {
+CommandResult RunRestoreMerge(Invocation& invocation, const CommandFlags& flags,
+                              const datanode::Client& client, const backup::SavedBackup& saved,
+                              const backup::RestoreSelection& held, const MergeOptions& options) {
   return MergeRun(invocation, client, saved, options).Run(flags, held);
 }
 
-std::string SuggestMerge(const Invocation& invocation, const CommandFlags& flags,
-                         const backup::SavedBackup& saved, const std::string& database) {
+std::string FormatMergeCommandLine(const Invocation& invocation, const CommandFlags& flags,
+                                   const backup::SavedBackup& saved, const std::string& database) {
   std::string words = "restore -merge";
   for (const auto& [flag, value] :
        {std::pair("db", flags.database.empty() ? database : flags.database),

@@ -27,16 +27,17 @@ struct MergeOptions {
 /// Reads the selected archives, shows the plan, asks for confirmation, and writes the values. It
 /// fails with kExitWithDoubts if some values cannot be stored. `held` is what the backup holds of
 /// the selected database.
-[[nodiscard]] CommandResult MergeSelected(Invocation& invocation, const CommandFlags& flags,
-                                          const datanode::Client& client,
-                                          const backup::SavedBackup& saved,
-                                          const backup::RestoreSelection& held,
-                                          const MergeOptions& options);
+[[nodiscard]] CommandResult RunRestoreMerge(Invocation& invocation, const CommandFlags& flags,
+                                            const datanode::Client& client,
+                                            const backup::SavedBackup& saved,
+                                            const backup::RestoreSelection& held,
+                                            const MergeOptions& options);
 
 /// Returns a `restore -merge` command line that selects the same data as a restore with `flags`. It
 /// names `database` if `flags` have no -db.
-[[nodiscard]] std::string SuggestMerge(const Invocation& invocation, const CommandFlags& flags,
-                                       const backup::SavedBackup& saved,
-                                       const std::string& database);
+[[nodiscard]] std::string FormatMergeCommandLine(const Invocation& invocation,
+                                                 const CommandFlags& flags,
+                                                 const backup::SavedBackup& saved,
+                                                 const std::string& database);
 
 }  // namespace almanac::ctl

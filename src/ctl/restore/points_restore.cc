@@ -119,7 +119,7 @@ class PointsRestoreRun {
     }
     target_.state = std::move(live->state);
     target_.merge_command = [this, &flags](const std::string& database) {
-      return SuggestMerge(invocation_, flags, saved_, database);
+      return FormatMergeCommandLine(invocation_, flags, saved_, database);
     };
     review_ = ReviewRestore(saved_, selection_, target_);
     if (cluster_) cluster_->Review(target_, &review_);
@@ -442,7 +442,7 @@ class PointsRestoreRun {
   const backup::RestoreSelection& selection_;
   const backup::ShardFileOptions options_;
   RestoreClient meta_;
-  RestoredHomes homes_;
+  RestorePlacementPlanner homes_;
   std::optional<ClusterRestore> cluster_;  ///< With -cluster.
   RestoreTarget target_;
   RestoreReview review_;

@@ -108,8 +108,8 @@ Outcome ApplyTo(Draft& draft, const SetData& command, const EntryContext& entry)
       std::exchange(draft.shard_index, ShardIndex::Build(draft.state.databases));
   draft.internal.copy_records = nullptr;  // Their ids may name other shards and nodes now.
   draft.internal.maintenance = nullptr;
-  KeepDisks(draft, before, index_before);
-  KeepRules(draft);
+  ReconcileDisksAfterSetData(draft, before, index_before);
+  PruneRulesAfterSetData(draft);
   if (Outcome kept = KeepRestores(draft); !kept.ok()) return kept;
   KeepMetaNodeOrder(draft);
   return KeepAccess(draft, users_before);

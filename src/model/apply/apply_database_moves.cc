@@ -19,11 +19,12 @@ namespace {
 
 using TasksWithPositions = std::vector<std::pair<std::size_t, ShardTask>>;
 
-/// Returns the tasks of `moves` for which TakesPart() is true, with their positions in the job.
+/// Returns the tasks of `moves` for which IsAwaitedByMove() is true, with their positions in the
+/// job.
 TasksWithPositions TasksOfMoves(const ShardJob& job, const std::set<std::uint32_t>& moves) {
   TasksWithPositions tasks;
   job.ForEachUnfinished([&](std::size_t position, const ShardTask& task) {
-    if (TakesPart(task) && moves.contains(task.move)) tasks.emplace_back(position, task);
+    if (IsAwaitedByMove(task) && moves.contains(task.move)) tasks.emplace_back(position, task);
     return false;
   });
   return tasks;
@@ -144,7 +145,8 @@ void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>&
   }
 }
 
-void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryContext& entry) {
+void UpdateMoveAfterTask(Draft& draft, ShardJob& job, const ShardTask& task,
+                         const EntryContext& entry) {
   DatabaseMove& move = job.moves.at(task.move - 1);
   if (AbandonsMove(job, move, task.result)) {
     return AbandonMoves(draft, job, {task.move}, TaskResult::kCancelled,
@@ -154,7 +156,7 @@ void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryC
   }
   bool has_tasks = false;
   job.ForEachUnfinished([&](std::size_t, const ShardTask& other) {
-    has_tasks = other.move == task.move && TakesPart(other);
+    has_tasks = other.move == task.move && IsAwaitedByMove(other);
     return has_tasks;
   });
   if (has_tasks) return;
@@ -167,8 +169,8 @@ void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry) {
   for (const Ref<ShardJob>& stored : jobs) {
     std::vector<std::uint32_t> moves;
     stored->ForEachUnfinished([&](std::size_t, const ShardTask& task) {
-      if (task.destination == node && ActiveMoveOf(*stored, task) != nullptr && TakesPart(task) &&
-          (HasWaitingCopy(task) || HasJoined(task))) {
+      if (task.destination == node && ActiveMoveOf(*stored, task) != nullptr &&
+          IsAwaitedByMove(task) && (HasWaitingCopy(task) || HasJoined(task))) {
         moves.push_back(task.move);
       }
       return false;

@@ -89,7 +89,8 @@ std::string TcpAddressIn(const PublicState& state, NodeId node) {
 
 }  // namespace
 
-void KeepDisks(Draft& draft, const PublicState& before, const ShardIndex& index_before) {
+void ReconcileDisksAfterSetData(Draft& draft, const PublicState& before,
+                                const ShardIndex& index_before) {
   // Below this feature level, all disk records and shard notes are dropped, so that earlier entries
   // replay unchanged.
   const bool keeps = draft.internal.feature_level >= FeatureLevel::kDatabaseMoves;

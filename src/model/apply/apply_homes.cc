@@ -134,7 +134,7 @@ void DropHome(Draft& draft, NodeId node) {
   StoreRules(draft, std::move(rules));
 }
 
-void KeepRules(Draft& draft) {
+void PruneRulesAfterSetData(Draft& draft) {
   PlacementRules rules = RulesOf(draft.internal);
   std::erase_if(rules.databases,
                 [&](const DatabaseHomes& each) { return !IsPlaceable(draft, each.database); });

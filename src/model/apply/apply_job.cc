@@ -239,7 +239,7 @@ Outcome ApplyTo(Draft& draft, const CancelTask& command, const EntryContext& ent
   if (command.task >= job->tasks.size()) return Rejected("task not found");
   const ShardTask task = *job->tasks.at(command.task);
   if (task.step == TaskStep::kFinished) return Rejected("the task has ended");
-  if (ActiveMoveOf(*job, task) != nullptr && TakesPart(task)) {
+  if (ActiveMoveOf(*job, task) != nullptr && IsAwaitedByMove(task)) {
     AbandonMoves(draft, *job, {task.move}, TaskResult::kCancelled,
                  "the database stays where it is, because the task for shard " +
                      std::to_string(task.shard.value()) + " was cancelled",
@@ -286,7 +286,8 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   task.missing_values = command.missing_values;
   task.differing_values = command.differing_values;
   job->tasks.Set(command.task, Ref<ShardTask>(task));
-  if (ActiveMoveOf(*job, task) != nullptr && !TakesPart(task)) SettleMove(draft, *job, task, entry);
+  if (ActiveMoveOf(*job, task) != nullptr && !IsAwaitedByMove(task))
+    UpdateMoveAfterTask(draft, *job, task, entry);
   StoreJob(draft, std::move(*job), entry);
   return {};
 }

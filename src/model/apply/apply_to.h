@@ -84,7 +84,8 @@ Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& ent
 Outcome ApplyTo(Draft& draft, const SettleCopies& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteFiles& command, const EntryContext& entry);
 /// After SetData, which has replaced `before`: keeps what is still true of the disks and the notes.
-void KeepDisks(Draft& draft, const PublicState& before, const ShardIndex& index_before);
+void ReconcileDisksAfterSetData(Draft& draft, const PublicState& before,
+                                const ShardIndex& index_before);
 void DropDisk(Draft& draft, NodeId node);
 /// The node's copies of these shards are no longer displaced. Node 0 stands for every node.
 void DropDisplaced(Draft& draft, const std::vector<ShardId>& shards, NodeId node);
@@ -98,7 +99,7 @@ Outcome ApplyTo(Draft& draft, const RestorePlacement& command, const EntryContex
 void ForgetHomesOf(Draft& draft, const std::string& database);
 void DropHome(Draft& draft, NodeId node);
 /// After SetData: drops the entries of databases and the homes that no longer exist.
-void KeepRules(Draft& draft);
+void PruneRulesAfterSetData(Draft& draft);
 
 // apply_maintenance.cc
 Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext& entry);

@@ -36,7 +36,8 @@ void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>&
                   TaskResult result, const std::string& why, const EntryContext& entry);
 /// Call this when a task of an active move gets its result from a command on that task alone. It
 /// abandons the move if the result requires that, and ends the move if no task of it is left.
-void SettleMove(Draft& draft, ShardJob& job, const ShardTask& task, const EntryContext& entry);
+void UpdateMoveAfterTask(Draft& draft, ShardJob& job, const ShardTask& task,
+                         const EntryContext& entry);
 /// Abandons the moves of all jobs that have copied a shard to the node, which has lost its disk.
 void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry);
 

@@ -72,7 +72,7 @@ std::optional<MovingGroup> FollowNeighbor(const Draft& draft, const ShardJob& jo
   for (const ShardOwner& owner : neighbor->owners) ReplaceNode(group.owners, {}, owner.node_id);
   std::vector<NodeId> planned = group.owners;
   job.ForEachUnfinished([&](std::size_t, const ShardTask& task) {
-    if (task.shard != neighbor->id || ActiveMoveOf(job, task) != &move || !TakesPart(task)) {
+    if (task.shard != neighbor->id || ActiveMoveOf(job, task) != &move || !IsAwaitedByMove(task)) {
       return false;
     }
     const NodeId leaving = LeavingNodeOf(task);

@@ -20,7 +20,7 @@ namespace almanac::model {
 
 /// Whether the move must still wait for this task: the task is not being undone, and its source has
 /// not been removed from the owners.
-[[nodiscard]] inline bool TakesPart(const ShardTask& task) {
+[[nodiscard]] inline bool IsAwaitedByMove(const ShardTask& task) {
   return task.result == TaskResult::kNone && task.step < TaskStep::kRetire;
 }
 

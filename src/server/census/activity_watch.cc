@@ -57,7 +57,7 @@ void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* 
            verdict->compared_at > drop.second.unix_nanos;
   });
   if (dropped->empty()) return;
-  for (const auto& [shard, started_at] : LastRepairs(cluster)) {
+  for (const auto& [shard, started_at] : LastRepairTimes(cluster)) {
     const auto drop = dropped->find(shard);
     if (drop != dropped->end() && started_at > drop->second.unix_nanos) dropped->erase(drop);
   }

@@ -42,7 +42,7 @@ std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
   return counts;
 }
 
-std::map<ShardId, std::int64_t> LastRepairs(const model::Cluster& cluster) {
+std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster) {
   using model::JobKind;
   using model::TaskKind;
   std::map<ShardId, std::int64_t> started;

@@ -27,6 +27,6 @@ namespace almanac::server {
 
 /// Maps each shard to the start time, in Unix nanoseconds, of the newest job that made its replicas
 /// equal or found them equal.
-[[nodiscard]] std::map<ShardId, std::int64_t> LastRepairs(const model::Cluster& cluster);
+[[nodiscard]] std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster);
 
 }  // namespace almanac::server

@@ -40,7 +40,8 @@ std::set<std::string> HeldClaims(const model::Cluster& cluster, WallTime now) {
   return keys;
 }
 
-std::vector<std::uint64_t> RestoresOnto(const model::Cluster& cluster, NodeId node, WallTime now) {
+std::vector<std::uint64_t> RestoresLoadingNode(const model::Cluster& cluster, NodeId node,
+                                               WallTime now) {
   std::vector<std::uint64_t> ids;
   for (const model::OpenRestore& restore : model::RestoresOf(cluster).open) {
     if (now.unix_nanos >= restore.held_until_wall) continue;

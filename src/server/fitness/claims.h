@@ -32,7 +32,7 @@ inline constexpr std::size_t kClaimSlots = 16;
 [[nodiscard]] std::set<std::string> HeldClaims(const model::Cluster& cluster, WallTime now);
 
 /// The ids of the restores that are running at `now`, and that load shards onto the node.
-[[nodiscard]] std::vector<std::uint64_t> RestoresOnto(const model::Cluster& cluster, NodeId node,
-                                                      WallTime now);
+[[nodiscard]] std::vector<std::uint64_t> RestoresLoadingNode(const model::Cluster& cluster,
+                                                             NodeId node, WallTime now);
 
 }  // namespace almanac::server::fitness

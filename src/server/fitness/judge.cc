@@ -247,7 +247,7 @@ bool Judge::HasDroppedHandoff(ShardId shard) const {
 }
 
 bool Judge::WasRepairedSince(ShardId shard, std::int64_t unix_nanos) const {
-  if (!repairs_) repairs_ = LastRepairs(cluster());
+  if (!repairs_) repairs_ = LastRepairTimes(cluster());
   const auto found = repairs_->find(shard);
   return found != repairs_->end() && found->second > unix_nanos;
 }

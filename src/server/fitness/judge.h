@@ -48,7 +48,7 @@ struct JudgedShard {
   [[nodiscard]] const JudgedCopy* Find(NodeId node) const;
   /// Leaves out the copies at the node's address. UpdateDataNode can give two nodes one address,
   /// and therefore the same disk.
-  void LeaveOut(const model::Node& node) {
+  void RemoveCopiesOn(const model::Node& node) {
     std::erase_if(copies,
                   [&](const JudgedCopy& copy) { return copy.address() == node.tcp_address; });
   }

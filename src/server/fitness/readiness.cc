@@ -40,7 +40,8 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
     for (ReadinessFacts& node : nodes) node.conditions.Set(Condition::kWritesFailing, false);
   }
   const auto best = std::ranges::min_element(nodes, {}, [](const ReadinessFacts& node) {
-    const Condition bar = FindBar(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
+    const Condition bar =
+        FindBarringCondition(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
     return std::tuple(-static_cast<int>(bar), node.lacking, node.node);
   });
   // Keep every node ready if all seem down, because the leader's own network may be at fault, and
@@ -48,7 +49,7 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
   if (best == nodes.end() || best->conditions.Has(Condition::kDown)) return {kLast};
   const auto found = std::ranges::find(nodes, asked, &ReadinessFacts::node);
   if (found == nodes.end()) return {kBarred, Condition::kDetached};
-  const std::optional<Condition> bar = FindBar(found->conditions, Purpose::kClients);
+  const std::optional<Condition> bar = FindBarringCondition(found->conditions, Purpose::kClients);
   if (!bar) return {kOk};
   return found == best ? Readiness{kLast} : Readiness{kBarred, *bar};
 }

@@ -196,7 +196,7 @@ bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
   std::vector<std::pair<const JudgedCopy*, Condition>> unfit;
   std::size_t incomparable = 0;
   for (const JudgedCopy& copy : shard.copies) {
-    const std::optional<Condition> bar = FindBar(copy.conditions, purpose);
+    const std::optional<Condition> bar = FindBarringCondition(copy.conditions, purpose);
     // If the replicas cannot be compared, one of them is probably damaged, so two such copies are
     // enough: at least one of them should be intact.
     if (!bar || (IsFit(copy.conditions.Without({kIncomparable}), purpose) && ++incomparable == 2)) {
@@ -209,7 +209,7 @@ bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
   causes.reserve(unfit.size());
   for (const auto& [copy, bar] : unfit) {
     causes.push_back(bar == kMaintenance
-                         ? DescribeMark(judge_.cluster(), copy->id(), copy->address())
+                         ? DescribeMaintenance(judge_.cluster(), copy->id(), copy->address())
                          : Describe(bar, copy->address()));
   }
   Group& group = by_cause_[FormatList(causes)];
@@ -256,7 +256,8 @@ std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at) {
   return why;
 }
 
-std::string DescribeMark(const model::Cluster& cluster, NodeId node, const std::string& address) {
+std::string DescribeMaintenance(const model::Cluster& cluster, NodeId node,
+                                const std::string& address) {
   constexpr std::int64_t kSecond = 1'000'000'000;
   std::string text = Describe(kMaintenance, address);
   for (const model::MaintenanceMark& mark : model::MaintenanceOf(cluster).marks) {

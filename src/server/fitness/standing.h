@@ -62,7 +62,7 @@ class Exposure {
 
 /// Describes a node's maintenance, as in "a:8088 is in maintenance until 2027-01-01T10:00:00Z,
 /// marked by user:ann from 10.0.0.7". The node may be a meta server.
-[[nodiscard]] std::string DescribeMark(const model::Cluster& cluster, NodeId node,
-                                       const std::string& address);
+[[nodiscard]] std::string DescribeMaintenance(const model::Cluster& cluster, NodeId node,
+                                              const std::string& address);
 
 }  // namespace almanac::server::fitness

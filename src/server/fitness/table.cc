@@ -135,7 +135,7 @@ bool IsFit(Conditions conditions, Purpose purpose) {
   return !conditions.HasAny(kBarsOfPurposes.at(static_cast<std::size_t>(purpose)));
 }
 
-std::optional<Condition> FindBar(Conditions conditions, Purpose purpose) {
+std::optional<Condition> FindBarringCondition(Conditions conditions, Purpose purpose) {
   if (IsFit(conditions, purpose)) return std::nullopt;
   for (const Row& row : kRows) {
     if (conditions.Has(row.condition) && row.bars.Has(purpose)) return row.condition;
@@ -166,7 +166,7 @@ std::string Remedy(Condition condition, std::string_view address, ShardId shard)
 
 std::string WhyUnfit(Conditions conditions, Purpose purpose, std::string_view address,
                      ShardId shard) {
-  const std::optional<Condition> bar = FindBar(conditions, purpose);
+  const std::optional<Condition> bar = FindBarringCondition(conditions, purpose);
   return bar ? Describe(*bar, address) + "; " + Remedy(*bar, address, shard) : "";
 }
 

@@ -130,7 +130,7 @@ struct Row {
 
 [[nodiscard]] bool IsFit(Conditions conditions, Purpose purpose);
 /// Returns the first of the conditions that bars the purpose, if any does.
-[[nodiscard]] std::optional<Condition> FindBar(Conditions conditions, Purpose purpose);
+[[nodiscard]] std::optional<Condition> FindBarringCondition(Conditions conditions, Purpose purpose);
 
 /// As in "data2:8088 is down". The text always contains the condition's name.
 [[nodiscard]] std::string Describe(Condition condition, std::string_view address);

@@ -12,7 +12,7 @@
 
 namespace almanac::server {
 
-/// Nothing if the node has no capacity label, or stays within `capacity-percent` of it.
+/// Returns no reason if the node has no capacity label, or stays within `capacity-percent`.
 [[nodiscard]] std::optional<HealthReason> CapacityReason(const ClusterFacts& facts,
                                                          const DataNodeReport& node);
 

@@ -59,7 +59,8 @@ class MaintenanceStep {
   void RenewMarker() {
     using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    const auto bar = FindBar(judge.OfNode(request_.node).Without({kMaintenance, kDraining}),
+    const auto bar =
+        FindBarringCondition(judge.OfNode(request_.node).Without({kMaintenance, kDraining}),
                              fitness::Purpose::kDestination);
     const Status renewed = bar ? Fail(ErrorCode::kUnavailable, Describe(*bar, "it"))
                                : env_.renew_marker(request_.node);
@@ -90,7 +91,7 @@ class MaintenanceStep {
     if (ReadinessOf(judge, request_.node).kind == fitness::Readiness::Kind::kOk) {
       conditions.Set(kWritesFailing, false);
     }
-    const auto bar = FindBar(conditions, fitness::Purpose::kClients);
+    const auto bar = FindBarringCondition(conditions, fitness::Purpose::kClients);
     if (bar || conditions.Has(kOverdue)) AddNotReady(Describe(bar.value_or(kOverdue), "it"));
     return {};
   }
@@ -146,21 +147,22 @@ class MaintenanceStep {
           (asked != facts.members.end() && asked->is_up.value_or(false) &&
            peer != raft.peers.end() && peer->is_active && peer->matched >= committed);
       const NodeId node = MetaNodeIdOf(*cluster_, member);
-      voters_.push_back(
-          {node, member.http_address, is_current,
-           IsMarked(node) ? fitness::DescribeMark(*cluster_, node, member.http_address) : ""});
+      voters_.push_back({node, member.http_address, is_current,
+                         IsMarked(node)
+                             ? fitness::DescribeMaintenance(*cluster_, node, member.http_address)
+                             : ""});
     }
   }
 
   /// The client repeats the step while it has obstacles. So only a step that would otherwise
-  /// succeed reads the statistics of a node that is resting from its last read.
+  /// succeed reads the statistics of a node during the pause that follows its last read.
   Status CheckDataNode() {
     if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
-    const bool is_any_resting =
+    const bool has_old_statistics =
         std::ranges::any_of(census_->nodes, [&](const DataNodeReport& node) {
           return node.has_workload() && node.activity->asked_at < began_;
         });
-    if (is_any_resting) {
+    if (has_old_statistics) {
       AddObstaclesAsOf(std::nullopt);
       if (!outcome_.obstacles.empty()) return {};
       outcome_.outages.clear();

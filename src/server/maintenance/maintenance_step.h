@@ -20,7 +20,7 @@
 namespace almanac::server {
 
 enum class MaintenanceAction : std::uint8_t {
-  kStart,    ///< Marks the node if it may stop.
+  kStart,    ///< Puts the node in maintenance (*marks* it) if it may stop.
   kConfirm,  ///< Checks a marked node again, with its own queues, and moves leadership away.
   kEnd,      ///< Removes the mark, and checks that the node is back in service.
 };

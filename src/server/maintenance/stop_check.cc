@@ -28,8 +28,8 @@ constexpr fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueuesHidden};
 
 void CheckStatistics(const Judge& judge, StopObstacles* out) {
   for (const DataNodeReport& node : judge.census().nodes) {
-    const auto bar =
-        FindBar(judge.OfNode(node.node.id).Among(kUnreadQueues), fitness::Purpose::kStop);
+    const auto bar = FindBarringCondition(judge.OfNode(node.node.id).Among(kUnreadQueues),
+                                          fitness::Purpose::kStop);
     if (!bar) continue;
     const std::string& address = node.node.tcp_address;
     out->push_back({ObstacleKind::kNoEvidence,
@@ -52,7 +52,7 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
     if (!shard.owners.Contains(node.id)) return;
     fitness::JudgedShard judged = judge.OfShard(shard);
     if (judged.Find(node.id)->conditions.Has(kClaimed)) claimed.insert(database.name);
-    judged.LeaveOut(node);
+    judged.RemoveCopiesOn(node);
     if (!judged.copies.empty()) {
       exposure.Check(judged, fitness::Purpose::kStandIn);
     } else if (policy.replica_n > 1 && judge.census().nodes.size() > 1) {
@@ -105,7 +105,8 @@ void CheckJobs(const Judge& judge, const model::Node& node, StopObstacles* out) 
                                             std::string(model::Name(job->state)) + ") depends on " +
                                             node.tcp_address});
   }
-  for (const std::uint64_t id : fitness::RestoresOnto(judge.cluster(), node.id, judge.now())) {
+  for (const std::uint64_t id :
+       fitness::RestoresLoadingNode(judge.cluster(), node.id, judge.now())) {
     out->push_back(
         {ObstacleKind::kJob, "restore " + std::to_string(id) + " depends on " + node.tcp_address});
   }
@@ -171,7 +172,8 @@ StopObstacles CheckServerStop(const std::vector<VoterFact>& voters, NodeId node)
     if (voter.is_dependable()) {
       ++remaining;
     } else {
-      causes.push_back(voter.mark.empty() ? voter.http_address + " is down or behind" : voter.mark);
+      causes.push_back(voter.maintenance.empty() ? voter.http_address + " is down or behind"
+                                                 : voter.maintenance);
     }
   }
   if (remaining >= quorum) return {};

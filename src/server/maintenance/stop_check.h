@@ -54,10 +54,10 @@ using StopObstacles = std::vector<StopObstacle>;
 struct VoterFact {
   NodeId node;
   std::string http_address;
-  bool is_current = false;  ///< It responds, and has every committed entry.
-  std::string mark{};       ///< fitness::DescribeMark() if it is in maintenance; otherwise empty.
+  bool is_current = false;    ///< It responds, and has every committed entry.
+  std::string maintenance{};  ///< fitness::DescribeMaintenance(), or empty without one.
 
-  [[nodiscard]] bool is_dependable() const { return is_current && mark.empty(); }
+  [[nodiscard]] bool is_dependable() const { return is_current && maintenance.empty(); }
 };
 
 /// Returns the reasons why the meta server must not stop now. `node` need not be a voter.

@@ -197,7 +197,7 @@ TEST(ServerStop, TheQuorumCountsNeitherTheServerNorThoseInMaintenance) {
   std::vector<VoterFact> voters = {
       {NodeId(1), "a", true}, {NodeId(2), "b", true}, {NodeId(3), "c", true}};
   EXPECT_EQ(CodesOf(CheckServerStop(voters, NodeId(1))), Codes{});
-  voters[1].mark = "b is in maintenance";
+  voters[1].maintenance = "b is in maintenance";
   EXPECT_THAT(CheckServerStop(voters, NodeId(1)).at(0).text,
               HasSubstr("b is in maintenance; wait"));
   EXPECT_EQ(CodesOf(CheckServerStop(voters, NodeId(1))), Codes{"quorum"});

@@ -66,7 +66,7 @@ void Homes::Prepare(DatabaseIndex database) {
   }
 }
 
-void Homes::ReplaceLeaving() {
+void Homes::ReplaceLeavingHomes() {
   for (DatabaseIndex at = 0; at < states_.size(); ++at) {
     if (std::ranges::any_of(of(at), [this](NodeIndex home) { return IsLeaving(home); }))
       Prepare(at);

@@ -47,7 +47,7 @@ class Homes {
   /// reserves no space, so the caller must place this database's shards before it prepares another.
   void Prepare(DatabaseIndex database);
   /// Prepares the remaining databases that have a leaving home.
-  void ReplaceLeaving();
+  void ReplaceLeavingHomes();
   /// Prepares the database, and replaces the homes that lack room for it or share a zone. Returns
   /// whether the homes can now take all of its shards.
   [[nodiscard]] bool PrepareToGather(DatabaseIndex database);

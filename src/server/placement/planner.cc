@@ -28,7 +28,7 @@ Plan PlanEviction(const Layout& layout, std::span<const NodeIndex> nodes) {
   for (const ShardIndex shard : planning.BySize()) {
     EvictAll(layout.shards[shard], shard, nodes, &planning);
   }
-  planning.homes().ReplaceLeaving();
+  planning.homes().ReplaceLeavingHomes();
   return std::move(planning).Finish();
 }
 
@@ -118,8 +118,8 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
   }
   if (!unindexed.empty()) return "the index lacks series on " + FormatList(unindexed);
   for (const Replica& replica : shard.owners) {
-    const auto bar =
-        FindBar(replica.conditions.Among(fitness::kSuspect), fitness::Purpose::kStandIn);
+    const auto bar = FindBarringCondition(replica.conditions.Among(fitness::kSuspect),
+                                          fitness::Purpose::kStandIn);
     if (bar) return Describe(*bar, layout.nodes[replica.node].address);
   }
   return shard.is_uncompared ? "its replicas have not been compared yet" : "";
@@ -189,7 +189,7 @@ Plan PlanHeal(const Layout& layout) {
       planning.Repair(shard, std::move(flaw));
     }
   }
-  planning.homes().ReplaceLeaving();
+  planning.homes().ReplaceLeavingHomes();
   // A move cannot finish while a node is down.
   for (DatabaseIndex at = 0; lost.empty() && at < layout.databases.size(); ++at) {
     GatherHealedDatabase(layout, at, &planning);

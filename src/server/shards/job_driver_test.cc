@@ -326,7 +326,7 @@ TEST(NextAction, CatchesUpUntilARoundWritesNothing) {
     StepMemory memory;
     ASSERT_THAT(Play(world, id, memory), ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge));
     EXPECT_EQ(memory.seen[3].operation, (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing,
-                                                        ShardOperation::Purpose::kOrRefill}));
+                                                        ShardOperation::Purpose::kMergeOrUpload}));
     EXPECT_EQ(memory.seen[4].operation,
               (ShardOperation{kMerge, kA, kB, copies::Mode::kSourceWins}));
     EXPECT_EQ(std::get<model::AdvanceTask>(Next(world, id, memory)).to, TaskStep::kRetire);

@@ -319,7 +319,7 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
       {IdentityOfTask(request.at), request.node.tcp_address, request.target->tcp_address},
       {.mode = request.operation.mode,
        .is_proof = purpose == Purpose::kProof,
-       .missing_max = purpose == Purpose::kOrRefill ? kMergedValuesMax : 0,
+       .missing_max = purpose == Purpose::kMergeOrUpload ? kMergedValuesMax : 0,
        .explains_missing = purpose == Purpose::kCheckUpload,
        .counts_surplus = request.operation.counts_surplus,
        .is_provisional = request.operation.is_provisional,

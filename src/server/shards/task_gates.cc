@@ -73,7 +73,7 @@ TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
   for (const PlacedTask& placed : window.tasks) {
     const model::ShardTask& task = *placed.task;
     if (!task.is_late) last_move = std::max(last_move, task.move);
-    if (!model::TakesPart(task)) continue;
+    if (!model::IsAwaitedByMove(task)) continue;
     if (model::ActiveMoveOf(job, task) != nullptr) {
       MoveTally& tally = moves_[task.move];
       tally.is_in_window = task.move <= last_move;
@@ -116,7 +116,7 @@ void TaskGates::AddToTally(const PlacedTask& placed, MoveTally& tally) const {
 
 Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
   const model::ShardTask& task = *placed.task;
-  if (!IsAtGate(task) || !model::TakesPart(task)) return Gate::kOpen;
+  if (!IsAtGate(task) || !model::IsAwaitedByMove(task)) return Gate::kOpen;
   if (task.kind == model::TaskKind::kRefill) return GateOfRefill(placed);
   const model::DatabaseMove* move = model::ActiveMoveOf(job_, task);
   if (move == nullptr) return Gate::kOpen;

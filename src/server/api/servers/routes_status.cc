@@ -66,7 +66,7 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
                             {"bytes", node.bytes()}};
     const fitness::Conditions conditions = judge.OfNode(node.node.id);
     one["conditions"] = boost::json::value_from(NamesOf(conditions));
-    if (const auto bar = FindBar(conditions, fitness::Purpose::kClients)) {
+    if (const auto bar = FindBarringCondition(conditions, fitness::Purpose::kClients)) {
       one["unfit_for_clients"] = std::string(Name(*bar));
     }
     if (node.is_refused) one["problem"] = "its cluster token is missing or refused";

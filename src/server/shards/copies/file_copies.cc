@@ -92,8 +92,8 @@ MergeReport MergeUnowned(const Operation& operation, const Pair& pair, MergeOpti
   };
   bool has_old_log = false;
   if (options.distrusts_log) {
-    const auto statistics =
-        witness.ReadOfThisRun(operation.client, pair.source, pair.shard.id, datanode::kNow);
+    const auto statistics = witness.ReadStatisticsWithShard(operation.client, pair.source,
+                                                            pair.shard.id, datanode::kNow);
     if (!statistics) return failed(statistics.error());
     const datanode::ShardCounters* counters = (*statistics)->Find(pair.shard.id);
     has_old_log = counters != nullptr && HasReplayedLog(*counters);

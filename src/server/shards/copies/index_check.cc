@@ -149,7 +149,7 @@ class IndexCheck {
 
   Attempt<IndexKind> KindOfIndex() {
     // The type of an index changes only during a restart.
-    const auto statistics = operation_.shared.witness.ReadOfThisRun(
+    const auto statistics = operation_.shared.witness.ReadStatisticsWithShard(
         operation_.client, reader_.node(), operation_.shard.id,
         operation_.client.clock().Now() - kStatisticsAgeMax);
     if (!statistics) return ReadFailure(statistics.error(), Side::kSource);

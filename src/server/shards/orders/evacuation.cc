@@ -150,7 +150,8 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   const CensusReport& report = *survey->report;
   const Holdings& holdings = survey->holdings;
   if (!holdings.refusal.empty()) return Fail(ErrorCode::kPrecondition, holdings.refusal);
-  const auto restores = fitness::RestoresOnto(*report.cluster, node.id, report.taken_at_wall);
+  const auto restores =
+      fitness::RestoresLoadingNode(*report.cluster, node.id, report.taken_at_wall);
   if (!restores.empty()) {
     return Fail(ErrorCode::kPrecondition, "restore " + std::to_string(restores.front()) +
                                               " depends on " + node.tcp_address +

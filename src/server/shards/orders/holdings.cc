@@ -41,7 +41,7 @@ class Surveyor {
       if (held_.empty())
         held_ = WhyUnfit(copy.conditions, fitness::Purpose::kChange, copy.address());
     }
-    judged.LeaveOut(node_);
+    judged.RemoveCopiesOn(node_);
     if (judged.copies.empty()) unshared_.push_back(shard.id);
     // The copy of a running node is merged into the others, so they need not be complete.
     if (is_listed) ForgiveNewDisks(&judged);

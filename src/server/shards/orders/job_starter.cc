@@ -443,9 +443,9 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     planned.moves = GroupIntoMoves(*planned.cluster, now, restores, &planned.tasks, &planned.homes);
   }
   planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
-  WarnOfMerges(layout.shards, &planned);
+  WarnOfReplicaMerges(layout.shards, &planned);
   WarnOfLosses(**census, &planned);
-  WarnOfMarkedNodes(&planned);
+  WarnOfNodesInMaintenance(&planned);
   return planned;
 }
 

@@ -27,7 +27,7 @@ bool IsGoneEverywhere(const model::Cluster& cluster, const CensusReport& census,
 
 }  // namespace
 
-void WarnOfMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
+void WarnOfReplicaMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
   std::set<ShardId> differing;
   for (const placement::Shard& shard : shards) {
     const model::ShardVerdict* verdict =
@@ -64,14 +64,14 @@ void WarnOfLosses(const CensusReport& census, PlannedJob* planned) {
       " are lost, except any written since; the job does not bring them back; see `status`");
 }
 
-void WarnOfMarkedNodes(PlannedJob* planned) {
+void WarnOfNodesInMaintenance(PlannedJob* planned) {
   for (const placement::Node& node : planned->nodes) {
     if (!node.conditions.Has(fitness::Condition::kMaintenance) ||
         std::ranges::count(planned->tasks, node.id, &model::ShardTask::replaced) == 0) {
       continue;
     }
     planned->plan.warnings.push_back(
-        fitness::DescribeMark(*planned->cluster, node.id, node.address) +
+        fitness::DescribeMaintenance(*planned->cluster, node.id, node.address) +
         "; it may only be rebooting, and the job replaces its copies");
   }
 }

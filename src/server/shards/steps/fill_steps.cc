@@ -209,13 +209,14 @@ void StepReplay::CatchUp() {
     const Mode mode = donor != source  ? Mode::kAddMissing
                       : awaits_handoff ? Mode::kTail
                                        : Mode::kSourceWins;
-    const Purpose purpose = MayRefillFrom(donor) ? Purpose::kOrRefill : Purpose::kPlain;
+    const Purpose purpose = MayUploadAgainFrom(donor) ? Purpose::kMergeOrUpload : Purpose::kPlain;
     const ShardObservation* pass =
         Ask({Kind::kMerge, donor, target, mode, purpose},
             {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kNeedsUpload});
     if (pass == nullptr) return;
     if (pass->code == Code::kNeedsUpload) {
-      return purpose == Purpose::kOrRefill ? RefillDestination(donor) : OnFailure(*pass);
+      return purpose == Purpose::kMergeOrUpload ? UploadAgainToDestination(donor)
+                                                : OnFailure(*pass);
     }
     if (donor == source) of_source = pass->code;
     if (pass->code != Code::kOk && pass->code != Code::kUnlisted) unread = pass;

@@ -54,13 +54,13 @@ void StepReplay::MergeWaitingCopy() {
   const NodeId target = task_.destination;
   if (Ask({Kind::kConfirm, target}) == nullptr) return;
   // A shard that had no points when the others were copied can have many by now.
-  const Purpose purpose = memory_.donor == NodeId() ? Purpose::kOrRefill : Purpose::kPlain;
+  const Purpose purpose = memory_.donor == NodeId() ? Purpose::kMergeOrUpload : Purpose::kPlain;
   for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
     const ShardObservation* pass = Ask({Kind::kMerge, donor, target, Mode::kSourceWins, purpose},
                                        {Code::kUnlisted, Code::kNeedsUpload});
     if (pass == nullptr) return;
     if (pass->code == Code::kNeedsUpload) {
-      return purpose == Purpose::kOrRefill ? Hold(TaskWait::kNone) : OnFailure(*pass);
+      return purpose == Purpose::kMergeOrUpload ? Hold(TaskWait::kNone) : OnFailure(*pass);
     }
     if (pass->code == Code::kUnlisted) continue;
     ShardOperation compare{Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload};
@@ -113,7 +113,7 @@ void StepReplay::ReleaseDatabase() {
 std::set<NodeId> StepReplay::DestinationsOfMove(bool only_of_leaving_sources) const {
   std::set<NodeId> nodes;
   job_.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-    if (task.move == task_.move && model::TakesPart(task) &&
+    if (task.move == task_.move && model::IsAwaitedByMove(task) &&
         (task.kind == TaskKind::kMove || !only_of_leaving_sources)) {
       nodes.insert(task.destination);
     }

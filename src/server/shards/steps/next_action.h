@@ -61,9 +61,9 @@ struct ShardOperation {
   /// What a merge is for, beyond its mode.
   enum class Purpose : std::uint8_t {
     kPlain,
-    kProof,        ///< Proves that the copy on `node` may be deleted. Also on that kRemove.
-    kCheckUpload,  ///< Looks for values in the upload on `node` that its donor `target` lacks.
-    kOrRefill,     ///< Ends with kNeedsUpload if `target` lacks too much to merge.
+    kProof,          ///< Proves that the copy on `node` may be deleted. Also on that kRemove.
+    kCheckUpload,    ///< Looks for values in the upload on `node` that its donor `target` lacks.
+    kMergeOrUpload,  ///< Ends with kNeedsUpload if `target` lacks too much to merge.
   };
   Kind kind = Kind::kBarrier;
   NodeId node{};
@@ -134,8 +134,8 @@ struct StepMemory {
   unsigned replaced_copies = 0;  ///< How often a waiting copy had to be copied again.
   std::set<NodeId> created{};    ///< The task created the shard on these nodes.
   NodeId donor{};                ///< Sent the last upload.
-  NodeId fuller{};            ///< Has so many more values that the next upload must come from it.
-  bool has_refilled = false;  ///< Catch-up has gone back to replace the destination's copy.
+  NodeId fuller{};  ///< Has so many more values that the next upload must come from it.
+  bool has_uploaded_again = false;  ///< Catch-up has gone back to replace the destination's copy.
 
   /// Appends an observation.
   void Add(ShardObservation observation);

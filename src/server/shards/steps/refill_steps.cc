@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The steps of a refill, in which an owner whose copy lacks most values gets a new upload. Files
+// The steps that give a new upload to an owner whose copy is lost or lacks most values. Files
 // are never uploaded to an owner, so these functions remove the node from the owners and go to the
 // step `clear`. That step merges the old copy into the remaining owners, and then deletes it.
 #include "model/conditions/disks.h"
@@ -41,19 +41,19 @@ NodeId StepReplay::OwnerOnOldDisk() const {
   return is_any_sound ? old : NodeId();
 }
 
-// A task refills at most once. It does not refill from the node that sent its upload, because the
+// A task repeats its upload at most once, and not from the node that sent the first, because the
 // same files would lack the same values. The step `clear` also requires that the source is an
-// owner, and the feature level kShardFiles for its copy records. A task of a move does not refill,
-// because that would split its database.
-bool StepReplay::MayRefillFrom(NodeId donor) const {
-  return !memory_.has_refilled && !IsInMove() &&
+// owner, and the feature level kShardFiles for its copy records. A task of a move never repeats its
+// upload, because that would split its database.
+bool StepReplay::MayUploadAgainFrom(NodeId donor) const {
+  return !memory_.has_uploaded_again && !IsInMove() &&
          donor != (memory_.donor == NodeId() ? task_.source : memory_.donor) &&
          Owns(task_.source) && cluster_.feature_level() >= model::FeatureLevel::kShardFiles;
 }
 
 // First merges the values that only the destination has into the donor, so that queries still see
 // them while the destination is not an owner.
-void StepReplay::RefillDestination(NodeId donor) {
+void StepReplay::UploadAgainToDestination(NodeId donor) {
   const NodeId node = task_.destination;
   if (Ask({Kind::kMerge, node, donor}, {Code::kUnlisted}) == nullptr) return;
   Advance(TaskStep::kClear, Disown(node, {task_.source, donor}, false));

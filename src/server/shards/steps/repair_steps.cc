@@ -21,7 +21,7 @@ constexpr unsigned kRepairRoundsMax = 5;
 // Values have no version, so a repair never overwrites one.
 void StepReplay::MergeOwners() {
   const bool repairs = task_.kind == TaskKind::kRepair;
-  const bool may_refill = repairs && cluster_.feature_level() >= model::RefillReplica::kLevel;
+  const bool may_upload = repairs && cluster_.feature_level() >= model::RefillReplica::kLevel;
   Nodes owners = OwnersExcept(NodeId(), job_.absent);
   std::ranges::sort(owners);
   std::uint64_t missing = 0;
@@ -34,9 +34,9 @@ void StepReplay::MergeOwners() {
   std::map<std::pair<NodeId, NodeId>, std::uint64_t> lacks;
   for (const NodeId to : owners) {
     const bool writes = repairs && !placement::IsMarkedFull(cluster_, to);
-    // The task's destination is the last node refilled. Only higher ids follow, so none repeats.
+    // The task's destination is the last node that got an upload. Only higher ids follow.
     const Purpose purpose =
-        writes && may_refill && to > task_.destination ? Purpose::kOrRefill : Purpose::kPlain;
+        writes && may_upload && to > task_.destination ? Purpose::kMergeOrUpload : Purpose::kPlain;
     // The other owners mostly have the same values, so their counts must not be added.
     std::uint64_t lacking = 0;
     for (const NodeId from : owners) {
@@ -53,7 +53,7 @@ void StepReplay::MergeOwners() {
           Ask(merge, {Code::kUnlisted, Code::kNeedsUpload, Code::kTypeConflict});
       if (pass == nullptr) return;
       if (pass->code == Code::kNeedsUpload) {
-        return purpose == Purpose::kOrRefill ? Refill(from, to) : OnFailure(*pass);
+        return purpose == Purpose::kMergeOrUpload ? UploadToOwner(from, to) : OnFailure(*pass);
       }
       if (const auto& surplus = pass->merge.surplus) lacks[{to, from}] = *surplus;
       is_any_listed = is_any_listed || pass->code != Code::kUnlisted;
@@ -101,7 +101,7 @@ void StepReplay::FinishMerge(ValueFindings values, const IndexFindings& indexes)
 }
 
 // First merges the values that only `to` has, so that queries see them while `to` is disowned.
-void StepReplay::Refill(NodeId from, NodeId to) {
+void StepReplay::UploadToOwner(NodeId from, NodeId to) {
   if (Ask({Kind::kMerge, to, from}, {Code::kUnlisted}) == nullptr) return;
   action_ = model::RefillReplica{job_.id, position_, from, to};
 }

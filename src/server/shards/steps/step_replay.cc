@@ -46,7 +46,8 @@ void StepMemory::Add(ShardObservation observation) {
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
   if (operation.kind == Kind::kCreate && last.code == kOk) created.insert(operation.node);
-  if (operation.purpose == Purpose::kOrRefill && last.code == kNeedsUpload) fuller = operation.node;
+  if (operation.purpose == Purpose::kMergeOrUpload && last.code == kNeedsUpload)
+    fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
     has_upload = last.code == kOk;
     if (has_upload) donor = operation.node;
@@ -58,12 +59,12 @@ void StepMemory::Add(ShardObservation observation) {
 
 StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
   using model::TaskStep;
-  StepMemory next{
-      .replaced_copies = replaced_copies,
-      .created = std::move(created),
-      .donor = donor,
-      .fuller = fuller,
-      .has_refilled = has_refilled || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
+  StepMemory next{.replaced_copies = replaced_copies,
+                  .created = std::move(created),
+                  .donor = donor,
+                  .fuller = fuller,
+                  .has_uploaded_again =
+                      has_uploaded_again || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
   // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
   return next;

@@ -109,13 +109,13 @@ class StepReplay {
   };
   void MergeOwners();
   void FinishMerge(ValueFindings values, const IndexFindings& indexes);
-  void Refill(NodeId from, NodeId to);
+  void UploadToOwner(NodeId from, NodeId to);
 
   // refill_steps.cc
   void DisownLostCopy();
-  /// Whether catch-up starts a refill if the destination lacks much of what `donor` has.
-  [[nodiscard]] bool MayRefillFrom(NodeId donor) const;
-  void RefillDestination(NodeId donor);
+  /// Whether catch-up starts a new upload if the destination lacks much of what `donor` has.
+  [[nodiscard]] bool MayUploadAgainFrom(NodeId donor) const;
+  void UploadAgainToDestination(NodeId donor);
 
   // step_replay.cc
   void RunStep();
