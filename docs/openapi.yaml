@@ -1265,6 +1265,7 @@ paths:
                         chosen: {type: boolean, description: An operator chose the homes.}
                         nodes: {type: array, items: {type: string}, description: The owners of its shards.}
                         split: {type: boolean}
+                        job: {type: integer, description: The newest job that will change its owners. Absent without one.}
                         needs-rebalance: {type: boolean, description: "It is kept together, but is split or not on its homes."}
                       additionalProperties: false
                   possible-homes:

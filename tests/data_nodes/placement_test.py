@@ -75,6 +75,20 @@ class Placement(unittest.TestCase):
             cluster.must("jobs", "pause", "1")
             self.assertNotIn("split after this job", cluster.must(*move, "2", "-dry-run"))
 
+    def test_no_rebalance_is_advised_while_a_job_changes_the_owners(self):
+        with kit.Cluster(1) as cluster:
+            nodes = cluster.begin(4)
+            write_days(cluster, DATABASE, [0])
+            self.assertIn("run `rebalance`", cluster.must("placement", "together"))
+            shard, owners = min(cluster.shards(DATABASE).items())
+            destination = next(node for node in nodes if node not in owners)
+            cluster.must("move-shard", next(iter(owners)).tcp, destination.tcp, str(shard), "-y")
+            cluster.must("jobs", "pause", "1")
+            self.assertEqual(placement(cluster)["job"], 1)
+            output = cluster.must("placement")
+            self.assertIn("a job is changing the owners of database db", output)
+            self.assertNotIn("rebalance", output)
+
     def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:
             cluster.form()

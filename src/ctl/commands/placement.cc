@@ -35,12 +35,20 @@ std::string ListOrDash(const boost::json::object& object, std::string_view key) 
 void PrintPlacementNotes(Invocation& invocation, const boost::json::object& reply) {
   std::vector<std::string> misplaced;
   std::vector<std::string> spread;
+  std::vector<std::string> moving;
   for (const boost::json::object& database : http::JsonObjects(reply, "databases")) {
-    if (http::JsonFlag(database, "needs-rebalance")) {
+    if (database.contains("job")) {
+      moving.push_back(http::JsonText(database, "name"));
+    } else if (http::JsonFlag(database, "needs-rebalance")) {
       misplaced.push_back(http::JsonText(database, "name"));
     } else if (http::JsonFlag(database, "split")) {
       spread.push_back(http::JsonText(database, "name"));
     }
+  }
+  if (!moving.empty()) {
+    PrintWrapped("Note: a job is changing the owners of " +
+                     NameList("database", moving, kAdvisedDatabasesMax) + "; see `jobs`",
+                 invocation.out());
   }
   if (!misplaced.empty()) {
     PrintWrapped("Note: to gather the shards of " +

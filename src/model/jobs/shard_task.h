@@ -52,6 +52,20 @@ enum class TaskKind : std::uint32_t {
   kRefill,
 };
 
+/// Whether such a task makes its `destination` an owner.
+[[nodiscard]] constexpr bool AddsOwner(TaskKind kind) {
+  return kind == TaskKind::kMove || kind == TaskKind::kAdd || kind == TaskKind::kRefill;
+}
+
+/// Whether such a task removes its `source` from the owners.
+[[nodiscard]] constexpr bool DisownsSource(TaskKind kind) {
+  return kind == TaskKind::kMove || kind == TaskKind::kDrop;
+}
+
+[[nodiscard]] constexpr bool ChangesOwners(TaskKind kind) {
+  return AddsOwner(kind) || DisownsSource(kind);
+}
+
 /// A refill is stored, digested and named as a repair whose `replaced` is set.
 [[nodiscard]] constexpr TaskKind StoredKind(TaskKind kind) {
   return kind == TaskKind::kRefill ? TaskKind::kRepair : kind;

@@ -53,24 +53,6 @@ void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& 
   }
 }
 
-/// Returns the newest job that will still change an owner in one of `databases`, or 0 if none will.
-model::JobId JobChangingOwners(const model::Cluster& cluster,
-                               const std::set<std::string>& databases) {
-  model::JobId newest;
-  for (const auto& job : model::JobsOf(cluster).jobs) {
-    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      const bool changes_owner =
-          task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kAdd ||
-          task.kind == model::TaskKind::kDrop || task.kind == model::TaskKind::kRefill;
-      if (!changes_owner) return false;
-      const model::ShardView shard = model::FindShard(cluster, task.shard);
-      if (shard && databases.contains(shard.database->name)) newest = job->id;
-      return newest == job->id;
-    });
-  }
-  return newest;
-}
-
 constexpr std::size_t kOwnRulesAdvisedMax = 5;
 
 void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out) {
@@ -82,7 +64,11 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
                    .text = "the shards of " + placement::NameDatabases(split) +
                            " have different owners, so queries can return nothing at random",
                    .advice = "keep each database together, if it fits on one data node"});
-  if (const model::JobId job = JobChangingOwners(*facts.cluster, split); job != model::JobId()) {
+  model::JobId job;
+  for (const auto& [database, id] : placement::JobsChangingOwners(*facts.cluster)) {
+    if (split.contains(database)) job = std::max(job, id);
+  }
+  if (job != model::JobId()) {
     const std::string id = std::to_string(job.value());
     note.advice = "wait for job " + id + ", which is changing the owners";
     note.commands = {"influxd-ctl jobs show " + id};

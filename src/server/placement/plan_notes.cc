@@ -37,13 +37,12 @@ model::ShardOwners ReplaceOwner(const model::ShardOwners& owners, NodeId leaving
 /// changes no owner of a user's shard.
 const model::Database* PlanOwners(const model::Cluster& cluster, const model::ShardTask& task,
                                   model::PlannedOwners* planned) {
-  const bool leaves = task.kind == model::TaskKind::kMove || task.kind == model::TaskKind::kDrop;
-  if (!leaves && task.kind != model::TaskKind::kAdd && task.kind != model::TaskKind::kRefill)
-    return nullptr;
+  if (!model::ChangesOwners(task.kind)) return nullptr;
   const model::ShardView shard = model::FindShard(cluster, task.shard);
   if (!shard || shard.database->name == model::kInternalDatabase) return nullptr;
   model::ShardOwners& owners = planned->try_emplace(task.shard, *shard.owners).first->second;
-  owners = ReplaceOwner(owners, leaves ? task.source : task.replaced, task.destination);
+  const NodeId leaving = model::DisownsSource(task.kind) ? task.source : task.replaced;
+  owners = ReplaceOwner(owners, leaving, task.destination);
   return shard.database;
 }
 
@@ -66,6 +65,20 @@ std::string NameDatabases(const std::set<std::string>& names) {
   printable.reserve(names.size());
   for (const std::string& name : names) printable.push_back(model::EventText(name));
   return NameList("database", printable, kNotedDatabasesMax);
+}
+
+std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& cluster) {
+  std::map<std::string, model::JobId> jobs;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (!model::ChangesOwners(task.kind)) return false;
+      if (const auto shard = model::FindShard(cluster, task.shard)) {
+        jobs[shard.database->name] = job->id;
+      }
+      return false;
+    });
+  }
+  return jobs;
 }
 
 std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,

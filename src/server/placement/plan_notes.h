@@ -7,6 +7,7 @@
 // Layer: server/placement. Pure.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,6 +19,9 @@ namespace almanac::server::placement {
 
 /// Returns "database a", or "databases a, b and 3 more". It escapes the names for printing.
 [[nodiscard]] std::string NameDatabases(const std::set<std::string>& names);
+
+/// For each database in which a job will still change an owner, the newest such job.
+[[nodiscard]] std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& cluster);
 
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
 /// SHOW statements will wait for an upload. It assumes that the active jobs succeed, and visits

@@ -22,6 +22,7 @@
 #include "server/api/shards/job_parameters.h"
 #include "server/census/census.h"
 #include "server/placement/capacity.h"
+#include "server/placement/plan_notes.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server::routes {
@@ -80,10 +81,15 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
     addresses.emplace(node.id, node.tcp_address);
   }
+  const auto jobs = placement::JobsChangingOwners(cluster);
   boost::json::array databases;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (model::IsBarrier(database) || (!only.empty() && database.name != only)) return;
-    databases.push_back(DatabasePlacementJson(rules, addresses, database));
+    boost::json::object entry = DatabasePlacementJson(rules, addresses, database);
+    if (const auto job = jobs.find(database.name); job != jobs.end()) {
+      entry["job"] = job->second.value();
+    }
+    databases.push_back(std::move(entry));
   });
   return {{"default", rules.fallback == model::PlacementRule::kTogether ? "together" : "spread"},
           {"databases", std::move(databases)}};

@@ -161,11 +161,9 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
 
 /// A drain cannot move a shard that another job has yet to give to the node.
 void RefuseArrivingShards(const model::Cluster& cluster, NodeId node, placement::Plan* plan) {
-  using enum model::TaskKind;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-      const bool adds_owner = task.kind == kMove || task.kind == kAdd || task.kind == kRefill;
-      if (!adds_owner || task.destination != node) return false;
+      if (!model::AddsOwner(task.kind) || task.destination != node) return false;
       const model::ShardView shard = model::FindShard(cluster, task.shard);
       if (shard && !shard.owners->Contains(node)) {
         plan->refusals.push_back({task.shard, "job " + std::to_string(job->id.value()) +
