@@ -1391,6 +1391,9 @@ paths:
                         permanent: {type: boolean}
                       additionalProperties: false
                   outages: *stop-obstacles
+                  removable-queues:
+                    type: integer
+                    description: Of `confirm`. The handoff queues that the data node has yet to remove. Absent if there are none.
                   warnings:
                     type: array
                     items: {type: object, required: [text], properties: {text: {type: string}}, additionalProperties: false}

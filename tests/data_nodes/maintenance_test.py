@@ -74,6 +74,42 @@ class Maintenance(unittest.TestCase):
             self.refused("it is down", cluster, "end", second)
             self.refused(second.tcp + " is down", cluster, "start", first, "-force")
 
+    def deliver_queue(self, cluster, purge_interval):
+        """Returns a node that has just delivered a handoff queue."""
+        sender, target = cluster.begin(2, settings=data_node.Settings(announce_interval="300ms", extra={
+            "hinted-handoff": {"purge-interval": purge_interval}, "fake": {"keeps-delivered-queues": True}}))
+        sender.write("db", data_node.points(16, START), consistency="all")
+        target.stop()
+        sender.write("db", data_node.points(16, START + 10**11))
+        pc.wait_for("the points are queued", sender.handoff_queues)
+        target.start()
+        pc.wait_for("the queue is delivered", lambda: target.count("db") == 32, 30, 0.1)
+        return sender
+
+    def restart_and_write(self, cluster, node):
+        node.stop()
+        node.start()
+        self.succeeds(cluster, "end", node)
+        node.write("db", data_node.points(16, START + 2 * 10**11), consistency="all")
+
+    def test_start_waits_until_a_delivered_queue_is_removed(self):
+        with kit.Cluster(1) as cluster:
+            sender = self.deliver_queue(cluster, "30s")
+            done = run(cluster, "start", sender, wait="60s")
+            self.assertEqual((done.returncode, sender.handoff_queues()), (0, set()), done.stderr)
+            self.assertNotIn("delivered handoff queues", done.stdout + done.stderr)
+            self.restart_and_write(cluster, sender)
+
+    def test_start_warns_of_a_delivered_queue_that_remains(self):
+        with kit.Cluster(1) as cluster:
+            sender = self.deliver_queue(cluster, "1h")
+            pc.wait_for("the sender may stop", lambda: not run(cluster, "start", sender, "-dry-run").returncode, 60, 1)
+            done = run(cluster, "start", sender, wait="5s")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("has not removed its delivered handoff queues", done.stdout + done.stderr)
+            with self.assertRaisesRegex(data_node.RequestError, "^500"):
+                self.restart_and_write(cluster, sender)
+
     def test_only_one_of_two_callers_succeeds_and_a_mark_expires(self):
         with kit.Cluster(1) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
             nodes = cluster.begin(2)

@@ -28,6 +28,9 @@ namespace {
 /// The pause between requests. Each one reads the statistics of every data node, so they must not
 /// be more frequent.
 constexpr std::chrono::seconds kMaintenanceStepPause{1};
+/// A data node removes delivered handoff queues every `purge-interval`, which is 1m by default.
+constexpr std::chrono::seconds kQueueRemovalWaitMax{75};
+constexpr std::chrono::seconds kQueueRemovalPause{3};
 /// How long a request is retried without a leader. This is enough for several elections.
 constexpr std::chrono::seconds kMaintenanceLeaderTimeout{15};
 constexpr Duration kMaintenanceLifetimeByDefault = std::chrono::hours(1);
@@ -92,6 +95,7 @@ class MaintenanceRun {
     const bool may_be_in_maintenance = step || !is_refused_;
     if (step) {
       WaitForLoadBalancers(*step, "load balancers to take it out");
+      if (IsDataNodeStep(*step)) AwaitQueueRemoval();
       step = Await("confirm");
     }
     if (!step) {
@@ -106,6 +110,12 @@ class MaintenanceRun {
     }
     for (const std::string& warning : TextsIn(*step, "warnings")) {
       invocation_.Warn(warning);
+    }
+    if (step->contains("removable-queues")) {
+      invocation_.Warn(
+          "the node has not removed its delivered handoff queues, so after a restart its first "
+          "write to each of their shards can get 500; see "
+          "docs/data_nodes.md#a-delivered-handoff-queue-can-outlast-a-restart");
     }
     const std::string until = http::JsonText(*step, "until");
     invocation_.Report("You may stop " + DescribeStepNode(*step) + "; it is in maintenance until " +
@@ -204,6 +214,21 @@ class MaintenanceRun {
         });
     if (needs_force) error.next = "to accept the outage, add -force";
     return tl::unexpected(std::move(error));
+  }
+
+  /// Never fails: a remaining queue loses no point, and the confirmation reports any other problem.
+  void AwaitQueueRemoval() {
+    const Duration wait = std::min<Duration>(
+        {flags_.wait, kQueueRemovalWaitMax, (flags_.lifetime() - flags_.delay) / 2});
+    if (wait == Duration()) return;
+    ProgressReport report(invocation_, {.first_line_after = {}, .may_draw_bar = false});
+    static_cast<void>(PollUntil(clock_, clock_.Now() + wait, kQueueRemovalPause, [&] {
+      const JsonReply step = Send("confirm", /*is_dry_run=*/true);
+      if (!step || !step->contains("removable-queues")) return true;
+      report.Show({.text = "Waiting: " + http::JsonText(*step, "address") +
+                           " has not removed its handoff queues yet; that can take a minute"});
+      return false;
+    }));
   }
 
   /// Waits for -delay so that load balancers notice the change. Only data nodes are behind them.

@@ -175,7 +175,9 @@ class MaintenanceStep {
   void AddObstaclesAsOf(std::optional<Instant> since) {
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_, since});
     Add(CheckDataNodeStop(judge, request_.node));
-    if (request_.action == MaintenanceAction::kConfirm) Add(CheckOwnQueues(judge, request_.node));
+    if (request_.action != MaintenanceAction::kConfirm) return;
+    Add(CheckOwnQueues(judge, request_.node));
+    outcome_.removable_queues = CountRemovableQueues(*census_->Find(request_.node));
   }
 
   Status CheckServer() {

@@ -7,6 +7,7 @@
 // Layer: server/maintenance. Blocking: for worker threads.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -41,6 +42,7 @@ struct MaintenanceOutcome {
   StopObstacles outages{};              ///< The obstacles that the request's force has accepted.
   std::optional<WallTime> until{};      ///< Set while the node is marked.
   std::vector<std::string> warnings{};  ///< What the step could not do, although it succeeded.
+  std::size_t removable_queues = 0;     ///< CountRemovableQueues(), when a data node is confirmed.
 };
 
 /// Borrowed for the call.

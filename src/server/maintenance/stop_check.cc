@@ -163,6 +163,15 @@ StopObstacles CheckOwnQueues(const Judge& judge, NodeId node) {
   return obstacles;
 }
 
+std::size_t CountRemovableQueues(const DataNodeReport& node) {
+  if (node.state == DataNodeState::kDown || node.is_hung || !node.activity) return 0;
+  // A queue without traffic in this run has already outlasted a restart.
+  return static_cast<std::size_t>(
+      std::ranges::count_if(node.activity->statistics.handoff.queues, [](const auto& queue) {
+        return queue.second.bytes_written + queue.second.succeeded + queue.second.failed > 0;
+      }));
+}
+
 StopObstacles CheckServerStop(const std::vector<VoterFact>& voters, NodeId node) {
   const std::size_t quorum = voters.size() / 2 + 1;
   std::size_t remaining = 0;

@@ -6,6 +6,7 @@
 // Layer: server/maintenance. Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -50,6 +51,10 @@ using StopObstacles = std::vector<StopObstacle>;
 /// stop writing to the node, so CheckDataNodeStop() ignores them. It reports only the queues whose
 /// target is down or hung.
 [[nodiscard]] StopObstacles CheckOwnQueues(const fitness::Judge& judge, NodeId node);
+
+/// Counts the node's handoff queues that it will remove by itself once they are delivered. If it
+/// restarts first, it never removes them, and fails its next write to each of their shards.
+[[nodiscard]] std::size_t CountRemovableQueues(const DataNodeReport& node);
 
 struct VoterFact {
   NodeId node;

@@ -193,6 +193,18 @@ TEST_F(DataStopTest, OwnQueuesBlockTheMarkOnlyIfTheirTargetIsDown) {
   EXPECT_EQ(CodesOf(Check(Third())), Codes{"own-queues"});
 }
 
+TEST_F(DataStopTest, OnlyQueuesWithTrafficInThisRunAreRemovable) {
+  NodeActivity activity{now_};
+  activity.statistics.handoff.queues = {{{Peer().node.id, ShardId(1)}, {.succeeded = 1}},
+                                        {{Peer().node.id, ShardId(2)}, {.bytes_written = 9}},
+                                        {{Peer().node.id, ShardId(3)}, {.disk_bytes = 90}}};
+  Self().activity = std::make_shared<const NodeActivity>(activity);
+  EXPECT_EQ(CountRemovableQueues(Self()), 2U);
+  EXPECT_EQ(CountRemovableQueues(Peer()), 0U);
+  Self().state = DataNodeState::kDown;
+  EXPECT_EQ(CountRemovableQueues(Self()), 0U);
+}
+
 TEST(ServerStop, TheQuorumCountsNeitherTheServerNorThoseInMaintenance) {
   std::vector<VoterFact> voters = {
       {NodeId(1), "a", true}, {NodeId(2), "b", true}, {NodeId(3), "c", true}};

@@ -18,12 +18,14 @@ namespace json = boost::json;
 
 constexpr std::string_view kClientFile = "client.json";
 constexpr std::string_view kHandoffFile = "handoff";
+constexpr std::string_view kEmptyQueue = "-";
 constexpr std::uint64_t kFileBytesMax = 64 * 1024 * 1024;
 
 /// Each entry starts with a line break, which ends an entry that a kill has torn.
 std::string HandoffEntries(const HandoffKey& key, const std::vector<std::string>& lines) {
   const std::string start =
       "\n" + std::to_string(key.node.value()) + " " + std::to_string(key.shard.value()) + " ";
+  if (lines.empty()) return start + std::string(kEmptyQueue);
   std::string entries;
   for (const std::string& line : lines) entries.append(start).append(line);
   return entries;
@@ -78,6 +80,7 @@ Result<HandoffQueues> DataNodeDisk::LoadHandoff() {
     std::uint64_t shard = 0;
     std::string line;
     std::istringstream(entry) >> node >> shard >> line;
+    if (line == kEmptyQueue) queues.try_emplace({NodeId(node), ShardId(shard)});
     if (HexDecode(line).and_then(wire::data_node::DecodePoint)) {
       queues[{NodeId(node), ShardId(shard)}].push_back(line);
     }

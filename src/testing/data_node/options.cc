@@ -59,6 +59,11 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   const auto retry = ParseGoDuration(Text(table, "hinted-handoff", "retry-interval", "1s"));
   if (!retry) return tl::unexpected(retry.error());
   node.handoff_interval = *retry;
+  if (Flag(table, "fake", "keeps-delivered-queues")) {
+    const auto purge = ParseGoDuration(Text(table, "hinted-handoff", "purge-interval", "1m"));
+    if (!purge) return tl::unexpected(purge.error());
+    node.handoff_purge_interval = *purge;
+  }
   node.has_handoff = table["hinted-handoff"]["enabled"].value_or(true);
   node.handoff_bytes_max = table["hinted-handoff"]["max-size"].value_or(node.handoff_bytes_max);
   node.hangs_in_deletes = Flag(table, "fake", "hangs-in-deletes");

@@ -31,6 +31,9 @@ struct DataNodeSettings {
   bool has_persistent_index = false;
   bool has_handoff = true;
   Duration handoff_interval = std::chrono::seconds(1);
+  /// If set, a delivered queue remains until the next purge, as on a real node. If the node
+  /// restarts first, the queue remains until a write has passed through it.
+  std::optional<Duration> handoff_purge_interval;
   /// A queue drops a write that would make it larger than this.
   std::uint64_t handoff_bytes_max = std::uint64_t{10} << 30;
   /// With `requires_authentication`, /debug/vars needs an admin.

@@ -49,6 +49,7 @@ void AnswerMaintenance(const CallPtr& call, const MaintenanceRequest& request) {
                           {"obstacles", ObstaclesJson(outcome->obstacles)},
                           {"outages", ObstaclesJson(outcome->outages)}};
   if (const std::optional<WallTime> until = outcome->until) out["until"] = FormatGoTime(*until);
+  if (outcome->removable_queues > 0) out["removable-queues"] = outcome->removable_queues;
   for (const std::string& text : outcome->warnings) {
     if (!out.contains("warnings")) out["warnings"] = boost::json::array();
     out["warnings"].as_array().push_back(boost::json::object{{"text", text}});

@@ -50,6 +50,7 @@ Status ShardWriter::Start() {
   if (!queues) return tl::unexpected(queues.error());
   queues_ = std::move(*queues);
   Retry();
+  if (const auto interval = settings_.handoff_purge_interval) SchedulePurge(*interval);
   return {};
 }
 
@@ -79,7 +80,7 @@ void ShardWriter::Write(const model::Shard& shard, const std::vector<Point>& poi
 
 void ShardWriter::WriteRemote(const HandoffKey& key, const std::vector<std::string>& lines,
                               Consistency consistency, const Done& done) {
-  if (queues_.contains(key)) {
+  if (queues_.contains(key) && !IsDelivered(key)) {
     const Status queued = Enqueue(key, lines);
     return done(queued ? Fail(ErrorCode::kUnavailable, "hinted handoff queue not empty") : queued);
   }
@@ -120,7 +121,7 @@ void ShardWriter::Dequeue(const HandoffKey& key, const std::vector<std::string>&
   // The queue may have grown or been purged while `lines` were being sent.
   std::vector<std::string>& queue = queues_[key];
   queue.erase(queue.begin(), std::ranges::mismatch(queue, lines).in1);
-  if (queue.empty()) queues_.erase(key);
+  if (queue.empty() && !settings_.handoff_purge_interval) queues_.erase(key);
   if (const Status saved = disk_.SaveHandoff(queues_); !saved) {
     log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
   }
@@ -130,7 +131,7 @@ void ShardWriter::Retry() {
   effects_.RunAfter(settings_.handoff_interval, [this] { Retry(); });
   // A copy, because sending may end at once and remove the queue.
   for (const auto& queue : HandoffQueues(queues_)) {
-    if (!retrying_.insert(queue.first).second) continue;
+    if (queue.second.empty() || !retrying_.insert(queue.first).second) continue;
     Send(queue.first, queue.second, [this, queue](const Status& sent) {
       retrying_.erase(queue.first);
       Deliveries& deliveries = deliveries_[queue.first];
@@ -140,6 +141,22 @@ void ShardWriter::Retry() {
       Dequeue(queue.first, queue.second);
     });
   }
+}
+
+// A real node knows that a queue is empty only after it has read the queue to its end in this run.
+bool ShardWriter::IsDelivered(const HandoffKey& key) const {
+  return queues_.at(key).empty() && DeliveriesOf(key).succeeded > 0;
+}
+
+void ShardWriter::SchedulePurge(Duration interval) {
+  effects_.RunAfter(interval, [this, interval] {
+    SchedulePurge(interval);
+    std::erase_if(queues_, [this](const auto& queue) { return IsDelivered(queue.first); });
+    std::erase_if(deliveries_, [this](const auto& each) { return !queues_.contains(each.first); });
+    if (const Status saved = disk_.SaveHandoff(queues_); !saved) {
+      log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
+    }
+  });
 }
 
 Status ShardWriter::Purge(NodeId node) {

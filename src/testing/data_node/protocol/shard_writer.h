@@ -63,6 +63,8 @@ class ShardWriter {
   [[nodiscard]] Status Enqueue(const HandoffKey& key, const std::vector<std::string>& lines);
   void Dequeue(const HandoffKey& key, const std::vector<std::string>& lines);
   void Retry();
+  [[nodiscard]] bool IsDelivered(const HandoffKey& key) const;
+  void SchedulePurge(Duration interval);
 
   const DataNodeSettings& settings_;
   const MetadataView& view_;
