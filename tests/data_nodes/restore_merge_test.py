@@ -233,16 +233,19 @@ class MisplacedPoints(MergeCase):
                 cluster.must(*merge(each))
                 self.check_each_exists_once(cluster, saved)
 
-    def test_it_is_refused_while_a_shard_that_may_have_the_points_cannot_be_read(self) -> None:
-        with scenario.Cluster(size=1).form() as cluster:
-            self.fill_three_shards(cluster)
-            cluster.data[0].write("db", f"single v=1 {START}")
-            directory, placed = kit.back_up(cluster), shards_of_series(cluster)
-            _, (owner,) = next(each for each in cluster.shards("db").items()
-                               if each[0] not in placed[b"single", b"v", START])
-            owner.stop()
-            self.refused(cluster, 1, f"cannot exclude that .* doubles points: .*{owner.tcp}.*nothing was written",
-                         *merge(directory, "-measurement", "single"))
+    def test_it_is_refused_while_a_replica_that_may_have_the_points_cannot_be_read(self) -> None:
+        for copies in (1, 2):
+            with self.subTest(copies=copies), scenario.Cluster(size=1).form() as cluster:
+                cluster.join_data(2 * copies, kit.index_settings("inmem"))
+                cluster.must("placement", "spread")
+                kit.fill(cluster, "db", copies=copies, days=1, hosts=30)
+                cluster.data[0].write("db", f"single v=1 {START}", consistency="all")
+                directory, placed = kit.back_up(cluster), shards_of_series(cluster)
+                _, (owner, *_) = next(each for each in cluster.shards("db").items()
+                                      if each[0] not in placed[b"single", b"v", START])
+                owner.stop()
+                self.refused(cluster, 1, f"cannot exclude that .* doubles points: .*{owner.tcp}.*nothing was written",
+                             *merge(directory, "-measurement", "single"))
 
     def test_points_beyond_a_truncation_stay_in_their_group(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:

@@ -69,9 +69,8 @@ Status MisplacedPoints::Search(const datanode::Client& client, datanode::Witness
   for (const ShardWork& shard : Candidates()) {
     for (const NodeId owner : shard.owners) copies.push_back({shard.path, {owner}});
   }
-  ChosenCopies chosen = ChooseCopies(client, witness, live_.data_nodes->nodes, copies,
-                                     /*may_flush=*/true);
-  for (const ChosenCopy& copy : chosen.copies) chosen.unread.erase(copy.shard.id);
+  const ChosenCopies chosen = ChooseCopies(client, witness, live_.data_nodes->nodes, copies,
+                                           /*may_flush=*/true);
   const auto name = [](ShardId shard) { return "shard " + std::to_string(shard.value()); };
   if (const auto unread = chosen.unread.begin(); unread != chosen.unread.end()) {
     return Fail(ErrorCode::kUnavailable, name(unread->first) + ": " + unread->second);

@@ -48,8 +48,7 @@ class MisplacedPoints {
   /// The shards that can have misplaced points within the plan's times.
   [[nodiscard]] std::vector<ShardWork> Candidates() const;
 
-  /// Reads every replica of the candidate shards on the nodes that respond. Fails if a replica
-  /// cannot be read, or if an owner of a shard fails and no other owner has a copy with points.
+  /// Reads every replica of the candidate shards. Fails if any of them cannot be read.
   [[nodiscard]] Status Search(const datanode::Client& client, datanode::Witness& witness,
                               const ShardFileOptions& options, const BytesReadCallback& on_read);
 
