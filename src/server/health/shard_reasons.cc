@@ -99,7 +99,8 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   const std::string& address = node.node.tcp_address;
   reason.advice =
       "the node has returned with an old disk; if points were deleted since that disk was in use, "
-      "delete these copies; merge them only if the owners have lost points; then run heal";
+      "delete these copies; merge them only if the owners have lost points; when that job "
+      "has ended, run heal";
   reason.commands.resize(1);
   reason.dangerous = {{"influxd-ctl strays delete " + ShellWord(address),
                        "deletes these copies, with any points that only they hold"}};
