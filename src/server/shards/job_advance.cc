@@ -75,13 +75,17 @@ std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime no
   const model::JobProgress& progress = job.progress();
   const std::size_t succeeded = progress.finished - progress.failed - progress.cancelled;
   if (job.state != model::JobState::kRunning || succeeded == 0) return std::nullopt;
-  const auto share = [](std::uint64_t part, std::uint64_t rest) {
-    return static_cast<double>(part) / static_cast<double>(part + rest);
-  };
-  double done = share(succeeded, progress.unfinished);
-  const std::uint64_t bytes_done = BytesDone(job);
-  const std::uint64_t bytes_left = progress.bytes - progress.finished_bytes;
-  if (bytes_done + bytes_left > 0) done = (done + share(bytes_done, bytes_left)) / 2;
+  const auto real = [](auto number) { return static_cast<double>(number); };
+  double tasks = real(succeeded);
+  double bytes = real(BytesDone(job));
+  const double all_bytes = bytes + real(progress.bytes - progress.finished_bytes);
+  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    tasks += PercentOf(task) / 100;
+    bytes += PercentOf(task) / 100 * real(task.bytes);
+    return false;
+  });
+  double done = tasks / real(succeeded + progress.unfinished);
+  if (all_bytes > 0) done = (done + bytes / all_bytes) / 2;
   const std::chrono::duration<double> elapsed =
       std::chrono::nanoseconds(now.unix_nanos - job.started_at);
   return static_cast<std::uint64_t>(std::max(elapsed.count() * (1 - done) / done, 0.0));

@@ -27,8 +27,8 @@ struct JobAdvance {
 /// The size of the finished tasks, without those that failed or were cancelled.
 [[nodiscard]] std::uint64_t BytesDone(const model::ShardJob& job);
 
-/// Estimates a running job's remaining time from its successful tasks. Returns nothing until one
-/// has succeeded, because a task that is refused ends much sooner than one that does its work.
+/// Estimates a running job's remaining time from its successful and its running tasks. Returns
+/// nothing until one has succeeded, because a refused task ends much sooner than one that works.
 [[nodiscard]] std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now);
 
 }  // namespace almanac::server

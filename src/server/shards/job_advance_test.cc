@@ -59,5 +59,17 @@ TEST(JobAdvance, EstimatesTheTimeLeftOnlyFromTasksThatSucceeded) {
   EXPECT_EQ(left_after_a_minute({TaskResult::kRefused, TaskResult::kDone, TaskResult::kNone}), 60U);
 }
 
+TEST(JobAdvance, TasksThatWaitSideBySideShortenTheTimeLeft) {
+  std::vector<model::Ref<model::ShardTask>> tasks;
+  tasks.reserve(10);
+  tasks.emplace_back(
+      model::ShardTask{.step = TaskStep::kFinished, .result = model::TaskResult::kDone});
+  for (int i = 0; i < 9; ++i) tasks.emplace_back(model::ShardTask{.step = TaskStep::kRetire});
+  // 82 % of the work has taken two minutes.
+  EXPECT_EQ(SecondsLeft({.tasks = model::ShardTasks::FromVector(std::move(tasks))},
+                        WallTime{120'000'000'000}),
+            26U);
+}
+
 }  // namespace
 }  // namespace almanac::server
