@@ -252,7 +252,8 @@ void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
 
 void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList* out) {
   // A busy node cannot send statistics either. If that lasts, `data-node-hung` reports it.
-  if (node.state == DataNodeState::kBusy) return;
+  // A detached node fails every request for them, and has a reason of its own.
+  if (node.state == DataNodeState::kBusy || node.is_detached) return;
   if (!node.activity_problem.empty()) {
     return out->Add(
         node.node.id,

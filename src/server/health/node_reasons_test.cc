@@ -46,6 +46,13 @@ class NodeReasonsTest : public ::testing::Test {
   ShardTally tally_;
 };
 
+TEST_F(NodeReasonsTest, ADetachedNodeGetsNoAdviceOnItsStatistics) {
+  node_.activity_problem = "HTTP 500";
+  EXPECT_EQ(CodesNow(), Codes{"handoff-unknown"});
+  node_.is_detached = true;
+  EXPECT_EQ(CodesNow(), Codes{"data-node-detached"});
+}
+
 TEST_F(NodeReasonsTest, OldOrMissingProofIsAReasonUnlessOurUploadBlocksTheNode) {
   EXPECT_EQ(CodesNow(), Codes{});
   facts_.instant += 2min;
