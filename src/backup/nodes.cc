@@ -156,8 +156,10 @@ QueueDoubts Nodes::AwaitQueues(std::set<ShardId> shards, Duration patience,
   }
   for (const auto& [id, queues] : pending) {
     for (const auto& [target, shard] : std::views::keys(queues)) {
-      result.doubts[shard].push_back(AddressOf(id) + " has a handoff queue for data node " +
-                                     std::to_string(target.value()));
+      result.doubts[shard].push_back(
+          AddressOf(id) + " has a handoff queue for data node " + std::to_string(target.value()) +
+          (nodes_.contains(target) ? " (" + AddressOf(target) + ")" : "") +
+          "; if that lasts while both run, write a point of this shard through " + AddressOf(id));
     }
   }
   return result;
