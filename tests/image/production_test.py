@@ -19,7 +19,7 @@ from nspawn import network, pc
 from secured_cluster import data_node, private_hosts, shell_blocks
 
 METAS, DATAS = ("meta1", "meta2", "meta3"), ("data1", "data2")
-BALANCER = "lb"
+BALANCER, LATER = "lb", "data3"
 EXAMPLES = "/usr/share/almanac/examples"
 CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
 
@@ -66,9 +66,9 @@ def supply_downloads(admin):
     shutil.copy(data_node.real_program().path, admin.root / "root/cluster/influxd")
 
 
-def follow(page, admin, hosts):
+def follow(page, admin, hosts, heading="Steps"):
     """Runs the steps of a manual page on `admin`, and returns the output of each block."""
-    blocks = shell_blocks.extract((shell_blocks.ROOT / "docs" / page).read_text(), "Steps")
+    blocks = shell_blocks.extract((shell_blocks.ROOT / "docs" / page).read_text(), heading)
     with shell_blocks.shell({}) as shell:
         try:
             outputs = shell.run(blocks, timeout=600, prefix=admin.prefix())
@@ -92,7 +92,8 @@ class Production(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), sorted({cls.ADMIN, *METAS, *DATAS, BALANCER}))
+        names = sorted({cls.ADMIN, *METAS, *DATAS, BALANCER, LATER})
+        cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), names)
         cls.admin = cls.hosts[cls.ADMIN]
         supply_downloads(cls.admin)
         cls.outputs = follow("production.md", cls.admin, cls.hosts)
@@ -121,6 +122,20 @@ class Production(unittest.TestCase):
 
     def test_a_command_that_names_a_server_keeps_the_profile(self):
         self.assertIn("data2:8088", self.admin.shell("influxd-ctl -bind meta2:8091 show"))
+
+    def test_a_data_node_is_added_later_and_retired(self):
+        def balanced():
+            return self.hosts[BALANCER].shell("systemctl is-active haproxy; grep '^  server' /etc/haproxy/influxdb.cfg")
+        before = balanced()
+        follow("production.md", self.admin, self.hosts, "Add a data node later")
+        self.assertIn("server data3:8088 data3:8086 verifyhost data3\n", balanced())
+        pc.wait_for("a query through the new node counts points", lambda: self.count(LATER) > 0, 30, 0.5)
+        self.wait_for_ok()
+        follow("production.md", self.admin, self.hosts, "Retire a data node")
+        self.assertNotIn(LATER, self.admin.shell("influxd-ctl show"))
+        self.assertEqual((balanced(), self.hosts[LATER].attempt("systemctl is-active influxdb").stdout),
+                         (before, "inactive\n"))
+        self.wait_for_ok()
 
     def test_requests_need_credentials_and_telegraf_may_only_write(self):
         for request in ("https://meta1:8091/show-cluster", "https://data1:8086/debug/vars",
