@@ -134,6 +134,11 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   if (!statistics.is_listed()) return;
   NodeActivity next{timing.asked_at, std::move(statistics)};
   next.clock_offset = ClockOffsetOf(next.statistics, timing);
+  // A follower reads no statistics, but it does see the nodes return.
+  const DataNodeReport* seen = report.Find(node);
+  if (!watched.activity && seen != nullptr && seen->returned_at < report.leads_since) {
+    next.restarted_at = seen->returned_at;
+  }
   watched.Count(timing, &next);
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
     // A drop that an earlier leader has noted may have been meant for any owner.

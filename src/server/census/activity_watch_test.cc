@@ -243,6 +243,18 @@ TEST_F(ActivityWatchTest, AQueueThatWasDeliveredJustBeforeARestartStopsPending) 
   EXPECT_TRUE(After(1).pending.empty());
 }
 
+TEST_F(ActivityWatchTest, ANewLeaderAwaitsNoAttemptThatWasDueUnderAnEarlierOne) {
+  queue() = {.disk_bytes = 116};
+  const auto untried_if_returned_before = [this](Duration time) {
+    watch_ = ActivityWatch();
+    report_.leads_since = now_;
+    report_.nodes[0].returned_at = now_ - time;
+    return After(1).untried.size();
+  };
+  EXPECT_EQ(untried_if_returned_before(1s), 1U);
+  EXPECT_EQ(untried_if_returned_before(60s), 0U);
+}
+
 TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {
   queue() = {.failed = 1, .bytes_written = 100};
   After(1);

@@ -77,7 +77,7 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     }
     const bool is_holding = queue.Update(listed, now);
     // The size of a queue includes delivered points, and a node never tries a queue without others.
-    queue.first_seen = queue.first_seen.value_or(now);
+    if (!queue.first_seen) queue.first_seen = is_first ? activity->restarted_at.value_or(now) : now;
     if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kFrameBytes &&
         now - std::max(*queue.first_seen, target->returned_at.value_or(Instant::min())) <
             kNextAttemptWithin) {
