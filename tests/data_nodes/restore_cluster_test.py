@@ -57,7 +57,7 @@ def stopped_at(cluster, number, moment, *words):
 
         def do_POST(self):
             body = self.rfile.read(int(self.headers["Content-Length"]))
-            is_hold = self.path == "/restores" and body.startswith(harness.wire.vi(1, 1071))
+            is_hold = self.path == "/restores" and body.endswith(harness.wire.vi(1, 1071))
             counts = not is_hold and self.path != "/placement"
             posts.extend([self.path] * counts)
             self.forward(body, counts and len(posts) == number)
