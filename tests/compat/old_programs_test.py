@@ -31,12 +31,14 @@ class OldProgramsTest(unittest.TestCase):
                 for command in ("show", "show-shards", "health", "raft", "leases"):
                     json.loads(ctl(command, "-o", "json"))
                 ctl("backup", "-strategy", "only-meta", Path(cluster.root, "backup"))
-                self.assertEqual(len(list(Path(cluster.root, "backup").iterdir())), 1)
+                has_checksum = RELEASES.index(release) >= RELEASES.index(released.LEVEL_7)
+                self.assertEqual(sorted(file.suffix for file in Path(cluster.root, "backup").iterdir()),
+                                 [".meta", ".sha256"] if has_checksum else [".meta"])
                 if release != released.FIRST:
                     self.assertIn("database.create", ctl("events", "-database", "db"))
                     ctl("role", "create", "readers")
                     self.assertIn("readers", ctl("role", "list"))
-                    self.assertIn("Self-healing: off", ctl("jobs"))
+                    self.assertRegex(ctl("jobs"), r"Self-healing( \(heal-after\))?: off")
                 self.assertIn(last.http, ctl("show"))
                 ctl("remove-meta", "-y", last.http)
                 harness.wait_members([first], 2)
