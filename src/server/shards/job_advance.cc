@@ -35,26 +35,37 @@ double PercentOf(const model::ShardTask& task) {
   return 100;
 }
 
+/// The work that a job's unfinished tasks have done, in percent of a task and of a byte.
+struct PartialWork {
+  std::size_t running = 0;
+  double tasks = 0;
+  double bytes = 0;
+};
+
+PartialWork PartialWorkOf(const model::ShardJob& job) {
+  PartialWork work;
+  job.ForEachUnfinished([&work](std::size_t, const model::ShardTask& task) {
+    if (task.step != model::TaskStep::kQueued) ++work.running;
+    work.tasks += PercentOf(task);
+    work.bytes += PercentOf(task) * static_cast<double>(task.bytes);
+    return false;
+  });
+  return work;
+}
+
 }  // namespace
 
 JobAdvance AdvanceOf(const model::ShardJob& job) {
   const model::JobProgress& progress = job.progress();
   if (progress.unfinished == 0) return {.running = 0, .percent = 100};
   const auto real = [](auto number) { return static_cast<double>(number); };
-  JobAdvance advance;
-  double tasks = 100 * real(progress.finished);
-  double bytes = 100 * real(progress.finished_bytes);
-  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-    if (task.step != model::TaskStep::kQueued) ++advance.running;
-    tasks += PercentOf(task);
-    bytes += PercentOf(task) * real(task.bytes);
-    return false;
-  });
+  const PartialWork partial = PartialWorkOf(job);
+  const double tasks = 100 * real(progress.finished) + partial.tasks;
+  const double bytes = 100 * real(progress.finished_bytes) + partial.bytes;
   // A task's time has a fixed part and a part that grows with its bytes, so average both measures.
   double percent = tasks / real(job.tasks.size());
   if (progress.bytes > 0) percent = (percent + bytes / real(progress.bytes)) / 2;
-  advance.percent = static_cast<std::uint64_t>(std::min(percent, 99.0));
-  return advance;
+  return {partial.running, static_cast<std::uint64_t>(std::min(percent, 99.0))};
 }
 
 std::uint64_t BytesDone(const model::ShardJob& job) {
@@ -76,16 +87,11 @@ std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime no
   const std::size_t succeeded = progress.finished - progress.failed - progress.cancelled;
   if (job.state != model::JobState::kRunning || succeeded == 0) return std::nullopt;
   const auto real = [](auto number) { return static_cast<double>(number); };
-  double tasks = real(succeeded);
-  double bytes = real(BytesDone(job));
-  const double all_bytes = bytes + real(progress.bytes - progress.finished_bytes);
-  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-    tasks += PercentOf(task) / 100;
-    bytes += PercentOf(task) / 100 * real(task.bytes);
-    return false;
-  });
-  double done = tasks / real(succeeded + progress.unfinished);
-  if (all_bytes > 0) done = (done + bytes / all_bytes) / 2;
+  const PartialWork partial = PartialWorkOf(job);
+  const double bytes_done = real(BytesDone(job));
+  const double all_bytes = bytes_done + real(progress.bytes - progress.finished_bytes);
+  double done = (real(succeeded) + partial.tasks / 100) / real(succeeded + progress.unfinished);
+  if (all_bytes > 0) done = (done + (bytes_done + partial.bytes / 100) / all_bytes) / 2;
   const std::chrono::duration<double> elapsed =
       std::chrono::nanoseconds(now.unix_nanos - job.started_at);
   return static_cast<std::uint64_t>(std::max(elapsed.count() * (1 - done) / done, 0.0));
