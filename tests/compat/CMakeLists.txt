@@ -19,8 +19,6 @@ almanac_compat_test(stored_files_test compat)
 almanac_compat_test(interfaces_test compat)
 almanac_compat_test(rolling_upgrade_test long)
 almanac_compat_test(old_programs_test long)
-# It compiles two programs for each release.
-set_tests_properties(compat_old_programs_test PROPERTIES TIMEOUT 600)
 if(TARGET almanac-fake-data-node)
   almanac_compat_test(outputs_test long $<TARGET_FILE:almanac-fake-data-node>)
   set_tests_properties(compat_outputs_test PROPERTIES TIMEOUT 900)

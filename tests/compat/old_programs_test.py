@@ -31,14 +31,15 @@ class OldProgramsTest(unittest.TestCase):
                 for command in ("show", "show-shards", "health", "raft", "leases"):
                     json.loads(ctl(command, "-o", "json"))
                 ctl("backup", "-strategy", "only-meta", Path(cluster.root, "backup"))
-                has_checksum = RELEASES.index(release) >= RELEASES.index(released.LEVEL_7)
+                is_from_0_4_on = RELEASES.index(release) >= RELEASES.index(released.LEVEL_7)
                 self.assertEqual(sorted(file.suffix for file in Path(cluster.root, "backup").iterdir()),
-                                 [".meta", ".sha256"] if has_checksum else [".meta"])
+                                 [".meta", ".sha256"] if is_from_0_4_on else [".meta"])
                 if release != released.FIRST:
                     self.assertIn("database.create", ctl("events", "-database", "db"))
                     ctl("role", "create", "readers")
                     self.assertIn("readers", ctl("role", "list"))
-                    self.assertRegex(ctl("jobs"), r"Self-healing( \(heal-after\))?: off")
+                    healing = "Self-healing (heal-after): off" if is_from_0_4_on else "Self-healing: off"
+                    self.assertIn(healing, ctl("jobs"))
                 self.assertIn(last.http, ctl("show"))
                 ctl("remove-meta", "-y", last.http)
                 harness.wait_members([first], 2)
