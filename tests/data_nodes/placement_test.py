@@ -88,6 +88,7 @@ class Placement(unittest.TestCase):
             output = cluster.must("placement")
             self.assertIn("a job is changing the owners of database db", output)
             self.assertNotIn("rebalance", output)
+            self.assertIn("some queries on the split database db return nothing at random", " ".join(output.split()))
 
     def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:

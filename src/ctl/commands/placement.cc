@@ -36,15 +36,22 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
   std::vector<std::string> misplaced;
   std::vector<std::string> spread;
   std::vector<std::string> moving;
+  std::vector<std::string> moving_split;
   for (const boost::json::object& database : http::JsonObjects(reply, "databases")) {
     if (database.contains("job")) {
       moving.push_back(http::JsonText(database, "name"));
+      if (http::JsonFlag(database, "split")) moving_split.push_back(moving.back());
     } else if (http::JsonFlag(database, "needs-rebalance")) {
       misplaced.push_back(http::JsonText(database, "name"));
     } else if (http::JsonFlag(database, "split")) {
       spread.push_back(http::JsonText(database, "name"));
     }
   }
+  const auto split_note = [](const std::vector<std::string>& names) {
+    return "Note: some queries on the split " + NameList("database", names, kAdvisedDatabasesMax) +
+           " return nothing at random";
+  };
+  if (!moving_split.empty()) PrintWrapped(split_note(moving_split), invocation.out());
   if (!moving.empty()) {
     PrintWrapped("Note: a job is changing the owners of " +
                      NameList("database", moving, kAdvisedDatabasesMax) + "; see `jobs`",
@@ -56,11 +63,9 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
                  invocation.out());
   }
   if (!spread.empty()) {
-    PrintWrapped("Note: some queries on the split " +
-                     NameList("database", spread, kAdvisedDatabasesMax) +
-                     " return nothing at random; to avoid that, run `placement together -db NAME`, "
-                     "then `rebalance`",
-                 invocation.out());
+    PrintWrapped(
+        split_note(spread) + "; to avoid that, run `placement together -db NAME`, then `rebalance`",
+        invocation.out());
   }
 }
 
