@@ -134,7 +134,8 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   if (!statistics.is_listed()) return;
   NodeActivity next{timing.asked_at, std::move(statistics)};
   next.clock_offset = ClockOffsetOf(next.statistics, timing);
-  // A follower reads no statistics, but it does see the nodes return.
+  // A follower reads no statistics, but it does see the nodes return. A node opens its handoff
+  // queues before it responds to a ping, so they have been open at least since then.
   const DataNodeReport* seen = report.Find(node);
   if (!watched.activity && seen != nullptr && seen->returned_at < report.leads_since) {
     next.restarted_at = seen->returned_at;
