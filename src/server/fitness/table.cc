@@ -76,7 +76,7 @@ constexpr auto kRows = std::to_array<Row>({
     {kBehind, "behind", "lacks the newest points", "wait until they have arrived",
      {kReplica, kStandIn}},
     {kUnindexed, "unindexed", "has an index that lacks series", kRunHeal,
-     {kReplica, kStandIn}},
+     {kReplica, kStandIn, kHeir}},
     {kQueued, "queued", "has not received its queued points", "wait until they have arrived",
      {kStandIn}},
     {kHandoffDropped, "handoff-dropped", "may lack writes that a handoff queue has dropped",

@@ -185,6 +185,13 @@ TEST_F(ShardMovesTest, NoCopyIsLeftToAnOwnerThatIsClearedToStop) {
   ExpectBothRemovalsRefused("b:8088 is in maintenance until");
 }
 
+TEST_F(ShardMovesTest, NoCopyIsLeftToAnOwnerWhoseIndexLacksSeries) {
+  ShareWithB({1, 2});
+  Run(model::RecordVerdicts{.verdicts = {{.shard = kShard, .unindexed = {{IdOf(kB), 2}}}}});
+  ExpectBothRemovalsRefused("b:8088 has an index that lacks series (unindexed); run `heal`");
+  EXPECT_EQ(moves.PreviewRemove(kB, kShard, Force::kNo)->refusal, "") << "the damaged copy may go";
+}
+
 TEST_F(ShardMovesTest, ADeadNodeStaysWhileTheOtherOwnerRunsOnANewDisk) {
   ShareWithB({3});
   Run(model::NoteShards{{{.shard = kShard, .bytes = 1000}}});

@@ -43,7 +43,9 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
   const auto is_unfit = [](const fitness::JudgedCopy& copy) {
     using fitness::Condition;
     using fitness::Purpose;
-    return !IsFit(copy.conditions, Purpose::kHeir) || !IsFit(copy.conditions, Purpose::kChange) ||
+    // Unlike the merge before a deletion, a repair also completes the index.
+    return !IsFit(copy.conditions.Without({Condition::kUnindexed}), Purpose::kHeir) ||
+           !IsFit(copy.conditions, Purpose::kChange) ||
            copy.conditions.HasAny({Condition::kFull, Condition::kOtherDisk});
   };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
