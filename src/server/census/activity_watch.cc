@@ -63,6 +63,20 @@ void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* 
   }
 }
 
+/// The shards of `owner` that have probably taken writes lately: a node lists them as hot.
+std::set<ShardId> HotShardsOf(const CensusReport& report, NodeId owner) {
+  std::set<ShardId> hot;
+  for (const DataNodeReport& node : report.nodes) {
+    if (!node.listing) continue;
+    for (const ListedCopy& copy : node.listing->copies) {
+      if (!copy.is_hot) continue;
+      const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
+      if (shard && shard.owners->Contains(owner)) hot.insert(copy.shard);
+    }
+  }
+  return hot;
+}
+
 }  // namespace
 
 void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* next) {
@@ -140,6 +154,15 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   if (!watched.activity && seen != nullptr && seen->returned_at < report.leads_since) {
     next.restarted_at = seen->returned_at;
   }
+  // A hung node acknowledges a write once another owner has stored it. Its own part of the write
+  // is in no queue, and is lost in the restart.
+  if (watched.was_hung && watched.activity &&
+      HasRestarted(watched.activity->statistics, next.statistics)) {
+    for (const ShardId shard : HotShardsOf(report, node)) {
+      watched.missed_writes[shard] = timing.received;
+    }
+  }
+  watched.was_hung = false;
   watched.Count(timing, &next);
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
     // A drop that an earlier leader has noted may have been meant for any owner.
@@ -173,6 +196,7 @@ void ActivityWatch::Fill(CensusReport* report) {
   std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
     WatchedNode& watched = nodes_[node.node.id];
+    watched.was_hung = watched.was_hung || node.is_hung;
     ForgetVerified(*report->cluster, &watched.missed_writes);
     node.missed_writes = watched.missed_writes;
     node.activity = watched.activity;

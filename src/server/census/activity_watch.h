@@ -54,6 +54,7 @@ class ActivityWatch {
     bool is_hidden = false;
     bool is_too_large = false;
     std::map<ShardId, WallTime> missed_writes;
+    bool was_hung = false;  ///< At some time since its last response.
     WriteWatch writes;
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.

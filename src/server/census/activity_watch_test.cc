@@ -255,6 +255,27 @@ TEST_F(ActivityWatchTest, ANewLeaderAwaitsNoAttemptThatWasDueUnderAnEarlierOne) 
   EXPECT_EQ(untried_if_returned_before(60s), 0U);
 }
 
+TEST_F(ActivityWatchTest, ARestartThatEndsAHangMayLoseWritesToHotShards) {
+  const auto has_missed = [this](bool hangs, bool restarts, bool is_hot) {
+    target().listing = std::make_shared<const ShardListing>(
+        ShardListing{.copies = {{.shard = kShard, .seen_since = now_, .is_hot = is_hot}},
+                     .asked_at = now_,
+                     .cluster = report_.cluster});
+    report_.nodes[0].is_hung = hangs;
+    After(1);
+    report_.nodes[0].is_hung = false;
+    if (restarts) Restart();
+    After(1);
+    return report_.nodes[0].missed_writes.contains(kShard);
+  };
+  EXPECT_FALSE(has_missed(true, false, true)) << "the blocked writes have gone through";
+  EXPECT_FALSE(has_missed(false, true, true));
+  EXPECT_FALSE(has_missed(true, true, false));
+  EXPECT_TRUE(has_missed(true, true, true));
+  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos + 1);
+  EXPECT_FALSE(has_missed(false, false, true));
+}
+
 TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {
   queue() = {.failed = 1, .bytes_written = 100};
   After(1);

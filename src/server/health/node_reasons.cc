@@ -170,6 +170,32 @@ void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeRea
             .commands = {"influxd-ctl heal"}});
 }
 
+/// Reports a node that stores writes again, until the copies for which it failed are compared or
+/// repaired.
+void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, NodeReasonList* out) {
+  if (node.is_hung || node.write_fault() != nullptr) return;
+  std::vector<ShardId> shards;
+  for (const auto& [shard, missed_at] : node.missed_writes) {
+    // A finding has a reason of its own.
+    const model::ShardVerdict* verdict =
+        model::ObservationsOf(judge.cluster()).verdicts.Find(shard);
+    if (verdict != nullptr && !verdict->is_clean()) continue;
+    const fitness::JudgedShard judged = judge.OfShard(shard);
+    const fitness::JudgedCopy* copy = judged.Find(node.node.id);
+    if (judged.is_written && copy != nullptr && copy->conditions.Has(kWritesMissed)) {
+      shards.push_back(shard);
+    }
+  }
+  if (shards.empty()) return;
+  out->Add(node.node.id,
+           {.code = "data-node-writes-missed",
+            .text = DataNodeName(node) + " has failed writes or has hung, and may lack points of " +
+                    NameShards(shards),
+            .advice = "wait until verification has compared the replicas, or merge them now; first "
+                      "repeat any DELETE that has failed, or its points come back",
+            .commands = {"influxd-ctl heal"}});
+}
+
 /// Formats the failures per second, as in "0.03", "2.5" or "120".
 std::string FailureRateText(const WriteFault& fault) {
   const double rate =
@@ -343,6 +369,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
     }
     if (!is_leader || !facts.watches_activity || is.Has(kDown)) continue;
     AddWrites(census, node, &list);
+    if (facts.verifies) AddMissedWrites(judge, node, &list);
     AddStalledHandoff(census, node, &list);
     AddUnreadStatistics(node, facts.instant, &list);
   }

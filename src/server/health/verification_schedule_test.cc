@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // When shards are compared, in the simulated world.
+#include <set>
+#include <string>
 #include <vector>
 
 #include "model/conditions/observations.h"
@@ -12,6 +14,15 @@ namespace {
 
 VerificationBacklog BacklogOf(World& world) {
   return world.verifier().backlog().value_or(VerificationBacklog{.shards = 999'999});
+}
+
+std::set<std::string> ReasonCodesOf(World& world) {
+  ClusterFacts facts = FactsOf(world);
+  facts.verifies = true;
+  const ClusterStatus status = AssessCluster(facts);
+  std::set<std::string> codes;
+  for (const HealthReason& reason : status.reasons) codes.insert(reason.code);
+  return codes;
 }
 
 TEST(VerificationSchedule, AnHourOfWritesWithRestartsAddsNoFile) {
@@ -138,6 +149,32 @@ TEST(VerificationSchedule, DroppedHandoffIsRememberedUntilItsShardIsCompared) {
     EXPECT_EQ(world.comparisons, 2U);
     EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
   });
+}
+
+TEST(VerificationSchedule, MissedWritesAreReportedUntilTheirShardIsCompared) {
+  for (const bool loses_points : {false, true}) {
+    InWorld([&](World& world) {
+      const ShardId shard = AddReplicated(world, {kA, kB}, 100'000);
+      world.Verify(false);
+      world.RunFor(minutes(3));
+      ASSERT_TRUE(IsAllVerified(world));
+      const std::uint64_t before = world.comparisons;
+      world.node(kB).is_full = true;
+      WriteFor(world, shard, minutes(2));
+      EXPECT_EQ(world.comparisons, before) << "the copy cannot be flushed";
+      // A node queues nothing for its own copy.
+      if (loses_points) world.node(kB).queues.clear();
+      world.node(kB).is_full = world.node(kB).copies[shard].is_unflushed = false;
+      world.Crash(kB, seconds(1));
+      world.RunFor(seconds(2));
+      EXPECT_EQ(ReasonCodesOf(world), std::set<std::string>{"data-node-writes-missed"});
+      WriteFor(world, shard, minutes(3));
+      const std::set<std::string> codes = ReasonCodesOf(world);
+      EXPECT_FALSE(codes.contains("data-node-writes-missed"));
+      EXPECT_EQ(codes.contains("replicas-incomplete"), loses_points);
+      EXPECT_EQ(codes.empty(), !loses_points);
+    });
+  }
 }
 
 }  // namespace

@@ -72,6 +72,7 @@ datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node, const Clock&
   for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
   for (const auto& [shard, copy] : data_node.copies) {
     statistics.shards[shard].cache_bytes = copy.cached * kSimPointBytes;
+    statistics.shards[shard].log_errors = copy.is_unflushed ? 1 : 0;
     if (copy.unindexed > 0) {
       statistics.shards[shard].files = 1;
       statistics.shards[shard].indexed_series = copy.points.size() - copy.unindexed;

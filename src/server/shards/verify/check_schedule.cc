@@ -39,7 +39,9 @@ CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
   const auto counters = shards.find(shard);
   owner.cache_bytes = counters == shards.end() ? 0 : counters->second.cache_bytes;
   owner.file_bytes = counters == shards.end() ? 0 : counters->second.file_bytes;
-  owner.log_errors = counters == shards.end() ? 0 : counters->second.log_errors;
+  // A copy whose write-ahead log has failed cannot be flushed until its node restarts.
+  owner.has_missed_writes = node.missed_writes.contains(shard) && node.write_fault() == nullptr &&
+                            (counters == shards.end() || counters->second.log_errors == 0);
   owner.stored_points = counters == shards.end() ? 0 : counters->second.points;
   owner.counted_at = node.activity->asked_at;
   owner.restarted_at = node.activity->restarted_at;
@@ -180,9 +182,12 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
     const LossSign sign = watch.loss.Observe(check, statistics_at, tick_);
     due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
-    // Dropped handoff makes a shard suspect. ForgetVerdicts() removes an earlier clean verdict.
-    watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident || check.has_lost_log ||
-                       (verdict == nullptr && HasDroppedHandoff(cluster, report, shard));
+    // ForgetVerdicts() removes a clean verdict from before the missed writes.
+    const bool has_missed_writes =
+        verdict == nullptr && (HasDroppedHandoff(cluster, report, shard) ||
+                               std::ranges::any_of(check.owners, &CheckedOwner::has_missed_writes));
+    watch.is_suspect =
+        watch.is_suspect || sign == LossSign::kEvident || check.has_lost_log || has_missed_writes;
     check.is_at_rest = IsAtRest(check, watch, wall);
     ++(check.is_at_rest ? due.at_rest : due.busy);
     auto urgency = UrgencyOf(check, watch, verdict, now);

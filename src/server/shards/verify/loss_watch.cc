@@ -57,14 +57,6 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
   copy->other_file_bytes = others;
 }
 
-// Detects a restart after the write-ahead log has failed, which loses the writes that were only in
-// the cache. Before the restart the copy cannot be flushed, so a comparison would fail.
-void LossWatch::ObserveLog(const CheckedOwner& owner, Copy* copy) {
-  if (!owner.log_errors) return;
-  const bool was_broken = std::exchange(copy->has_broken_log, *owner.log_errors > 0);
-  if (was_broken && !copy->has_broken_log) copy->has_lost_points = true;
-}
-
 // Detects a copy that falls behind. Replicas with the same writes keep their difference in size.
 void LossWatch::ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner,
                             Copy* copy) const {
@@ -93,7 +85,6 @@ LossSign LossWatch::Observe(const ReplicaCheck& check, Instant statistics_at, Du
   for (const CheckedOwner& owner : check.owners) {
     Copy& copy = copies_[owner.id];
     ObserveFiles(check, owner, &copy);
-    ObserveLog(owner, &copy);
     if (is_new_listing) ObserveSize(check, owner, &copy);
     if (copy.has_lost_points) sign = LossSign::kEvident;
     if (!copy.behind_since) continue;

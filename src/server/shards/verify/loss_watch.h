@@ -47,12 +47,10 @@ class LossWatch {
     std::uint64_t other_file_bytes = 0;
     std::optional<Instant> restarted_at{};
     std::uint64_t stored_points = 0;
-    bool has_broken_log = false;
     bool has_lost_points = false;
   };
 
   static void ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy);
-  static void ObserveLog(const CheckedOwner& owner, Copy* copy);
   void ObserveSize(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) const;
 
   std::map<NodeId, Copy> copies_;

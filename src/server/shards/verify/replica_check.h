@@ -37,8 +37,9 @@ struct CheckedOwner {
   std::optional<std::uint64_t> file_bytes{};
   Instant counted_at{};
   std::optional<Instant> restarted_at{};
-  std::optional<std::uint64_t> log_errors{};     ///< Since the node opened the copy.
-  std::optional<std::uint64_t> stored_points{};  ///< The same.
+  std::optional<std::uint64_t> stored_points{};  ///< Since the node opened the copy.
+  /// It may lack writes that it failed to store, and has recovered so that it can be compared.
+  bool has_missed_writes = false;
 };
 
 struct ReplicaCheck {

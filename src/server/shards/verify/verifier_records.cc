@@ -3,6 +3,7 @@
 //
 // The part of the verifier that commits verdicts and notes.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/log.h"
@@ -35,6 +36,17 @@ std::optional<model::ShardVerdict> WithoutQueuedDifferences(
     verdict.listings = 0;  // Matches no listing, so the shard is compared again.
   }
   return verdict.is_clean() ? std::nullopt : std::optional(std::move(verdict));
+}
+
+/// By shard, when an owner last failed to store a write, or a handoff queue dropped one.
+std::map<ShardId, std::int64_t> LastMissedWrites(const CensusReport& report) {
+  std::map<ShardId, std::int64_t> last;
+  const auto add = [&](const std::map<ShardId, WallTime>& times) {
+    for (const auto& [shard, time] : times) last[shard] = std::max(last[shard], time.unix_nanos);
+  };
+  add(report.dropped_handoff);
+  for (const DataNodeReport& node : report.nodes) add(node.missed_writes);
+  return last;
 }
 
 void LogFinding(const model::ShardVerdict& verdict) {
@@ -126,10 +138,11 @@ void Verifier::ForgetVerdicts(const CensusReport& report) {
     // If the commit fails, the next round must read the same jobs again.
     if (!Commit(std::exchange(command, {}))) examined_.clear();
   };
+  const std::map<ShardId, std::int64_t> missed = LastMissedWrites(report);
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
-    const auto drop = report.dropped_handoff.find(id);
-    const bool is_outdated = drop != report.dropped_handoff.end() && of.is_clean() &&
-                             of.compared_at <= drop->second.unix_nanos;
+    const auto last = missed.find(id);
+    const bool is_outdated =
+        last != missed.end() && of.is_clean() && of.compared_at <= last->second;
     const model::ShardView shard = model::FindShard(*cluster, id);
     const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
     if (!is_needed || is_outdated || contradicted.contains(id)) command.forgotten.push_back(id);

@@ -35,7 +35,6 @@ struct CopySizes {
   std::uint64_t log = 0;
   std::uint64_t cache = 0;
   bool has_queue = false;
-  std::optional<std::uint64_t> log_errors = 0;  ///< A count.
 };
 
 class LossWatchTest : public ::testing::Test {
@@ -54,8 +53,7 @@ class LossWatchTest : public ::testing::Test {
                                 .bytes = (copy.files + copy.log + grown) * kMegabyte,
                                 .has_queue = copy.has_queue,
                                 .cache_bytes = (copy.cache + grown) * kMegabyte,
-                                .file_bytes = copy.files * kMegabyte,
-                                .log_errors = copy.log_errors});
+                                .file_bytes = copy.files * kMegabyte});
       }
       check.owners[1].restarted_at = restarted_at_;
       is_evident = watch_.Observe(check, now_, seconds(10)) == LossSign::kEvident || is_evident;
@@ -107,14 +105,6 @@ TEST_F(LossWatchTest, ACompactionOfAllReplicasAroundARestartIsNoEvidence) {
   EXPECT_FALSE(Suspects({100, 1, 1}, {100, 1, 1}));
   RestartSecond();
   EXPECT_FALSE(Suspects({70, 7, 7}, {69, 7, 7}));
-}
-
-TEST_F(LossWatchTest, ARestartAfterAFailedLogIsEvidenceHoweverSmallTheLoss) {
-  EXPECT_FALSE(Suspects({1000, 1, 1}, {1000, 1, 1}));
-  EXPECT_FALSE(Suspects({1000, 7, 7}, {1000, 6, 7, false, 30})) << "the copy cannot be flushed";
-  EXPECT_FALSE(Suspects({1000, 7, 7}, {1000, 6, 7, false, std::nullopt})) << "no statistics";
-  RestartSecond();
-  EXPECT_TRUE(Suspects({1000, 13, 13}, {1000, 12, 12}));
 }
 
 TEST(ComparisonSpeed, StartsFromTheRateAndLearns) {
