@@ -7,6 +7,7 @@
 
 #include "base/os/await.h"
 #include "model/jobs/shard_jobs.h"
+#include "model/lookups.h"
 #include "server/census/census.h"
 #include "server/shards/orders/shard_moves.h"
 #include "store/execute_and_wait.h"
@@ -33,6 +34,18 @@ Status CheckSucceeded(const model::ShardJob& job) {
   return status;
 }
 
+/// Whether an unfinished task of the job reads or writes a copy on the node.
+bool UsesCopyOn(const model::Cluster& cluster, const model::ShardJob& job, NodeId node) {
+  bool is_used = false;
+  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    const model::ShardView shard = model::FindShard(cluster, task.shard);
+    is_used = is_used || task.source == node || task.destination == node ||
+              (shard && shard.owners->Contains(node));
+    return is_used;
+  });
+  return is_used;
+}
+
 }  // namespace
 
 bool ShardMoves::Pause(Duration span) const {
@@ -49,8 +62,11 @@ std::string ShardMoves::WhyStalled(const model::ShardJob& job) const {
   const auto report = env_.census.report();
   for (const DataNodeReport& node : report->nodes) {
     const bool is_needed = std::ranges::find(job.absent, node.node.id) == job.absent.end();
-    if (is_needed && node.state == DataNodeState::kDown) {
-      return "waits for data node " + node.node.tcp_address + ", which is down";
+    const bool is_down = node.state == DataNodeState::kDown;
+    if (is_needed &&
+        (is_down || (node.is_hung && UsesCopyOn(*report->cluster, job, node.node.id)))) {
+      return "waits for data node " + node.node.tcp_address + ", which is " +
+             (is_down ? "down" : "hung");
     }
   }
   return "";

@@ -266,6 +266,12 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   const auto before = FindIdleShard(*view->cluster, shard);
   if (!before) return tl::unexpected(before.error());
   if (force == Force::kYes || !IsKept(*before->database, *before->group)) {
+    // A hung node would accept the deletion, and then not respond to it.
+    const auto last = env_.census.report();
+    if (const DataNodeReport* seen = last->Find(node.id); seen != nullptr && seen->is_hung) {
+      return Fail(ErrorCode::kPrecondition, WhyUnfit({fitness::Condition::kHung},
+                                                     fitness::Purpose::kSource, node.tcp_address));
+    }
     return std::optional<model::ShardTask>();
   }
   const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
