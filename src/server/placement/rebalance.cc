@@ -4,6 +4,7 @@
 // The phases of a rebalance: the rules, then the spread of the policies and the bytes.
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -172,9 +173,7 @@ void LimitMoves(std::size_t moves_max, Plan* plan) {
   for (; plan->moves.size() > moves_max; plan->moves.pop_back()) Uncount(plan->moves.back(), plan);
 }
 
-}  // namespace
-
-Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
+Plan PlanFreeShards(const Layout& layout, const RebalanceOptions& options) {
   Planning planning(layout);
   const bool are_databases_uneven = PlaceDatabases(layout, options, &planning);
   std::vector<ShardIndex> movable;
@@ -195,6 +194,40 @@ Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
   KeepRefusedDatabases(layout, &plan);
   GroupMovesByDatabase(&plan);
   LimitMoves(options.moves_max, &plan);
+  return plan;
+}
+
+/// Refuses the shards that would move if no condition of their copies forbade a change.
+void RefuseHeldShards(const Layout& layout, const RebalanceOptions& options, Plan* plan) {
+  std::map<ShardId, std::string> held;
+  for (const Shard& shard : layout.shards) {
+    if (shard.job != 0) continue;
+    if (std::string why = WhyHeld(layout, shard); !why.empty()) held[shard.id] = std::move(why);
+  }
+  if (held.empty()) return;
+  fitness::Conditions holding;
+  for (const fitness::Row& row : fitness::Table()) {
+    holding.Set(row.condition, row.bars.Has(fitness::Purpose::kChange));
+  }
+  Layout freed = layout;
+  for (Node& node : freed.nodes) node.conditions = node.conditions.Without(holding);
+  for (Shard& shard : freed.shards) {
+    for (Replica& replica : shard.owners) replica.conditions = replica.conditions.Without(holding);
+  }
+  for (const Move& move : PlanFreeShards(freed, options).moves) {
+    if (auto why = held.extract(move.shard)) {
+      plan->refusals.push_back({move.shard, std::move(why.mapped())});
+    }
+  }
+  std::ranges::sort(plan->refusals, {}, &Refusal::shard);
+}
+
+}  // namespace
+
+Plan PlanRebalance(const Layout& layout, const RebalanceOptions& options) {
+  Plan plan = PlanFreeShards(layout, options);
+  // An empty plan says that no move would help, which must not be due to a passing condition.
+  if (plan.moves.empty() && plan.refusals.empty()) RefuseHeldShards(layout, options, &plan);
   return plan;
 }
 
