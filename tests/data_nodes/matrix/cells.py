@@ -94,6 +94,7 @@ def _stage(world: World, cell: Cell) -> None:
     if command.gives_up_points:
         world.harm(world.source, misleads=True)
         world.consents.add("give-up-shards")
+    world.is_forced = any("-force" in line for line in command.lines)
 
 
 def _run_command(world: World, cell: Cell) -> int:

@@ -77,6 +77,8 @@ class World:
         self.misread: set[str] = set()
         #: Commands that give up points, and that the operator accepts as advice.
         self.consents: set[str] = set()
+        #: The command under test skips the usual checks.
+        self.is_forced = False
         #: Odd while a node stops or starts, which can break the requests that are in flight.
         self.disturbances = 0
         self.restarts = 0
