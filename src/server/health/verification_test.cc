@@ -266,6 +266,22 @@ TEST(Verification, AComparisonOnRequestIsEvidenceAgainstAShardThatTakesWrites) {
   });
 }
 
+TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAnOwnersAbsence) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    world.Verify(false);
+    WriteFor(world, shard, minutes(1));
+    world.node(kB).copies.at(shard).points.erase(1);
+    world.on_step = [&](const model::AdvanceTask& step) {
+      if (step.result == model::TaskResult::kDiffers) world.Crash(kB, seconds(30));
+    };
+    world.Commit(
+        model::StartJob{.kind = model::JobKind::kCompare, .tasks = {{shard, TaskKind::kCompare}}});
+    WriteFor(world, shard, minutes(4));
+    EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
 TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

@@ -121,7 +121,9 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(const model::Cluster& clu
       const model::ShardView shard = model::FindShard(cluster, task->shard);
       const bool is_news =
           verdict == nullptr || (verdict->is_clean() && verdict->compared_at < job->advanced_at);
-      if (shard && is_news && report.ListingsOf({task->shard, shard.owners->list(), {}})) {
+      if (!shard || !is_news) return;
+      // An absent owner explains a refusal, but not a difference.
+      if (task->result == kDiffers || report.ListingsOf({task->shard, shard.owners->list(), {}})) {
         shards.insert(task->shard);
       }
     });
