@@ -154,9 +154,15 @@ def free_restart_and_heal(world):
     world.cluster.must("heal", *kit.TO_THE_END)
 
 
-def restart_all(world):
+def restart_and_await_verification(world):
     for node in world.nodes:
         disk_kit.restart(node)
+    reason = "data-node-writes-missed"
+    world.wait_until("the restart", lambda found: reason in codes(found), MINUTE)
+    # Verification waits for the removal of a queue that is older than the restart, which takes up to a minute.
+    found = world.wait_until("the verification", lambda found: reason not in codes(found), 3 * MINUTE)
+    if "replicas-incomplete" in codes(found):
+        world.cluster.must("heal", *kit.TO_THE_END)
 
 
 def partition(world):
@@ -261,7 +267,8 @@ class Fault:
 FAULTS = [
     Fault("killed", lambda w: w.last.kill(), lambda w: w.last.start(), "data-node-down"),
     Fault("frozen", lambda w: w.last.pause(), lambda w: w.last.resume(), "data-node-down"),
-    Fault("delete_deadlock", deadlock, restart_all, "data-node-hung", culprit=None, needs_real_nodes=True),
+    Fault("delete_deadlock", deadlock, restart_and_await_verification, "data-node-hung", culprit=None,
+          needs_real_nodes=True),
     Fault("endless_upload", hold_upload, lambda w: disk_kit.restart(w.last), "data-node-hung"),
     Fault("full_disk", fill_after_many_writes, free_restart_and_heal, "writes-failing", culprit=0,
           has_small_disks=True),
