@@ -38,8 +38,8 @@ def follow_advice(world: World) -> None:
             # Advice may take a moment to end, and a failed command is not repeated at once.
             if time.monotonic() > last_run.get(command, 0) + 15:
                 world.note("status advises: " + "; ".join(cause["text"] for cause in found["causes"]))
-                confirmation = " -y" * command.startswith((*_JOBS, "restore -abort"))
-                world.run(command + confirmation + " -wait 60s" * command.startswith(_JOBS))
+                flags = " -y" if command.startswith("restore -abort") else ""
+                world.run(command + (" -y -wait 60s" if command.startswith(_JOBS) else flags))
                 last_run[command] = time.monotonic()
                 break
         time.sleep(1)
