@@ -23,6 +23,7 @@ enum class FeatureLevel : std::uint32_t {
   kShardNotes,     ///< Notes on written and lost shards; new groups avoid full nodes.
   kDiskEpochs,     ///< Epochs of disks, placement rules, maintenance, index findings, RecordMerge.
   kDatabaseMoves,  ///< Moves of whole databases, records of flushed copies, PassLease.
+  kEvidence,       ///< Evidence that names its disks; records of the runs of continuous queries.
   kEnd,
 };
 
