@@ -122,7 +122,7 @@ TEST(SnapshotCodec, KeepsOpenRestoresAndTheLastBackup) {
 }
 
 TEST(SnapshotCodec, KeepsNotesOnShards) {
-  const model::ShardNote note{ShardId(4), model::ShardPresence::kLost, 5, -6, true, 7};
+  const model::ShardNote note{ShardId(4), model::ShardPresence::kLost, 5, -6, true, 7, {NodeId(2)}};
   model::Observations observations;
   observations.notes.Set(note.shard, note);
   model::PrivateState state;

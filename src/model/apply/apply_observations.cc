@@ -93,6 +93,8 @@ Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext&) {
     if (note.presence < ShardPresence::kWritten || note.presence > ShardPresence::kGivenUp) {
       return Rejected("unknown presence");
     }
+    // An older server ignores this field, and all replicas must agree.
+    if (draft.internal.feature_level < FeatureLevel::kEvidence) note.missed_by.clear();
     const ShardNote* old = observations.notes.Find(note.shard);
     if (old == nullptr && observations.notes.size() >= kShardNotesMax) continue;
     if (old != nullptr && old->presence == ShardPresence::kGivenUp &&

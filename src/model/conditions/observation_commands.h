@@ -92,6 +92,9 @@ struct ShardNote {
   /// Handoff for it was dropped, and no later comparison has found its replicas equal.
   bool has_dropped_handoff = false;
   std::uint64_t new_bytes = 0;  ///< Like `bytes`, of what has been written since the loss.
+  /// The owners that may lack writes, until a repair or a comparison has examined their copies.
+  /// Sorted. From level kEvidence on.
+  std::vector<NodeId> missed_by{};
   friend bool operator==(const ShardNote&, const ShardNote&) = default;
 };
 

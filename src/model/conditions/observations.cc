@@ -25,14 +25,15 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
 }
 
 SequenceDigest ShardNoteTraits::Of(const ShardNote& note) {
-  return SequenceDigest(DigestBuilder()
-                            .Add(note.shard.value())
-                            .Add(std::uint64_t{static_cast<std::uint32_t>(note.presence)})
-                            .Add(note.bytes)
-                            .Add(static_cast<std::uint64_t>(note.modified_at))
-                            .Add(std::uint64_t{note.has_dropped_handoff})
-                            .Add(note.new_bytes)
-                            .Finish());
+  DigestBuilder builder;
+  builder.Add(note.shard.value())
+      .Add(std::uint64_t{static_cast<std::uint32_t>(note.presence)})
+      .Add(note.bytes)
+      .Add(static_cast<std::uint64_t>(note.modified_at))
+      .Add(std::uint64_t{note.has_dropped_handoff})
+      .Add(note.new_bytes);
+  for (const NodeId node : note.missed_by) builder.Add(node.value());
+  return SequenceDigest(builder.Finish());
 }
 
 const NotedCondition* Observations::Find(NodeId node, NodeCondition condition) const {

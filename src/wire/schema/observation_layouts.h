@@ -68,7 +68,8 @@ struct Layout<model::ShardNote> {
                  Required(3, "bytes", &T::bytes),
                  Required(4, "modified_at", &T::modified_at),
                  Required(5, "has_dropped_handoff", &T::has_dropped_handoff),
-                 Required(6, "new_bytes", &T::new_bytes)};
+                 Required(6, "new_bytes", &T::new_bytes),
+                 Repeated(7, "missed_by", &T::missed_by)};
 };
 
 template <>
