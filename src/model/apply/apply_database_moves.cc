@@ -189,7 +189,11 @@ Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry
   if (!job) return job.error();
   if (command.task >= job->tasks.size()) return Rejected("task not found");
   ShardTask task = *job->tasks.at(command.task);
-  if (ActiveMoveOf(*job, task) == nullptr) return Rejected("the task belongs to no active move");
+  const bool holds_refill = task.kind == TaskKind::kRefill && command.to <= TaskWait::kCopied &&
+                            draft.internal.feature_level >= FeatureLevel::kEvidence;
+  if (ActiveMoveOf(*job, task) == nullptr && !holds_refill) {
+    return Rejected("the task belongs to no active move");
+  }
   if (task.result != TaskResult::kNone) return Rejected("the task is being undone");
   if (task.wait != command.from || !CanWaitAt(task, command.to)) {
     return Rejected("the task is at another step");

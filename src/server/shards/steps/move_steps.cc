@@ -29,6 +29,7 @@ model::HoldTask StepReplay::HoldCommand(TaskWait to) const {
 }
 
 void StepReplay::Join() {
+  if (memory_.copies_ahead) return Hold(TaskWait::kCopied);
   if (IsInMove() && !(memory_.joins_alone && task_.wait != TaskWait::kNone)) {
     return Hold(task_.wait == TaskWait::kNone ? TaskWait::kCopied : TaskWait::kReady);
   }

@@ -127,6 +127,8 @@ struct StepMemory {
   bool has_upload = false;
   /// The driver's gate lets the task join without its move.
   bool joins_alone = false;
+  /// The driver's gate lets a refill copy its shard, but not join yet.
+  bool copies_ahead = false;
   /// At kReady: this leader has merged the waiting copy, and the job was not paused since.
   bool is_merged = false;
 

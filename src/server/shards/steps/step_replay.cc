@@ -108,7 +108,7 @@ TaskAction StepReplay::Run() && {
 
 void StepReplay::RunStep() {
   const TaskKind kind = task_.kind;
-  if (IsInMove() && !IsUndoing()) {
+  if ((IsInMove() || kind == TaskKind::kRefill) && !IsUndoing()) {
     if (task_.wait == TaskWait::kCopied) return MergeWaitingCopy();
     if (task_.wait == TaskWait::kReady) return JoinDatabase();
     if (task_.wait == TaskWait::kCaughtUp) return ReleaseDatabase();
