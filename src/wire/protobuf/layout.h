@@ -51,7 +51,7 @@ struct Optional {
 
   bool Decode(const Field& field, DecodeScope& scope, T* out) const {
     std::optional<V>& value = out->*member;
-    if (!value) value.emplace();
+    if (!value) value = V();
     return Value<V>::Decode(field, scope, &*value) || scope.FailWithin(name);
   }
   void Encode(const T& message, BackwardWriter& out) const {
