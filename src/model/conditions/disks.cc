@@ -32,6 +32,9 @@ Digest StateDigest(const Disks& disks) {
     builder.Add(disk.displaced.size());
     for (const DisplacedCopy& copy : disk.displaced)
       builder.Add(copy.shard.value()).Add(copy.epoch);
+    if (disk.changed_in != LogIndex()) {
+      builder.Add("changed").Add(disk.changed_in.value()).Add(disk.log_lost_in.value());
+    }
     if (disk.started == 0) continue;
     builder.Add(static_cast<std::uint64_t>(disk.started)).Add(disk.flushed.size());
     for (const ShardId shard : disk.flushed) builder.Add(shard.value());

@@ -51,6 +51,9 @@ struct NodeDisk {
   std::int64_t started = 0;         ///< When the node's process started, by the node's clock.
   std::vector<ShardId> flushed{};   ///< The copies that have files; sorted.
   std::vector<ShardId> unloaded{};  ///< The copies that it opened without their files; sorted.
+  // From feature level kEvidence on; 0 if no entry of that level has recorded such a change.
+  LogIndex changed_in{};   ///< The last entry that recorded another disk or a lost log.
+  LogIndex log_lost_in{};  ///< The last entry that recorded a lost log.
 
   /// Null unless the node's copy of that shard is displaced.
   [[nodiscard]] const DisplacedCopy* Find(ShardId shard) const;

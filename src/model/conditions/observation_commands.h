@@ -40,6 +40,7 @@ struct ShardVerdict {
   std::string problem{};        ///< Why the replicas could not be compared; empty if they could.
   /// Owners whose index lacks series that their files have. From level kDiskEpochs on.
   std::vector<IncompleteCopy> unindexed{};
+  LogIndex disks_as_of{};  ///< See evidence.h.
 
   [[nodiscard]] bool is_clean() const {
     return incomplete.empty() && conflicts == 0 && problem.empty() && unindexed.empty();

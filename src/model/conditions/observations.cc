@@ -21,6 +21,7 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
   for (const IncompleteCopy& copy : verdict.unindexed) {
     builder.Add("unindexed").Add(copy.node.value()).Add(copy.missing);
   }
+  if (verdict.disks_as_of != LogIndex()) builder.Add("disks").Add(verdict.disks_as_of.value());
   return SequenceDigest(builder.Finish());
 }
 

@@ -29,6 +29,7 @@ struct HoldTask {
   std::string detail{};
   std::uint64_t missing_values = 0;  ///< As in AdvanceTask.
   bool is_unknown_copy = false;      ///< As in ChangeShardOwners, for the node that will leave.
+  LogIndex disks_as_of{};            ///< See evidence.h.
 };
 
 /// Brings a move to its next phase: kJoined makes every destination an owner of its shard, and
@@ -41,6 +42,7 @@ struct MoveDatabase {
   JobId job{};
   std::uint32_t move = 0;  ///< As in ShardTask.
   MovePhase phase = MovePhase::kJoined;
+  LogIndex disks_as_of{};  ///< See evidence.h.
 };
 
 }  // namespace almanac::model

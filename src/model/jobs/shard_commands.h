@@ -30,6 +30,7 @@ struct StartJob {
   std::vector<NodeId> absent{};  ///< Dead nodes, which adding a replica does not wait for.
   std::string request{};         ///< If a listed job has this name, its id is the outcome instead.
   std::vector<DatabaseMove> moves{};  ///< From level kDatabaseMoves on.
+  LogIndex disks_as_of{};             ///< See evidence.h.
 };
 
 /// Pauses (kPaused), resumes (kRunning) or cancels (kCancelling) a job that has not ended.
@@ -53,6 +54,7 @@ struct ChangeShardOwners {
   std::vector<NodeId> required{};
   bool is_unknown_copy = false;    ///< Sets NodeMarks::has_unknown_copies of `remove`.
   bool only_if_ownerless = false;  ///< Rejected if the shard has an owner.
+  LogIndex disks_as_of{};          ///< See evidence.h. Unused inside another command.
 };
 
 /// Moves a task from one step to the next, together with the change of owners that belongs to it.
@@ -72,6 +74,9 @@ struct AdvanceTask {
   std::uint64_t missing_values = 0;
   std::uint64_t differing_values = 0;
   std::optional<ChangeShardOwners> owners{};
+  LogIndex disks_as_of{};  ///< See evidence.h.
+  /// Every owner has each value of the copy that the task retires. From level kEvidence on.
+  bool has_proof = false;
 };
 
 /// Cancels one task; the rest of its job continues.
@@ -144,6 +149,7 @@ struct RefillReplica {
   std::uint64_t task = 0;
   NodeId source{};
   NodeId destination{};
+  LogIndex disks_as_of{};  ///< See evidence.h.
 };
 
 }  // namespace almanac::model

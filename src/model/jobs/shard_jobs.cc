@@ -33,6 +33,7 @@ Digest StateDigest(const ShardTask& task) {
     builder.Add(std::uint64_t{task.move}).Add(EnumNumber(task.wait));
     builder.Add(EnumNumber(task.outcome)).Add(std::uint64_t{task.is_late});
   }
+  if (task.retired != RetiredCopy::kUnknown) builder.Add("retired").Add(EnumNumber(task.retired));
   return builder.Add(task.missing_values).Add(task.differing_values).Finish();
 }
 
@@ -51,6 +52,7 @@ Digest StateDigest(const ShardJob& job) {
       for (const NodeId home : *homes) builder.Add(home.value());
     }
   }
+  if (job.disks_as_of != LogIndex()) builder.Add("disks").Add(job.disks_as_of.value());
   return builder.Add(job.progress().digest.Finish()).Finish();
 }
 

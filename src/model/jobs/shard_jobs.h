@@ -68,6 +68,7 @@ struct ShardJob {
   std::int64_t advanced_at = 0;  ///< When a task or the state last changed; finally, the end.
   ShardTasks tasks{};
   std::vector<DatabaseMove> moves{};
+  LogIndex disks_as_of{};  ///< As in StartJob.
 
   [[nodiscard]] const JobProgress& progress() const { return tasks.summary(); }
 

@@ -109,6 +109,14 @@ enum class TaskWait : std::uint32_t {
   kCaughtUp,  ///< At kCatchUp, or at kMerge for kDrop: the source can leave.
 };
 
+/// What is known about the copy that a task has disowned. From level kEvidence on.
+enum class RetiredCopy : std::uint32_t {
+  kUnknown = 0,
+  kSound,  ///< It was not displaced, and its disk has not changed since.
+  /// Every owner was emptied, and has got the copy's points. Later writes may be lost.
+  kRestored,
+};
+
 /// The work on one shard. A planner sets the fields up to `reason`.
 struct ShardTask {
   ShardId shard{};
@@ -130,6 +138,7 @@ struct ShardTask {
   /// With kCaughtUp: the task's result once the sources have left. With kNone, kRetire follows.
   TaskResult outcome = TaskResult::kNone;
   bool is_late = false;  ///< It was appended for a shard group that began during the job.
+  RetiredCopy retired = RetiredCopy::kUnknown;
 
   friend bool operator==(const ShardTask&, const ShardTask&) = default;
 };

@@ -66,6 +66,9 @@ constexpr auto kRows = std::to_array<Row>({
     {kDisplaced, "displaced", "runs on a new or old disk",
      "start each owner that is down, and run `heal`",
      {kReplica, kStandIn, kHeir, kSource}},
+    {kOldDisk, "old-disk", "runs on an old disk, which may hold deleted points",
+     "start it on its newest disk, or follow the advice of `status`",
+     {kHeir, kSource}},
     {kMissing, "missing", "has no copy", kRunHeal,
      {kReplica, kStandIn, kSource}},
     {kOtherDisk, "other-disk", "runs on a new or old disk, and no owner has the earlier points",
@@ -94,11 +97,24 @@ constexpr auto kRows = std::to_array<Row>({
      "wait until that has ended",
      {kChange, kStop}},
 });
+
+constexpr auto kVariants = std::to_array<Variant>({
+    {kSoleReplica, kReplica, {kDetached, kStarting}, {}},
+    {kRemovalHeir, kHeir, {kDisplaced}, {}},
+    {kAutoRepair, kHeir, {kUnindexed}, {kFull, kOtherDisk, kClaimed}},
+    {kRepairSource, kSource, {kOldDisk}, {}},
+    {kRefillSource, kSource, {}, {kOtherDisk}},
+    {kAutoRefillSource, kSource, {}, {kOtherDisk, kIncomplete, kIncomparable}},
+    {kService, kClients, {kMaintenance, kDraining}, {}},
+    {kOwnStop, kStop, {kQueuesUnknown, kQueuesHidden}, {}},
+    {kAutoHeal, kGiveUp, {kJustDown}, {}},
+});
 // clang-format on
 
-constexpr auto kPurposeNames =
-    std::to_array<std::string_view>({"replica", "stand-in", "heir", "source", "change",
-                                     "destination", "clients", "stop", "give-up"});
+constexpr auto kPurposeNames = std::to_array<std::string_view>(
+    {"replica", "stand-in", "heir", "source", "change", "destination", "clients", "stop", "give-up",
+     "sole-replica", "removal-heir", "auto-repair", "repair-source", "refill-source",
+     "auto-refill-source", "service", "own-stop", "auto-heal"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {
@@ -108,12 +124,19 @@ constexpr auto kBarsOfPurposes = [] {
       bars[purpose].Set(row.condition, row.bars.Has(static_cast<Purpose>(purpose)));
     }
   }
+  for (const Variant& variant : kVariants) {
+    bars[static_cast<std::size_t>(variant.purpose)] = bars[static_cast<std::size_t>(variant.base)]
+                                                          .Without(variant.allows)
+                                                          .With(variant.also_bars);
+  }
   return bars;
 }();
 
 const Row& RowOf(Condition condition) { return kRows.at(static_cast<std::size_t>(condition)); }
 
 }  // namespace
+
+std::span<const Variant> Variants() { return kVariants; }
 
 std::span<const Row> Table() { return kRows; }
 
@@ -135,10 +158,14 @@ bool IsFit(Conditions conditions, Purpose purpose) {
   return !conditions.HasAny(kBarsOfPurposes.at(static_cast<std::size_t>(purpose)));
 }
 
+bool IsBarredOnlyBy(Conditions conditions, Purpose purpose, Condition condition) {
+  return !IsFit(conditions, purpose) && IsFit(conditions.Without({condition}), purpose);
+}
+
 std::optional<Condition> FindBarringCondition(Conditions conditions, Purpose purpose) {
   if (IsFit(conditions, purpose)) return std::nullopt;
   for (const Row& row : kRows) {
-    if (conditions.Has(row.condition) && row.bars.Has(purpose)) return row.condition;
+    if (conditions.Has(row.condition) && !IsFit({row.condition}, purpose)) return row.condition;
   }
   return std::nullopt;
 }

@@ -30,6 +30,17 @@ enum class Purpose : std::uint8_t {
   kClients,      ///< The node gets clients.
   kStop,         ///< The node may stop for maintenance.
   kGiveUp,       ///< The node may be treated as lost, while it is down.
+
+  // Each of these differs from one of the above in a few conditions (see Variant).
+  kSoleReplica,       ///< kReplica, for a shard's only owner, which cannot lag behind another.
+  kRemovalHeir,       ///< kHeir in a removal, whose merge fills an emptied copy.
+  kAutoRepair,        ///< kHeir in a repair that no operator has asked for.
+  kRepairSource,      ///< kSource in a repair or a comparison that an operator has asked for.
+  kRefillSource,      ///< kSource in a refill that an operator has asked for.
+  kAutoRefillSource,  ///< kSource in an automatic refill.
+  kService,           ///< kClients, apart from an operator's marks.
+  kOwnStop,           ///< kStop, apart from the conditions that keep every node from stopping.
+  kAutoHeal,          ///< kGiveUp, where `heal-after` says how long a restart may take.
 };
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a
@@ -57,6 +68,7 @@ enum class Condition : std::uint8_t {
   // The conditions of one copy.
   kUnreadable,
   kDisplaced,
+  kOldDisk,
   kMissing,
   kOtherDisk,
   kIncomplete,
@@ -72,7 +84,7 @@ enum class Condition : std::uint8_t {
 };
 inline constexpr Condition kFirstCopyCondition = Condition::kUnreadable;
 
-/// A set of at most 32 enumerators.
+/// A set of at most 64 enumerators.
 template <typename Enum>
 class EnumSet {
  public:
@@ -94,14 +106,16 @@ class EnumSet {
   friend bool operator==(const EnumSet&, const EnumSet&) = default;
 
  private:
-  static constexpr std::uint32_t BitOf(Enum member) { return 1U << static_cast<unsigned>(member); }
-  static constexpr EnumSet Of(std::uint32_t bits) {
+  static constexpr std::uint64_t BitOf(Enum member) {
+    return std::uint64_t{1} << static_cast<unsigned>(member);
+  }
+  static constexpr EnumSet Of(std::uint64_t bits) {
     EnumSet set;
     set.bits_ = bits;
     return set;
   }
 
-  std::uint32_t bits_ = 0;
+  std::uint64_t bits_ = 0;
 };
 using Conditions = EnumSet<Condition>;
 
@@ -121,6 +135,15 @@ struct Row {
   EnumSet<Purpose> bars;
 };
 
+/// A purpose that is defined by its difference from another one.
+struct Variant {
+  Purpose purpose;
+  Purpose base;
+  Conditions allows;
+  Conditions also_bars;
+};
+
+[[nodiscard]] std::span<const Variant> Variants();
 /// One row for each condition, in their order.
 [[nodiscard]] std::span<const Row> Table();
 [[nodiscard]] std::string_view Name(Condition condition);
@@ -129,6 +152,8 @@ struct Row {
 [[nodiscard]] std::vector<std::string> NamesOf(Conditions conditions);
 
 [[nodiscard]] bool IsFit(Conditions conditions, Purpose purpose);
+/// Whether `condition` bars the purpose, and no other one of the conditions does.
+[[nodiscard]] bool IsBarredOnlyBy(Conditions conditions, Purpose purpose, Condition condition);
 /// Returns the first of the conditions that bars the purpose, if any does.
 [[nodiscard]] std::optional<Condition> FindBarringCondition(Conditions conditions, Purpose purpose);
 

@@ -53,5 +53,23 @@ TEST(ConditionTable, IsPrintedInTheManual) {
   EXPECT_THAT(printed, ::testing::ElementsAreArray(expected));
 }
 
+TEST(ConditionTable, ItsVariantsArePrintedInTheManual) {
+  std::vector<std::string> lines;
+  std::ifstream page(ALMANAC_CONDITIONS_PAGE);
+  for (std::string line; std::getline(page, line);) lines.push_back(line);
+  const auto cell = [](Conditions conditions) {
+    return conditions == Conditions() ? "nothing" : FormatList(NamesOf(conditions));
+  };
+  for (const Variant& variant : Variants()) {
+    EXPECT_THAT(lines, ::testing::Contains(::testing::StartsWith(
+                           "| " + std::string(Name(variant.purpose)) + " | " +
+                           std::string(Name(variant.base)) + " | " + cell(variant.allows) + " | " +
+                           cell(variant.also_bars) + " |")));
+    EXPECT_TRUE(IsFit(variant.allows, variant.purpose));
+    EXPECT_EQ(FindBarringCondition(variant.also_bars, variant.purpose).has_value(),
+              variant.also_bars != Conditions());
+  }
+}
+
 }  // namespace
 }  // namespace almanac::server::fitness

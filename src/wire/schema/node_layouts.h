@@ -95,7 +95,9 @@ struct Layout<model::NodeDisk> {
                                            Required(6, "log_lost_shard", &T::log_lost_shard),
                                            Defaulted(7, "started", &T::started),
                                            Repeated(8, "flushed", &T::flushed),
-                                           Repeated(9, "unloaded", &T::unloaded)};
+                                           Repeated(9, "unloaded", &T::unloaded),
+                                           Defaulted(10, "changed_in", &T::changed_in),
+                                           Defaulted(11, "log_lost_in", &T::log_lost_in)};
 };
 
 template <>

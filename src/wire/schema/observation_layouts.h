@@ -32,7 +32,8 @@ struct Layout<model::ShardVerdict> {
                                            Repeated(4, "incomplete", &T::incomplete),
                                            Required(5, "conflicts", &T::conflicts),
                                            Required(6, "problem", &T::problem),
-                                           Repeated(7, "unindexed", &T::unindexed)};
+                                           Repeated(7, "unindexed", &T::unindexed),
+                                           Defaulted(8, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>

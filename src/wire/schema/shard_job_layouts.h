@@ -29,6 +29,8 @@ struct Value<model::TaskKind> : Varint<model::TaskKind> {
 template <>
 struct Value<model::TaskWait> : Varint<model::TaskWait> {};
 template <>
+struct Value<model::RetiredCopy> : Varint<model::RetiredCopy> {};
+template <>
 struct Value<model::MovePhase> : Varint<model::MovePhase> {};
 template <>
 struct Value<model::TaskStep> : Varint<model::TaskStep> {};
@@ -55,7 +57,8 @@ struct Layout<model::ShardTask> {
                                            Defaulted(13, "move", &T::move),
                                            Defaulted(14, "wait", &T::wait),
                                            Defaulted(15, "outcome", &T::outcome),
-                                           Defaulted(16, "is_late", &T::is_late)};
+                                           Defaulted(16, "is_late", &T::is_late),
+                                           Defaulted(17, "retired", &T::retired)};
 };
 
 template <>
@@ -76,14 +79,16 @@ struct Layout<model::HoldTask> {
                                            Required(5, "outcome", &T::outcome),
                                            Required(6, "detail", &T::detail),
                                            Required(7, "missing_values", &T::missing_values),
-                                           Required(8, "is_unknown_copy", &T::is_unknown_copy)};
+                                           Required(8, "is_unknown_copy", &T::is_unknown_copy),
+                                           Defaulted(9, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>
 struct Layout<model::MoveDatabase> {
   using T = model::MoveDatabase;
-  static constexpr auto kRows = std::tuple{
-      Required(1, "job", &T::job), Required(2, "move", &T::move), Required(3, "phase", &T::phase)};
+  static constexpr auto kRows =
+      std::tuple{Required(1, "job", &T::job), Required(2, "move", &T::move),
+                 Required(3, "phase", &T::phase), Defaulted(4, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>
@@ -109,7 +114,7 @@ struct Layout<model::StartJob> {
       std::tuple{Required(1, "kind", &T::kind),     Required(2, "description", &T::description),
                  Repeated(3, "tasks", &T::tasks),   Required(4, "grace", &T::grace),
                  Repeated(5, "absent", &T::absent), Required(6, "request", &T::request),
-                 Repeated(7, "moves", &T::moves)};
+                 Repeated(7, "moves", &T::moves),   Defaulted(8, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>
@@ -127,7 +132,8 @@ struct Layout<model::ChangeShardOwners> {
                                            Required(3, "remove", &T::remove),
                                            Repeated(4, "required_owners", &T::required),
                                            Required(5, "is_unknown_copy", &T::is_unknown_copy),
-                                           Required(6, "only_if_ownerless", &T::only_if_ownerless)};
+                                           Required(6, "only_if_ownerless", &T::only_if_ownerless),
+                                           Defaulted(7, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>
@@ -141,7 +147,9 @@ struct Layout<model::AdvanceTask> {
                                            Required(6, "detail", &T::detail),
                                            Required(7, "missing_values", &T::missing_values),
                                            Required(8, "differing_values", &T::differing_values),
-                                           Optional(9, "owners", &T::owners)};
+                                           Optional(9, "owners", &T::owners),
+                                           Defaulted(10, "disks_as_of", &T::disks_as_of),
+                                           Defaulted(11, "has_proof", &T::has_proof)};
 };
 
 template <>
@@ -201,9 +209,9 @@ struct Layout<model::ForgetCopies> {
 template <>
 struct Layout<model::RefillReplica> {
   using T = model::RefillReplica;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "job", &T::job), Required(2, "task", &T::task),
-                 Required(3, "source", &T::source), Required(4, "destination", &T::destination)};
+  static constexpr auto kRows = std::tuple{
+      Required(1, "job", &T::job), Required(2, "task", &T::task), Required(3, "source", &T::source),
+      Required(4, "destination", &T::destination), Defaulted(5, "disks_as_of", &T::disks_as_of)};
 };
 
 // In a snapshot, jobs and tasks are records of their own.
@@ -220,7 +228,8 @@ struct Layout<model::ShardJob> {
                                            Repeated(7, "absent", &T::absent),
                                            Required(8, "started_at", &T::started_at),
                                            Required(9, "advanced_at", &T::advanced_at),
-                                           Repeated(10, "moves", &T::moves)};
+                                           Repeated(10, "moves", &T::moves),
+                                           Defaulted(11, "disks_as_of", &T::disks_as_of)};
 };
 
 template <>

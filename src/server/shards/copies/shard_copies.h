@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -175,6 +176,9 @@ struct Progress {
   std::atomic<std::uint64_t> bytes_uploaded{0};
   std::atomic<std::uint64_t> values_written{0};
   std::shared_ptr<TaskMemory> memory{};  ///< For the implementation.
+  /// If set, a merge calls this before each write, and ends with kRetry if it returns a reason. A
+  /// long merge can outlast the restart of a node on another disk.
+  std::function<std::string()> why_not_write = nullptr;
 };
 
 /// Thread-safe. Every wait has a deadline, also on a frozen node, and every call returns within a

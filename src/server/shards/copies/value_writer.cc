@@ -73,6 +73,11 @@ Attempt<> ValueWriter::Add(std::int64_t time, std::uint64_t bits, std::string_vi
 Attempt<> ValueWriter::Flush() {
   const std::size_t count = points_.size();
   if (count == 0) return {};
+  if (const auto& why_not = operation_.progress.why_not_write) {
+    if (std::string why = why_not(); !why.empty()) {
+      return tl::unexpected(Failure{Outcome::kRetry, std::move(why)});
+    }
+  }
   bytes_ = 0;
   Status step =
       operation_.client.WriteShard(destination_, operation_.shard.id, std::exchange(points_, {}));

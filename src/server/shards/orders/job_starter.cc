@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/os/await.h"
 #include "base/text/quantities.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/maintenance.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
@@ -404,9 +405,15 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   if (order.kind == OrderKind::kHeal && order.nodes.empty() && earlier == nullptr) {
     env_.verifier.MarkFlaws(*cluster, **census, &layout);
   }
+  return PlanJob(order, std::move(cluster), **census, now, std::move(layout), earlier);
+}
+
+Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model::Cluster> cluster,
+                           const CensusReport& census, WallTime now, placement::Layout layout,
+                           const model::ShardJob* earlier) {
   auto plan = order.is_for_strays() ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
   if (!plan) return tl::unexpected(plan.error());
-  if (order.kind == OrderKind::kMove) RefuseMoveOfLostShard(*cluster, **census, &*plan);
+  if (order.kind == OrderKind::kMove) RefuseMoveOfLostShard(*cluster, census, &*plan);
   if (order.kind == OrderKind::kDrain) RefuseArrivingShards(*cluster, order.nodes.at(0), &*plan);
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
   const std::vector<placement::Move> moves = std::exchange(planned.plan.moves, {});
@@ -422,8 +429,8 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
     return planned;
   }
   if (order.is_for_strays())
-    return PlanStrays(order, **census, &planned).map([&] { return planned; });
-  WarnOfNodes(**census, &planned);
+    return PlanStrays(order, census, &planned).map([&] { return planned; });
+  WarnOfNodes(census, &planned);
   const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);
   planned.omitted = moves.size() - count;
   for (std::size_t i = 0; i < count; ++i) {
@@ -431,7 +438,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   }
   if (order.kind == OrderKind::kCompare) return planned;
   if (order.kind == OrderKind::kHeal && order.nodes.empty()) {
-    AddRefills(*planned.cluster, **census, now, &planned.tasks);
+    AddRefills(*planned.cluster, census, now, &planned.tasks);
   }
   planned.homes = HomesOf(planned, layout.databases);
   if (order.kind != OrderKind::kMove &&
@@ -442,9 +449,22 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
   }
   planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
   WarnOfReplicaMerges(layout.shards, &planned);
-  WarnOfLosses(**census, &planned);
+  WarnOfLosses(census, &planned);
   WarnOfNodesInMaintenance(&planned);
   return planned;
+}
+
+model::Command StartCommandOf(const ShardOrder& order, const PlannedJob& planned) {
+  const model::StartJob start{.kind = JobKindOf(order.kind),
+                              .description = DescriptionOf(order),
+                              .tasks = planned.tasks,
+                              .absent = AbsentNodes(order, planned.nodes),
+                              .request = order.request_id,
+                              .moves = planned.moves,
+                              .disks_as_of = model::DisksAsOf(*planned.cluster)};
+  const bool refills =
+      std::ranges::count(start.tasks, model::TaskKind::kRefill, &model::ShardTask::kind) > 0;
+  return refills ? model::Command(model::SettleCopies{start}) : model::Command(start);
 }
 
 Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
@@ -452,17 +472,8 @@ Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
       !same) {
     return same;
   }
-  const model::StartJob start{.kind = JobKindOf(order.kind),
-                              .description = DescriptionOf(order),
-                              .tasks = planned->tasks,
-                              .absent = AbsentNodes(order, planned->nodes),
-                              .request = order.request_id,
-                              .moves = planned->moves};
-  const bool refills =
-      std::ranges::count(start.tasks, model::TaskKind::kRefill, &model::ShardTask::kind) > 0;
-  const auto started = store::ExecuteAndWait(
-      env_.store, env_.clock,
-      refills ? model::Command(model::SettleCopies{start}) : model::Command(start), order.origin);
+  const auto started =
+      store::ExecuteAndWait(env_.store, env_.clock, StartCommandOf(order, *planned), order.origin);
   if (!started) return tl::unexpected(started.error());
   planned->job = model::JobId(started->outcome.value);
   env_.driver.Tick();

@@ -29,6 +29,7 @@ namespace almanac::server {
 class Census;
 class JobDriver;
 class Verifier;
+struct CensusReport;
 
 enum class OrderKind : std::uint8_t {
   kMove,
@@ -78,6 +79,14 @@ struct PlannedJob {
   std::vector<std::string> notes = {};
   std::vector<model::DatabaseMove> moves = {};  ///< Each stores its homes when it joins.
 };
+
+/// Plans an order. `earlier` is the job of an earlier request for the same order, or null. Pure.
+[[nodiscard]] Result<PlannedJob> PlanJob(const ShardOrder& order,
+                                         std::shared_ptr<const model::Cluster> cluster,
+                                         const CensusReport& census, WallTime now,
+                                         placement::Layout layout, const model::ShardJob* earlier);
+/// The command that starts the job, unless a disk of its plan has changed.
+[[nodiscard]] model::Command StartCommandOf(const ShardOrder& order, const PlannedJob& planned);
 
 /// Whether `job` is a drain of `node` that has not ended.
 [[nodiscard]] bool IsActiveDrainOf(const model::ShardJob& job, NodeId node);

@@ -1,0 +1,48 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Evidence is what the leader has read from data nodes. It holds only for the disks that it was
+// read from. A command names those disks by a log index, `disks_as_of`: they are the disks that the
+// nodes had at that entry. Apply() rejects the command if one of them has changed since. A lost log
+// is a change; a renewed marker is not.
+//
+// Below the feature level kEvidence, no change has an index, so all evidence counts as current.
+//
+// Layer: model. Pure.
+#pragma once
+
+#include <vector>
+
+#include "model/conditions/disks.h"
+#include "model/shard_owners.h"
+
+namespace almanac::model {
+
+/// The value of `disks_as_of` for evidence that is read after this version of the cluster.
+[[nodiscard]] LogIndex DisksAsOf(const Cluster& cluster);
+
+/// The nodes whose disks a task depends on: its source, its destination and the shard's owners.
+[[nodiscard]] std::vector<NodeId> InvolvedNodes(const Cluster& cluster, const ShardTask& task);
+
+/// Returns one of the InvolvedNodes() whose disk has changed after `as_of`, or 0.
+[[nodiscard]] NodeId FindChangedDisk(const Cluster& cluster, const ShardTask& task, LogIndex as_of);
+
+/// The owners of a shard, by the disks that their copies are on.
+struct OwnerDisks {
+  std::vector<NodeId> sound{};    ///< Not displaced.
+  std::vector<NodeId> emptied{};  ///< Displaced by a new disk.
+  std::vector<NodeId> old{};      ///< Displaced by a disk that may hold deleted points.
+
+  [[nodiscard]] bool has_displaced() const { return !emptied.empty() || !old.empty(); }
+  [[nodiscard]] bool are_all_displaced() const { return sound.empty() && has_displaced(); }
+  /// Whether only displaced copies would remain without the sound one on `node`.
+  [[nodiscard]] bool IsLastSound(NodeId node) const {
+    return sound.size() == 1 && sound.front() == node && has_displaced();
+  }
+};
+
+/// Leaves out the owners in `absent`.
+[[nodiscard]] OwnerDisks DisksOfOwners(const Disks& disks, ShardId shard, const ShardOwners& owners,
+                                       const std::vector<NodeId>& absent = {});
+
+}  // namespace almanac::model
