@@ -44,6 +44,9 @@ x-data-environment: &data-environment
   INFLUXDB_DATA_DIR: /var/lib/influxdb/data
   INFLUXDB_DATA_WAL_DIR: /var/lib/influxdb/wal
   INFLUXDB_HINTED_HANDOFF_DIR: /var/lib/influxdb/hh
+  # A node that returns gets its handoff within seconds. See docs/data_nodes.md.
+  INFLUXDB_HINTED_HANDOFF_RETRY_MAX_INTERVAL: 1s
+  INFLUXDB_COORDINATOR_POOL_MAX_IDLE_TIME: 2s
   INFLUXDB_META_META_AUTH_ENABLED: "true"
   INFLUXDB_META_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?}
   INFLUXDB_HTTP_AUTH_ENABLED: "true"

@@ -22,3 +22,8 @@ meta:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
     capabilities: {drop: [ALL]}
+data:
+  env:
+    # A node that returns gets its handoff within seconds. See docs/data_nodes.md.
+    INFLUXDB_HINTED_HANDOFF_RETRY_MAX_INTERVAL: 1s
+    INFLUXDB_COORDINATOR_POOL_MAX_IDLE_TIME: 2s
