@@ -79,6 +79,7 @@ class Events(EventsCase):
             self.assertEqual(events(cluster, node, "-database", "db", "-since", "1h"), history[-2:])
         self.assertRegex(cluster.must("events", "-database", "db"), r"database\.drop +db +db +data-node:" + data.tcp)
         self.assertEqual(events(cluster, follower, "-since", "2200-01-01T00:00:00Z"), [])
+        self.assertEqual(events(cluster, follower, "-since", "7258118400000ms"), [])
         for node, before in zip(cluster.nodes, lines, strict=True):
             node.stop()
             self.assertEqual([line for line in logged(node) if "action=leader.elect" not in line], before)

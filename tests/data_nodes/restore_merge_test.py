@@ -155,7 +155,7 @@ class Selection(MergeCase):
             self.assertEqual(kit.values_of(cluster, "db"), changed)
             self.assertNotIn("restore.merge", cluster.must("events"))
             result = json.loads(cluster.must(*merge(directory, "-o", "json", "-rp", "rp", "-measurement", "cpu",
-                                                    "-start", "2023-11-14T00:00:10Z", "-end", "2023-11-14T00:00:20Z")))
+                                                    "-start", "1699920010000ms", "-end", "2023-11-14T00:00:20Z")))
             self.assertEqual((result["values"], result["rejected-values"], result["shards"]), (HOSTS * 2 * 2, 0, 1))
             self.assertEqual(kit.values_of(cluster, "db"), changed | {
                 place: value for place, value in saved.items() if place[2] - START in (10**10, 2 * 10**10)})

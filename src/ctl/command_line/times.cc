@@ -10,11 +10,14 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "base/text/ascii.h"
 
 namespace almanac::ctl {
 namespace {
 
 constexpr std::string_view kDecimalCharacters = "0123456789.";
+/// As a time, this is in September 2001. As an age, it is more than 31 years.
+constexpr std::chrono::seconds kEpochTimeMin{1'000'000'000};
 
 /// Removes the first `count` characters from `text`, or all if it has fewer, and returns them.
 std::string_view TakeFront(std::string_view& text, std::size_t count) {
@@ -24,7 +27,8 @@ std::string_view TakeFront(std::string_view& text, std::size_t count) {
 }
 
 bool SkipFront(std::string_view& text, std::string_view prefix) {
-  return text.starts_with(prefix) && !TakeFront(text, prefix.size()).empty();
+  return EqualsIgnoreCase(text.substr(0, prefix.size()), prefix) &&
+         !TakeFront(text, prefix.size()).empty();
 }
 
 void SkipFrontSpaces(std::string_view& text) { TakeFront(text, text.find_first_not_of(' ')); }
@@ -38,6 +42,7 @@ std::optional<Duration> ParseDurationTerms(std::string_view text) {
     if (term.empty() || unit.empty()) return std::nullopt;
     const std::int64_t factor = unit == "d" ? 24 : unit == "w" ? 7 * 24 : 1;
     term += factor == 1 ? unit : "h";
+    if (unit == "u" || unit == "µ") term += "s";
     const Result<Duration> parsed = ParseGoDuration(term);
     std::int64_t nanos = 0;
     if (!parsed || __builtin_mul_overflow(parsed->count(), factor, &nanos) ||
@@ -48,23 +53,26 @@ std::optional<Duration> ParseDurationTerms(std::string_view text) {
   return Duration(total);
 }
 
-/// Parses the offset that follows `now()`, such as "-1h". Returns it as an age, which is positive
-/// for a time in the past.
-std::optional<Duration> ParseAgeAfterNow(std::string_view text) {
-  SkipFrontSpaces(text);
-  if (text.empty()) return Duration::zero();
-  const bool is_future = SkipFront(text, "+");
-  if (!is_future && !SkipFront(text, "-")) return std::nullopt;
-  SkipFrontSpaces(text);
-  const std::optional<Duration> distance = ParseDurationTerms(text);
-  return distance && is_future ? -*distance : distance;
+/// Returns the sum of the offsets that follow `now()`, such as "-1d-1h".
+std::optional<Duration> ParseOffsetsAfterNow(std::string_view text) {
+  std::int64_t total = 0;
+  for (SkipFrontSpaces(text); !text.empty(); SkipFrontSpaces(text)) {
+    const bool is_future = SkipFront(text, "+");
+    if (!is_future && !SkipFront(text, "-")) return std::nullopt;
+    SkipFrontSpaces(text);
+    const auto length = ParseDurationTerms(TakeFront(text, text.find_first_of(" +-")));
+    if (!length) return std::nullopt;
+    const Duration offset = is_future ? *length : -*length;
+    if (__builtin_add_overflow(total, offset.count(), &total)) return std::nullopt;
+  }
+  return Duration(total);
 }
 
 /// Rewrites a date and time in RFC 3339. ParseGoTime() checks the result.
 std::string AsRfc3339(std::string_view text) {
   const std::string date(TakeFront(text, std::string_view("2026-12-28").size()));
   if (text.empty()) return date + "T00:00:00Z";
-  if (!SkipFront(text, " ") && !SkipFront(text, "T") && !SkipFront(text, "t")) return "";
+  if (!SkipFront(text, " ") && !SkipFront(text, "T")) return "";
   std::string clock(TakeFront(text, text.find_first_not_of("0123456789:.,")));
   if (clock.size() == std::string_view("10:00").size()) clock += ":00";
   std::ranges::replace(clock, ',', '.');  // `date -Ins` prints a comma.
@@ -93,12 +101,25 @@ std::optional<Duration> ParseFlagRetention(std::string_view text) {
   return std::nullopt;
 }
 
+std::optional<WallTime> ParseEpochTime(std::string_view text) {
+  const std::optional<Duration> length = ParseDurationTerms(text);
+  if (!length || *length < kEpochTimeMin) return std::nullopt;
+  // An age such as 36500d is a common way to select everything, so it stays an age.
+  const std::string_view unit = text.substr(text.find_first_not_of(kDecimalCharacters));
+  if (unit == "m" || unit.find_first_of("hdw0123456789") != unit.npos) return std::nullopt;
+  return WallTime{length->count()};
+}
+
 std::optional<WallTime> ParseFlagTime(std::string_view text, WallTime now) {
-  const bool names_now = SkipFront(text, "now()") || SkipFront(text, "now");
-  if (const auto age = names_now ? ParseAgeAfterNow(text) : ParseDurationTerms(text)) {
+  if (SkipFront(text, "now()") || SkipFront(text, "now")) {
+    const std::optional<Duration> offset = ParseOffsetsAfterNow(text);
+    if (!offset) return std::nullopt;
+    return WallTime{ClampedSum(now.unix_nanos, offset->count())};
+  }
+  if (const auto since_1970 = ParseEpochTime(text)) return since_1970;
+  if (const auto age = ParseDurationTerms(text)) {
     return WallTime{ClampedSum(now.unix_nanos, -age->count())};
   }
-  if (names_now) return std::nullopt;
   const auto time = ParseGoTime(AsRfc3339(text));
   if (!time) return std::nullopt;
   // ParseGoTime() returns no time for the start of the year 1.

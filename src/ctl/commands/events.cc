@@ -168,9 +168,8 @@ class EventReader {
 /// Spells -since as the server reads it. A duration stays one, so that the server's clock applies.
 std::optional<std::string> SinceParameter(const std::string& text, WallTime now) {
   if (text.empty()) return text;
-  if (const auto age = ParseFlagDuration(text); age && *age >= Duration::zero()) {
-    return FormatGoDuration(*age);
-  }
+  const std::optional<Duration> age = ParseFlagDuration(text);
+  if (age && *age >= Duration::zero() && !ParseEpochTime(text)) return FormatGoDuration(*age);
   const std::optional<WallTime> time = ParseFlagTime(text, now);
   return time ? std::optional(FormatGoTime(*time)) : std::nullopt;
 }
