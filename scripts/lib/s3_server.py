@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A real S3 server (SeaweedFS) for tests and benchmarks, and a client that shares no code with the product."""
+"""Real S3 servers for tests and benchmarks, and a client that shares no code with the product."""
+import base64
 import contextlib
 import hashlib
 import hmac
@@ -20,6 +21,8 @@ import process_cluster as pc
 
 BUCKET, REGION, KEY_ID, SECRET = "backups", "us-east-1", "almanac-test", "s3cr3t/of+the=store"
 MISSING = "needs SeaweedFS: install micromamba and run scripts/setup test-all, or put weed on PATH"
+MISSING_MINIO = "needs MinIO: install micromamba and run scripts/setup test-all, or put minio on PATH"
+KMS_KEY = "backup-key"
 Response = tuple[int, dict[str, str], bytes]
 
 
@@ -73,6 +76,8 @@ class Client:
         path, query = f"/{BUCKET}/{key}".removesuffix("" if key else "/"), query or {}
         headers = {"host": self.address, "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()),
                    "x-amz-content-sha256": hashlib.sha256(body).hexdigest()}
+        if body:
+            headers["content-md5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
         headers["authorization"] = authorization(method, path, query, headers)
         target = f"{urllib.parse.quote(path)}?{encode_query(query)}"
         status, _, reply = exchange(self.address, method, target, headers, body)
@@ -91,13 +96,23 @@ class Client:
             query["continuation-token"] = page.findtext("{*}NextContinuationToken", "")
 
     def uploads(self, prefix: str) -> list[str]:
-        page = ElementTree.fromstring(self.call("GET", query={"uploads": "", "prefix": f"{prefix}/"}))
-        return [str(key.text) for key in page.iterfind("{*}Upload/{*}Key")]
+        # MinIO lists no uploads by folder.
+        page = ElementTree.fromstring(self.call("GET", query={"uploads": "", "prefix": ""}))
+        keys = (str(key.text) for key in page.iterfind("{*}Upload/{*}Key"))
+        return [key for key in keys if key.startswith(f"{prefix}/")]
+
+
+def _installed(package: str, program: str) -> str | None:
+    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    return shutil.which(program, path=f"{cache}/almanac-{package}/bin:{os.environ['PATH']}")
 
 
 def seaweedfs_program() -> str | None:
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    return shutil.which("weed", path=f"{cache}/almanac-seaweedfs/bin:{os.environ['PATH']}")
+    return _installed("seaweedfs", "weed")
+
+
+def minio_program() -> str | None:
+    return _installed("minio", "minio")
 
 
 @contextlib.contextmanager
@@ -117,10 +132,29 @@ def seaweedfs(program: str, directory: str) -> Iterator[tuple[str, str]]:
                "-master.volumeSizeLimitMB=1024", "-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json",
                "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", "-s3.port.https=8334", "-s3.cert.file=s3.crt",
                "-s3.key.file=s3.key"]
+    with _serving(command, root, plain, {}):
+        yield plain, secure
 
+
+@contextlib.contextmanager
+def minio(program: str, directory: str) -> Iterator[str]:
+    """Yields the address of a server that has KMS_KEY and BUCKET, the latter also as the host BUCKET.localhost.
+
+    Call leave_the_network() first, because the server uses a fixed port.
+    """
+    address = f"{pc.LOOPBACK}:9000"
+    settings = {"HOME": directory, "MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off",
+                "MINIO_BROWSER": "off", "MINIO_DOMAIN": "localhost",
+                "MINIO_KMS_SECRET_KEY": f"{KMS_KEY}:{base64.b64encode(bytes(32)).decode()}"}
+    with _serving([program, "server", "--address", address, "data"], pathlib.Path(directory), address, settings):
+        yield address
+
+
+@contextlib.contextmanager
+def _serving(command: list[str], root: pathlib.Path, plain: str, settings: Mapping[str, str]) -> Iterator[None]:
     def is_ready() -> bool:
         if server.poll() is not None:
-            raise pc.ClusterError(f"SeaweedFS has ended: {(root / 'log').read_text()[-2000:]}")
+            raise pc.ClusterError(f"{command[0]} has ended: {(root / 'log').read_text()[-2000:]}")
         with contextlib.suppress(pc.ClusterError):  # An earlier attempt may have created the bucket.
             Client(plain).call("PUT")
         try:
@@ -129,9 +163,10 @@ def seaweedfs(program: str, directory: str) -> Iterator[tuple[str, str]]:
             raise ValueError(f"{error}; {(root / 'log').read_text()[-2000:]}") from error
         return True
 
-    with (root / "log").open("wb") as log, subprocess.Popen(command, cwd=root, stdout=log, stderr=log) as server:
+    with (root / "log").open("wb") as log, subprocess.Popen(command, cwd=root, env={**os.environ, **settings},
+                                                            stdout=log, stderr=log) as server:
         try:
-            pc.wait_for("SeaweedFS stores an object", is_ready, 120, 0.3)
-            yield plain, secure
+            pc.wait_for(f"{command[0]} stores an object", is_ready, 120, 0.3)
+            yield
         finally:
             server.kill()

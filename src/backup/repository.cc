@@ -105,6 +105,16 @@ void KeepLinkTargets(const Store& store, const StoredFiles& entries,
   }
 }
 
+bool IsPresent(const StoredFiles& files, Store& store, const ArchiveEntry& entry) {
+  return std::ranges::all_of(PartsOf(entry), [&](const ArchiveEntry* part) {
+    const StoredFile* const listed = FindStoredFile(files, part->file_name);
+    if (listed == nullptr) return false;
+    if (listed->size) return listed->size == part->file_bytes;
+    const auto file = store.Open(part->file_name);
+    return file && (*file)->size() == part->file_bytes;
+  });
+}
+
 }  // namespace
 
 Result<StoredFiles> ListIfExists(Store& store) {
@@ -142,14 +152,19 @@ Result<std::optional<Manifest>> ReadPrevious(const StoredFiles& files, Store& st
   return std::move(*newest);
 }
 
-bool IsPresent(const StoredFiles& files, Store& store, const ArchiveEntry& entry) {
-  return std::ranges::all_of(PartsOf(entry), [&](const ArchiveEntry* part) {
-    const StoredFile* const listed = FindStoredFile(files, part->file_name);
-    if (listed == nullptr) return false;
-    if (listed->size) return listed->size == part->file_bytes;
-    const auto file = store.Open(part->file_name);
-    return file && (*file)->size() == part->file_bytes;
-  });
+Status AddPresentArchives(const StoredFiles& files, Store& store, const Manifest& manifest,
+                          std::map<ShardId, ArchiveEntry>* archives) {
+  for (ArchiveEntry entry : manifest.files) {
+    if (!IsPresent(files, store, entry)) continue;
+    // An archive that has set values aside is never reused, so only the main file matters.
+    const Result<bool> is_cold = store.IsCold(*FindStoredFile(files, entry.file_name));
+    if (!is_cold) return tl::unexpected(is_cold.error());
+    // An empty shard without a copy raises no doubt, so its cold archive would stay unnoticed.
+    if (*is_cold && entry.tsm_bytes == 0) continue;
+    if (*is_cold) entry.copies.clear();
+    (*archives)[entry.shard] = entry;
+  }
+  return {};
 }
 
 Result<std::unique_ptr<Repository>> Repository::Lock(std::shared_ptr<Store> store) {
@@ -237,9 +252,7 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   if (records_.empty()) lines->clear();
   std::set<std::string> needed;
   AddNamesOf(newest, &needed);
-  for (const ArchiveEntry& entry : newest.files) {
-    if (IsPresent(*files, *store_, entry)) previous_[entry.shard] = entry;
-  }
+  if (Status added = AddPresentArchives(*files, *store_, newest, &previous_); !added) return added;
   // Names must keep their order when the clock steps back, and no two runs may share one.
   const auto follow = [&now](const std::string& name) {
     const WallTime time = TimeInFileName(name).value_or(WallTime());
@@ -249,9 +262,7 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   for (const Manifest& record : records_) {
     if (record.files.empty()) follow(record.meta.file_name);
     if (record.cluster_id != cluster_id || record.selection != selection) continue;
-    for (const ArchiveEntry& entry : record.files) {
-      if (IsPresent(*files, *store_, entry)) resumed_[entry.shard] = entry;
-    }
+    if (Status added = AddPresentArchives(*files, *store_, record, &resumed_); !added) return added;
   }
   for (const auto& [shard, entry] : resumed_) AddNamesOf(entry, &needed);
   const Result<std::string> stamp =

@@ -44,8 +44,12 @@ namespace almanac::backup {
                                                            std::uint64_t cluster_id,
                                                            const Selection& selection);
 
-/// Whether the archive, and any that it has set aside, exist and have their recorded sizes.
-[[nodiscard]] bool IsPresent(const StoredFiles& files, Store& store, const ArchiveEntry& entry);
+/// Adds those archives of the manifest whose files exist and have their recorded sizes. An archive
+/// in cold storage loses its `copies`, so that its shard is copied again. It is still added,
+/// because it shows that the shard had points, and may be their last copy.
+[[nodiscard]] Status AddPresentArchives(const StoredFiles& files, Store& store,
+                                        const Manifest& manifest,
+                                        std::map<ShardId, ArchiveEntry>* archives);
 
 struct Pruned {
   std::vector<std::string> manifests;

@@ -24,10 +24,11 @@ Result<ShardWriter::Part*> ShardWriter::Open(std::optional<tsm::ValueType> type)
   ArchiveEntry entry = entry_template_;
   entry.type = type;
   entry.file_name = stem_ + (type ? "." + NameOfType(*type) : "") + ".tar.gz";
-  return store_.Create(entry.file_name).map([&](std::unique_ptr<StoreWriter> file) {
-    std::unique_ptr<Part> part(new Part{std::move(entry), std::move(file)});
-    return (parts_[type] = std::move(part)).get();
-  });
+  return store_.Create(entry.file_name, expected_bytes_)
+      .map([&](std::unique_ptr<StoreWriter> file) {
+        std::unique_ptr<Part> part(new Part{std::move(entry), std::move(file)});
+        return (parts_[type] = std::move(part)).get();
+      });
 }
 
 Status ShardWriter::Add(std::optional<tsm::ValueType> set_aside, const tsm::FileName& name,

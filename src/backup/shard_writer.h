@@ -30,6 +30,8 @@ class ShardWriter {
   ShardWriter(const ShardWriter&) = delete;
   ShardWriter& operator=(const ShardWriter&) = delete;
 
+  /// Gives the store an estimate of the archive's size. Call it before Add().
+  void Expect(std::uint64_t bytes) { expected_bytes_ = bytes; }
   /// Adds a TSM file to the main archive. If `set_aside` is set, the file has only values of that
   /// type, and goes into that type's archive instead.
   [[nodiscard]] Status Add(std::optional<tsm::ValueType> set_aside, const tsm::FileName& name,
@@ -45,6 +47,7 @@ class ShardWriter {
   Store& store_;
   const std::string stem_;
   const ArchiveEntry entry_template_;
+  std::optional<std::uint64_t> expected_bytes_;
   std::map<std::optional<tsm::ValueType>, std::unique_ptr<Part>> parts_;
 };
 

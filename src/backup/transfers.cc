@@ -168,6 +168,10 @@ Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
 
 Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard, Attempt& attempt,
                                                           ShardWriter& writer) {
+  // A copy that is listed as empty can have any size once it is reopened.
+  if (const std::uint64_t bytes = LargestCopyBytes(shard); bytes > kEmptyCopyBytesMax) {
+    writer.Expect(bytes * attempt.sources.size());
+  }
   datanode::StreamConfirmation weakest;
   for (const NodeId node : attempt.sources) {
     attempt.failed = node;

@@ -11,6 +11,7 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "base/os/waiting.h"
+#include "base/text/ascii.h"
 #include "s3/xml.h"
 
 namespace almanac::s3 {
@@ -36,6 +37,15 @@ constexpr std::array kTransientStatuses{408, 429, 500, 502, 503, 504};
 constexpr std::array<std::string_view, 7> kTransientCodes{
     "BadDigest", "IncompleteBody",           "InternalError", "OperationAborted", "RequestTimeout",
     "SlowDown",  "XAmzContentSHA256Mismatch"};
+
+/// Other names differ between stores: ARCHIVE is cold in Tencent COS, but not in Google's store.
+constexpr std::array<std::string_view, 2> kColdClasses{"GLACIER", "DEEP_ARCHIVE"};
+constexpr std::array<std::string_view, 7> kReadableClasses{
+    "", "STANDARD", "STANDARD_IA", "ONEZONE_IA", "IA", "GLACIER_IR", "REDUCED_REDUNDANCY"};
+constexpr std::string_view kColdObjectCode = "InvalidObjectState";
+/// These mark the temporary copy of a cold object.
+constexpr std::array<std::string_view, 3> kRetrievalHeaders{"x-amz-restore", "x-oss-restore",
+                                                            "x-cos-restore"};
 
 /// Parses "bytes 0-9/443". Returns the object's size if the range has that start and length.
 std::optional<std::uint64_t> SizeInContentRange(std::string_view header, std::uint64_t offset,
@@ -80,7 +90,7 @@ tl::unexpected<Error> Client::Failure(const Call& call, const std::string& cause
 
 // Only the code and the message are quoted, because the other elements can repeat the request's
 // headers.
-std::string Client::DescribeRefusal(const Reply& reply) const {
+std::string Client::DescribeRefusal(const Reply& reply, const Credentials& credentials) const {
   const http::ClientResponse& response = reply.response;
   std::string text = reply.code;
   if (const std::string message = XmlText(response.body, "Message"); !message.empty()) {
@@ -88,12 +98,30 @@ std::string Client::DescribeRefusal(const Reply& reply) const {
   }
   const std::string region(response.headers.Get("x-amz-bucket-region").value_or(""));
   if (!region.empty() && region != settings_.region) text += "; set AWS_REGION to " + region;
-  const Credentials& credentials = settings_.credentials;
   for (const std::string& secret : {credentials.session_token, credentials.secret}) {
     if (!secret.empty() && text.find(secret) != text.npos) text = "(the text quotes a credential)";
   }
   return settings_.host + " responded with " + std::to_string(response.status) + " " +
          (text.empty() ? http::StatusText(response.status) : text.substr(0, kMessageBytesMax));
+}
+
+std::string Client::AdviceFor(const Call& call, const Reply& reply) const {
+  // The codes of Aliyun OSS and Tencent COS.
+  if (reply.code == "SecondLevelDomainForbidden" || reply.code == "PathStyleDomainForbidden") {
+    return "; set AWS_S3_ADDRESSING_STYLE=virtual, or backup.s3.addressingStyle=virtual in the "
+           "Helm chart";
+  }
+  if (reply.code == kColdObjectCode) {
+    return "; retrieve the object from cold storage with the store's own tools, and repeat the "
+           "command";
+  }
+  const bool is_write = call.request.method == "PUT" || call.request.method == "POST";
+  if (reply.code != "AccessDenied" || !is_write) return "";
+  return settings_.encryption_headers.empty()
+             ? "; check the permissions, and set AWS_S3_SSE if the bucket's policy demands "
+               "encryption"
+             : "; check the permissions, also for KMS, and that the bucket's policy allows the "
+               "values of AWS_S3_SSE and AWS_S3_SSE_KMS_KEY_ID";
 }
 
 Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options) {
@@ -102,7 +130,13 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
     Result<std::string> body = call.body ? call.body() : std::string();
     if (!body) return tl::unexpected(body.error());
     const std::size_t bytes = body->size() + call.download_bytes;
-    http::ClientRequest request = Sign(settings_, call.request, std::move(*body), clock_.WallNow());
+    Settings current = settings_;
+    if (current.credential_process) {
+      Result<Credentials> keys = current.credential_process->Get(clock_.WallNow());
+      if (!keys) return Failure(call, keys.error().message);
+      current.credentials = std::move(*keys);
+    }
+    http::ClientRequest request = Sign(current, call.request, std::move(*body), clock_.WallNow());
     if (const Status permitted = options.before_attempt ? options.before_attempt() : Status();
         !permitted) {
       return tl::unexpected(permitted.error());
@@ -134,7 +168,7 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
                      std::ranges::count(kTransientCodes, reply.code) > 0;
       cause = is_ok && reply.code.empty()
                   ? "the response of " + settings_.host + " is incomplete, or is not that of S3"
-                  : DescribeRefusal(reply);
+                  : DescribeRefusal(reply, current.credentials) + AdviceFor(call, reply);
     }
     const std::uint64_t attempts =
         has_responded_ ? settings_.attempts : std::min(settings_.attempts, kFirstContactAttempts);
@@ -166,7 +200,8 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
       const auto modified = ParseGoTime(XmlText(entry, "LastModified")).value_or(std::nullopt);
       if (!size || !key.starts_with(prefix)) return Failure(call, "the listing is malformed");
       if (key.find('/', prefix.size()) != key.npos) continue;
-      listing.objects.push_back({std::move(key), *size, modified.value_or(WallTime())});
+      listing.objects.push_back(
+          {std::move(key), *size, modified.value_or(WallTime()), XmlText(entry, "StorageClass")});
     }
     for (const std::string_view entry : XmlElements(xml, "CommonPrefixes")) {
       std::string folder = XmlText(entry, "Prefix");
@@ -208,8 +243,27 @@ Result<Range> Client::Get(const std::string& key, std::uint64_t offset, std::siz
                std::string(response.headers.Get("ETag").value_or(""))};
 }
 
+Result<bool> Client::IsCold(const std::string& key, std::string_view storage_class) {
+  const auto is_its_class = [&](std::string_view name) {
+    return EqualsIgnoreCase(name, storage_class);
+  };
+  if (std::ranges::any_of(kReadableClasses, is_its_class)) return false;
+  if (std::ranges::any_of(kColdClasses, is_its_class)) return true;
+  const Call call{.action = "read",
+                  .object = key,
+                  .request = {.key = key, .headers = {{"range", "bytes=0-0"}}},
+                  .tolerated_code = kColdObjectCode};
+  return Send(call, {}).map([](const Reply& reply) {
+    const auto has = [&](std::string_view name) {
+      return reply.response.headers.Get(name).has_value();
+    };
+    return reply.code == kColdObjectCode || std::ranges::any_of(kRetrievalHeaders, has);
+  });
+}
+
 Status Client::Put(const std::string& key, const Body& body, const CallOptions& options) {
-  return Send({"write", key, {"PUT", key}, body}, options).map([](auto&&) {});
+  const Call call{"write", key, {"PUT", key, {}, settings_.encryption_headers}, body};
+  return Send(call, options).map([](auto&&) {});
 }
 
 Status Client::Delete(const std::string& key, const CallOptions& options) {
@@ -221,7 +275,7 @@ Status Client::Delete(const std::string& key, const CallOptions& options) {
 Result<Upload> Client::BeginUpload(const std::string& key) {
   const Call call{.action = "write",
                   .object = key,
-                  .request = {"POST", key, {{"uploads", ""}}},
+                  .request = {"POST", key, {{"uploads", ""}}, settings_.encryption_headers},
                   .required_element = "UploadId"};
   return Send(call, {}).map(
       [&key](const Reply& reply) { return Upload{key, XmlText(reply.response.body, "UploadId")}; });
@@ -293,6 +347,13 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
       // Without an id, the request that aborts the upload could delete the object.
       if (upload.key.starts_with(prefix) && !upload.id.empty())
         uploads.push_back(std::move(upload));
+    }
+    // MinIO takes a prefix for a whole key. Without one, recent versions list the uploads that
+    // began since the server started.
+    if (uploads.empty() && call.request.query["prefix"].ends_with('/') &&
+        reply->response.headers.Get("Server").value_or("").starts_with("MinIO")) {
+      call.request.query["prefix"].clear();
+      continue;
     }
     if (XmlText(xml, "IsTruncated") != "true") return uploads;
     const auto [marker, is_new] =

@@ -29,6 +29,7 @@ struct Object {
   std::string key;
   std::uint64_t size = 0;
   WallTime modified;  ///< By the server's clock.
+  std::string storage_class{};
 };
 
 struct Listing {
@@ -72,7 +73,11 @@ class Client {
   /// appear only as `folders`.
   [[nodiscard]] Result<Listing> List(const std::string& prefix, const CallOptions& options = {});
   /// Requests `size` bytes from `offset` on. Returns at least one byte, unless the object is empty.
+  /// The range should end within the object, because Aliyun OSS otherwise sends the whole object.
   [[nodiscard]] Result<Range> Get(const std::string& key, std::uint64_t offset, std::size_t size);
+  /// Whether the object is in cold storage, such as Glacier, where it cannot be read, or only until
+  /// a retrieved copy expires. If the listed `storage_class` does not tell, it reads one byte.
+  [[nodiscard]] Result<bool> IsCold(const std::string& key, std::string_view storage_class);
   [[nodiscard]] Status Put(const std::string& key, const Body& body, const CallOptions& options);
   /// Succeeds if the object is absent.
   [[nodiscard]] Status Delete(const std::string& key, const CallOptions& options);
@@ -86,7 +91,8 @@ class Client {
   [[nodiscard]] Status CompleteUpload(const Upload& upload, const std::vector<std::string>& etags,
                                       std::uint64_t size, const CallOptions& options);
   [[nodiscard]] Status AbortUpload(const Upload& upload, const CallOptions& options);
-  /// Lists the unfinished uploads whose keys begin with `prefix`.
+  /// Lists the unfinished uploads whose keys begin with `prefix`. With MinIO, the result is
+  /// certain to be complete only if `prefix` is a whole key.
   [[nodiscard]] Result<std::vector<Upload>> ListUploads(const std::string& prefix);
 
  private:
@@ -94,7 +100,9 @@ class Client {
   struct Reply;
 
   [[nodiscard]] Result<Reply> Send(const Call& call, const CallOptions& options);
-  [[nodiscard]] std::string DescribeRefusal(const Reply& reply) const;
+  [[nodiscard]] std::string DescribeRefusal(const Reply& reply,
+                                            const Credentials& credentials) const;
+  [[nodiscard]] std::string AdviceFor(const Call& call, const Reply& reply) const;
   [[nodiscard]] tl::unexpected<Error> Failure(const Call& call, const std::string& cause) const;
 
   const Clock& clock_;

@@ -24,13 +24,18 @@ class S3Settings : public ::testing::Test {
   S3Settings() { CHECK(files_.MakeDirectory("/h") && files_.MakeDirectory("/h/.aws")); }
 
   Result<Settings> Read(const std::string& bucket = "b") {
-    return ReadSettings(bucket, [this](const char* name) { return variables_[name]; }, files_);
+    const auto run = [this](const std::vector<std::string>& command) -> Result<std::string> {
+      command_ = command;
+      return R"({"Version": 1, "AccessKeyId": "printed", "SecretAccessKey": "s"})";
+    };
+    return ReadSettings(bucket, [this](const char* name) { return variables_[name]; }, files_, run);
   }
   std::string Url(const std::string& bucket = "b") {
     return Sign(Read(bucket).value(), {.key = "k"}, "", {}).url;
   }
 
   testing::FaultyFileSystem files_;
+  std::vector<std::string> command_;
   std::map<std::string, std::string> variables_{
       {"HOME", "/h"}, {"AWS_ACCESS_KEY_ID", "id"}, {"AWS_SECRET_ACCESS_KEY", "hush"}};
 };
@@ -77,6 +82,54 @@ TEST_F(S3Settings, VariablesOverrideTheProfile) {
   EXPECT_EQ(Read()->credentials.key_id, "d");
 }
 
+TEST_F(S3Settings, AVariableChoosesTheAddressingStyle) {
+  files_.SetContents("/h/.aws/config", "[default]\ns3 =\n  addressing_style = path\n");
+  variables_["AWS_ENDPOINT_URL"] = "https://store.test";
+  variables_["AWS_S3_ADDRESSING_STYLE"] = "virtual";
+  EXPECT_EQ(Url(), "https://b.store.test/k");
+  variables_["AWS_ENDPOINT_URL"] = "http://127.0.0.1:9000";
+  EXPECT_FALSE(Read());
+  variables_["AWS_S3_ADDRESSING_STYLE"] = "auto";
+  EXPECT_EQ(Url(), "http://127.0.0.1:9000/b/k");
+}
+
+TEST_F(S3Settings, AKmsKeyImpliesItsMethodOfEncryption) {
+  EXPECT_TRUE(Read()->encryption_headers.empty());
+  variables_["AWS_S3_SSE_KMS_KEY_ID"] = "alias/k";
+  EXPECT_EQ(Read()->encryption_headers.at("x-amz-server-side-encryption"), "aws:kms");
+  variables_["AWS_S3_SSE"] = "AES256";
+  EXPECT_FALSE(Read());
+}
+
+TEST_F(S3Settings, ProfilesAreSpelledAsForAmazonsTools) {
+  variables_["AWS_DEFAULT_PROFILE"] = "a b";
+  for (const std::string head : {"[profile \"a b\"]", "[profile  'a b'] # c", "[profile a b]"}) {
+    files_.SetContents("/h/c", "[default]\nendpoint_url = http://other.test\n" + head +
+                                   "\rendpoint_url: http://store.test:1\rca_bundle:a=b");
+    for (const char* path : {"~/c", "$HOME/c", "${HOME}/c"}) {
+      variables_["AWS_CONFIG_FILE"] = path;
+      EXPECT_EQ(Url(), "http://store.test:1/b/k") << head << path;
+      EXPECT_EQ(Read()->ca_file, "a=b");
+    }
+  }
+  variables_["AWS_PROFILE"] = "default";
+  EXPECT_EQ(Url(), "http://other.test/b/k");
+}
+
+TEST_F(S3Settings, ACredentialProcessRanksBetweenTheKeysOfTheTwoFiles) {
+  const std::string keys = "[default]\naws_access_key_id = k\naws_secret_access_key = s\n";
+  files_.SetContents("/h/.aws/config",
+                     keys + R"(credential_process = "/a b/c" -x='$d\' e\ f "\"\g" '')");
+  EXPECT_EQ(Read()->credential_process, nullptr);
+  variables_ = {{"HOME", "/h"}};
+  EXPECT_EQ(Read()->credential_process->Get({}).value().key_id, "printed");
+  EXPECT_THAT(command_, ElementsAre("/a b/c", "-x=$d\\", "e f", "\"\\g", ""));
+  files_.SetContents("/h/.aws/config", keys + "credential_process = 'open");
+  EXPECT_FALSE(Read());
+  files_.SetContents("/h/.aws/credentials", keys);
+  EXPECT_EQ(Read().value().credential_process, nullptr);
+}
+
 TEST_F(S3Settings, BadValuesAreRefusedWithoutQuotingSecrets) {
   const auto good = variables_;
   for (const auto& [name, value] : {std::pair("AWS_ENDPOINT_URL", "store.test:9000"),
@@ -85,8 +138,14 @@ TEST_F(S3Settings, BadValuesAreRefusedWithoutQuotingSecrets) {
                                     {"AWS_ENDPOINT_URL", "https://"},
                                     {"AWS_REGION", "other.test/"},
                                     {"AWS_ACCESS_KEY_ID", ""},
+                                    {"AWS_ACCESS_KEY_ID", "'hush'"},
                                     {"AWS_SESSION_TOKEN", "hush\n"},
                                     {"AWS_PROFILE", "absent"},
+                                    {"AWS_DEFAULT_PROFILE", "absent"},
+                                    {"AWS_S3_ADDRESSING_STYLE", "host"},
+                                    {"AWS_S3_SSE", "hush"},
+                                    {"AWS_S3_SSE_KMS_KEY_ID", "hush\n"},
+                                    {"AWS_CONFIG_FILE", "${HOME/.aws/$"},
                                     {"AWS_CONFIG_FILE", "/absent"},
                                     {"AWS_MAX_ATTEMPTS", "0"}}) {
     variables_ = good;

@@ -4,28 +4,20 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <map>
-#include <sstream>
 #include <utility>
 
 #include "base/numbers.h"
-#include "base/os/named_file.h"
-#include "base/text/saved_text.h"
 #include "base/text/utf8.h"
-#include "http/message.h"
 #include "http/url.h"
+#include "s3/profile.h"
 
 namespace almanac::s3 {
 namespace {
 
-constexpr std::uint64_t kSettingsFileBytesMax = 4 << 20;
 /// A key has at most 1,024 bytes, and this leaves room for the file's name.
 constexpr std::size_t kPrefixBytesMax = 900;
 constexpr std::size_t kBucketBytesMax = 255;
 constexpr std::uint64_t kAttemptsMax = 100;
-
-using Section = std::map<std::string, std::string>;
-using Sections = std::map<std::string, Section>;
 
 bool HasOnlyAlphanumericsOr(std::string_view text, std::string_view punctuation) {
   return std::ranges::all_of(text, [punctuation](char c) {
@@ -43,107 +35,59 @@ bool IsPrintableUtf8(std::string_view text) {
   return true;
 }
 
-/// Lines that are indented below "s3 =" get keys such as "s3.endpoint_url".
-Sections ParseSections(const std::string& text) {
-  Sections sections;
-  std::string section;
-  std::string parent;
-  std::size_t parent_indent = 0;
-  std::istringstream lines(text);
-  for (std::string raw; std::getline(lines, raw);) {
-    if (raw.ends_with('\r')) raw.pop_back();
-    const std::string_view line = http::TrimSpace(raw);
-    if (line.starts_with('[')) {
-      section = http::TrimSpace(line.substr(1, line.find(']') - 1));
-      sections.try_emplace(section);
-      parent.clear();
-      continue;
-    }
-    const std::size_t equals = line.find('=');
-    if (equals == line.npos || line.starts_with('#') || line.starts_with(';')) continue;
-    std::string key(http::TrimSpace(line.substr(0, equals)));
-    for (char& c : key) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    const std::string_view value = http::TrimSpace(line.substr(equals + 1));
-    const std::size_t indent = raw.find_first_not_of(" \t");
-    if (indent <= parent_indent) parent.clear();
-    if (value.empty() && parent.empty()) {
-      parent = key + ".";
-      parent_indent = indent;
-    } else {
-      sections[section][parent + key] = value;
-    }
-  }
-  return sections;
-}
-
-/// Reads the file whose path is in the environment variable `name`, or else
-/// ~/.aws/`default_file_name` if that exists.
-Result<Sections> ReadSections(const http::VariableReader& variable, FileSystem& files,
-                              const char* name, const std::string& default_file_name) {
-  std::string path = variable(name);
-  if (path.empty()) {
-    path = variable("HOME") + "/.aws/" + default_file_name;
-    const bool exists = files.Stat(path).value_or(FileStatus()).kind != FileKind::kNone;
-    if (!exists || variable("HOME").empty()) return Sections();
-  }
-  const auto bytes = ReadNamedFile(files, path, kSettingsFileBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
-  const Result<std::string> text = DecodeSavedText(*bytes);
-  if (!text) return Annotate(text.error(), path);
-  return ParseSections(*text);
-}
-
-/// Returns the keys of the chosen profile in both files, and those of its "services" section.
-Result<Section> ReadProfile(const http::VariableReader& variable, FileSystem& files) {
-  auto keys = ReadSections(variable, files, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
-  if (!keys) return tl::unexpected(keys.error());
-  auto config = ReadSections(variable, files, "AWS_CONFIG_FILE", "config");
-  if (!config) return tl::unexpected(config.error());
-  const std::string name = variable("AWS_PROFILE").empty() ? "default" : variable("AWS_PROFILE");
-  if (name != "default" && !keys->contains(name) && !config->contains("profile " + name)) {
-    return Fail(ErrorCode::kInvalid, "AWS_PROFILE names the profile \"" + name +
-                                         "\", which neither the credentials file nor the config "
-                                         "file has");
-  }
-  Section profile = (*keys)[name];
-  profile.merge((*config)["profile " + name]);
-  if (name == "default") profile.merge((*config)[name]);
-  if (const std::string services = profile["services"]; !services.empty()) {
-    if (!config->contains("services " + services)) {
-      return Fail(ErrorCode::kInvalid, "the AWS config file lacks [services " + services + "]");
-    }
-    profile.merge((*config)["services " + services]);
-  }
-  return profile;
-}
-
 std::string FirstNonEmptyOf(std::initializer_list<std::string> values) {
   const auto* const found = std::ranges::find_if_not(values, &std::string::empty);
   return found == values.end() ? "" : *found;
 }
 
-Result<Credentials> ChooseCredentials(const http::VariableReader& variable, Section& profile) {
-  Credentials chosen{variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
-                     variable("AWS_SESSION_TOKEN")};
+Status ChooseCredentials(const http::VariableReader& variable, Section& profile,
+                         const ProgramRunner& run, Settings* settings) {
+  Credentials& chosen = settings->credentials;
+  chosen = {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
+            variable("AWS_SESSION_TOKEN")};
   if (chosen.key_id.empty() != chosen.secret.empty()) {
     return Fail(ErrorCode::kInvalid,
                 "set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
   }
   if (chosen.key_id.empty() && profile["role_arn"].empty()) {
+    if (const std::string& line = profile["credential_process"]; !line.empty()) {
+      const std::vector<std::string> command = SplitQuotedWords(line);
+      if (command.empty()) {
+        return Fail(ErrorCode::kInvalid,
+                    "credential_process in the AWS profile lacks a closing quote");
+      }
+      settings->credential_process =
+          std::make_shared<ProcessCredentials>([run, command] { return run(command); });
+      return {};
+    }
     chosen = {profile["aws_access_key_id"], profile["aws_secret_access_key"],
               profile["aws_session_token"]};
   }
   if (chosen.key_id.empty() || chosen.secret.empty()) {
     return Fail(ErrorCode::kUnauthenticated,
                 "found no keys for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put "
-                "them into ~/.aws/credentials (roles and single sign-on are not supported)");
+                "them into ~/.aws/credentials (roles and single sign-on need credential_process)");
   }
-  if (!IsPrintableUtf8(chosen.key_id + chosen.secret + chosen.session_token)) {
+  return CheckCredentials(chosen);
+}
+
+Status ChooseEncryption(const http::VariableReader& variable, Settings* settings) {
+  const std::string key = variable("AWS_S3_SSE_KMS_KEY_ID");
+  const std::string method =
+      FirstNonEmptyOf({variable("AWS_S3_SSE"), key.empty() ? "" : "aws:kms"});
+  if (method.empty()) return {};
+  if (method != "AES256" && method != "aws:kms" && method != "aws:kms:dsse") {
+    return Fail(ErrorCode::kInvalid, "AWS_S3_SSE must be AES256, aws:kms or aws:kms:dsse");
+  }
+  settings->encryption_headers["x-amz-server-side-encryption"] = method;
+  if (key.empty()) return {};
+  if (method == "AES256" || !HasOnlyAlphanumericsOr(key, ":/-_.")) {
     return Fail(ErrorCode::kInvalid,
-                "a key or the session token for S3 contains a line break or another control "
-                "character; remove it");
+                "AWS_S3_SSE_KMS_KEY_ID must be the id, alias or ARN of a KMS key, and cannot be "
+                "used with AWS_S3_SSE=AES256");
   }
-  return chosen;
+  settings->encryption_headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  return {};
 }
 
 /// Sets the scheme, the host and the path.
@@ -164,6 +108,36 @@ Status ParseEndpoint(std::string_view url, Settings* settings) {
   }
   std::string& host = settings->host = http::FormatHostPort(*parsed);
   if (host.ends_with(usual_port)) host.resize(host.size() - usual_port.size());
+  return {};
+}
+
+/// Adds the bucket to the endpoint's host or to its path.
+Status AddressBucket(const http::VariableReader& variable, Section& profile, bool is_amazon,
+                     Settings* settings) {
+  std::string style = variable("AWS_S3_ADDRESSING_STYLE");
+  if (style.empty()) {
+    style = profile["s3.addressing_style"];
+  } else if (style != "virtual" && style != "path" && style != "auto") {
+    return Fail(ErrorCode::kInvalid, "AWS_S3_ADDRESSING_STYLE must be virtual, path or auto");
+  }
+  const std::string& bucket = settings->bucket;
+  std::string& host = settings->host;
+  // By default, the bucket goes into the host name only if it is one lower-case DNS label: Amazon's
+  // wildcard certificate covers only one label, and host names ignore case.
+  const bool is_label =
+      bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == bucket.npos;
+  const bool is_ip_address =
+      host.starts_with('[') || host.find_first_not_of("0123456789.:") == host.npos;
+  if (style == "virtual" && is_ip_address) {
+    return Fail(ErrorCode::kInvalid,
+                "the addressing style virtual needs a host name in the endpoint for S3; give one, "
+                "or set AWS_S3_ADDRESSING_STYLE=path");
+  }
+  if (style == "virtual" || (style != "path" && is_amazon && is_label)) {
+    host.insert(0, bucket + ".");
+  } else {
+    settings->path += "/" + bucket;
+  }
   return {};
 }
 
@@ -191,14 +165,11 @@ Result<Location> ParseLocation(std::string_view text) {
 }
 
 Result<Settings> ReadSettings(const std::string& bucket, const http::VariableReader& variable,
-                              FileSystem& files) {
+                              FileSystem& files, const ProgramRunner& run) {
   Result<Section> read = ReadProfile(variable, files);
   if (!read) return tl::unexpected(read.error());
   Section& profile = *read;
-  Result<Credentials> credentials = ChooseCredentials(variable, profile);
-  if (!credentials) return tl::unexpected(credentials.error());
   Settings settings;
-  settings.credentials = std::move(*credentials);
   settings.bucket = bucket;
   settings.ca_file = FirstNonEmptyOf({variable("AWS_CA_BUNDLE"), profile["ca_bundle"]});
   settings.region = FirstNonEmptyOf(
@@ -218,20 +189,11 @@ Result<Settings> ReadSettings(const std::string& bucket, const http::VariableRea
                        profile["s3.endpoint_url"], profile["endpoint_url"]});
   const std::string amazon = "https://s3." + settings.region + ".amazonaws.com" +
                              (settings.region.starts_with("cn-") ? ".cn" : "");
-  if (Status parsed = ParseEndpoint(FirstNonEmptyOf({endpoint, amazon}), &settings); !parsed) {
-    return tl::unexpected(parsed.error());
-  }
-  // By default, the bucket goes into the host name only if it is one lower-case DNS label: Amazon's
-  // wildcard certificate covers only one label, and host names ignore case.
-  const bool is_label =
-      bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == bucket.npos;
-  const std::string& style = profile["s3.addressing_style"];
-  if (style == "virtual" || (style != "path" && endpoint.empty() && is_label)) {
-    settings.host.insert(0, bucket + ".");
-  } else {
-    settings.path += "/" + bucket;
-  }
-  return settings;
+  return ChooseCredentials(variable, profile, run, &settings)
+      .and_then([&] { return ChooseEncryption(variable, &settings); })
+      .and_then([&] { return ParseEndpoint(FirstNonEmptyOf({endpoint, amazon}), &settings); })
+      .and_then([&] { return AddressBucket(variable, profile, endpoint.empty(), &settings); })
+      .map([&] { return std::move(settings); });
 }
 
 }  // namespace almanac::s3

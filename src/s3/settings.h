@@ -8,12 +8,17 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/error.h"
 #include "base/os/file_system.h"
 #include "http/client/environment.h"
+#include "s3/credentials.h"
 
 namespace almanac::s3 {
 
@@ -23,12 +28,6 @@ struct Location {
 };
 /// Parses what follows "s3://". The prefix is taken literally, without %-escapes.
 [[nodiscard]] Result<Location> ParseLocation(std::string_view text);
-
-struct Credentials {
-  std::string key_id;
-  std::string secret;
-  std::string session_token;  ///< Only for temporary credentials.
-};
 
 /// Describes how to reach one bucket.
 struct Settings {
@@ -40,9 +39,18 @@ struct Settings {
   std::string path;     ///< The bucket's path, without a final slash; empty if `host` names it.
   std::string ca_file;  ///< Certificate authorities to trust besides the system's.
   std::uint64_t attempts = 10;  ///< The limit per request. Ten attempts take about a minute.
+  /// The headers of the requests that create an object.
+  std::map<std::string, std::string> encryption_headers{};
+  /// If set, it supplies `credentials` for each request.
+  std::shared_ptr<ProcessCredentials> credential_process{};
 };
+
+/// Runs a command, and returns its standard output.
+using ProgramRunner = std::function<Result<std::string>(const std::vector<std::string>& command)>;
+
+/// The settings keep a copy of `run`, which is first called for the first request.
 [[nodiscard]] Result<Settings> ReadSettings(const std::string& bucket,
-                                            const http::VariableReader& variable,
-                                            FileSystem& files);
+                                            const http::VariableReader& variable, FileSystem& files,
+                                            const ProgramRunner& run);
 
 }  // namespace almanac::s3

@@ -43,14 +43,16 @@ class Request:
     def __post_init__(self) -> None:
         path, _, query = self.target.partition("?")
         self.path, self.query = urllib.parse.unquote(path), dict(urllib.parse.parse_qsl(query, True))
-        self.bucket, _, self.key = self.path[1:].partition("/")
+        self.is_virtual = self.headers["host"].startswith(f"{BUCKET}.")
+        self.bucket, _, self.key = (BUCKET + self.path if self.is_virtual else self.path[1:]).partition("/")
 
     @property
     def kind(self) -> str:
         """Such as "PUT partNumber .tar.gz" or "GET list-type almanac.lock"."""
         call = next((name for name in ("list-type", "uploads", "partNumber", "uploadId") if name in self.query), "")
         name = (self.key or self.query.get("prefix", "")).rpartition("/")[2]
-        return " ".join(filter(None, (self.method, call, re.sub(r"^\d+T\d+Z(\.s\d+)?|(?<=lock)\..*", "", name))))
+        name = re.sub(r"^\d+T\d+Z(\.s\d+)?|(?<=lock)\..*|(?<=upload)\..*", "", name)
+        return " ".join(filter(None, (self.method, call, name)))
 
 
 def element(name: str, *children: str, **texts: object) -> str:
@@ -97,7 +99,8 @@ class FakeS3:
             if key.startswith(prefix) and slash and "delimiter" in query:
                 entries[prefix + folder + slash] = element("CommonPrefixes", Prefix=prefix + folder + slash)
             elif key.startswith(prefix):
-                entries[key] = element("Contents", Key=key, Size=len(content), LastModified=modified)
+                entries[key] = element("Contents", Key=key, Size=len(content), LastModified=modified,
+                                       StorageClass="STANDARD")
         rest = sorted(key for key in entries if key > query.get("continuation-token", ""))
         page = rest[:self.PAGE]
         body = element("ListBucketResult", *map(entries.__getitem__, page), Prefix=prefix,

@@ -74,10 +74,12 @@ class Rendered(unittest.TestCase):
 
     def test_a_backup_to_a_bucket_gets_its_keys_and_needs_no_claim(self):
         settings = "existingSecret=s", "backup.enabled=true", "backup.s3.url=s3://b/p"
-        objects = render(*settings, "backup.s3.secretName=keys")
+        objects = render(*settings, "backup.s3.secretName=keys", "backup.s3.addressingStyle=virtual")
         (container,) = objects["CronJob", "x-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
         self.assertEqual((container["command"][-1], container["envFrom"]),
                          ("s3://b/p", [{"secretRef": {"name": "keys"}}]))
+        self.assertIn({"name": "AWS_S3_ADDRESSING_STYLE", "value": "virtual"}, container["env"])
+        self.assertNotIn("AWS_S3_ADDRESSING_STYLE", str(render(*settings, "backup.s3.secretName=keys")))
         self.assertNotIn("persistentvolumeclaim", str(objects).lower())
         self.assertEqual(render(*settings[:2], "backup.s3=null"), render(*settings[:2]))
         with self.assertRaisesRegex(pc.ClusterError, "needs backup.s3.secretName"):
@@ -87,7 +89,7 @@ class Rendered(unittest.TestCase):
         for setting in ("meta.replicas=2", "data.replicas=0", "meta.replica=3", "backup.keep=0", "data.storage=big",
                         "zones.nodeLabel=a|b", "adminUser=-x", "backup.schedule=daily", "existingSecret=My_Secret",
                         "scaling.timeoutSeconds=0", "data.startDelaySeconds=-1", "data.stopDelaySeconds=-1",
-                        "backup.s3.url=gs://b"):
+                        "backup.s3.url=gs://b", "backup.s3.addressingStyle=host"):
             with self.assertRaisesRegex(pc.ClusterError, "schema", msg=setting):
                 render(setting)
         with self.assertRaisesRegex(pc.ClusterError, "host names"):

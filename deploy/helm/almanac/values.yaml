@@ -75,6 +75,8 @@ backup:
     url: ""
     # A Secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
     secretName: ""
+    # virtual, path or auto. Aliyun OSS and Tencent COS need virtual.
+    addressingStyle: ""
 
 # Both need the Prometheus Operator. Their labels must match the selectors of your Prometheus.
 serviceMonitor:

@@ -3,6 +3,7 @@
 #include "backup/store/bucket_store.h"
 
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -17,7 +18,13 @@ namespace almanac::backup {
 namespace {
 
 constexpr std::size_t kRangeBytes = 7 << 20;
-constexpr std::size_t kPartSizeCount = 5;
+constexpr std::size_t kUploadMemoryBytes = 80 << 20;
+/// An upload has room for this multiple of the expected size, because a shard can grow between its
+/// listing and its stream.
+constexpr std::uint64_t kUploadGrowthFactor = 4;
+/// MinIO reliably lists an upload only by its whole key. An object named
+/// "almanac.upload.<file>.pending" therefore tells the next run which keys to ask for.
+constexpr std::string_view kUploadMarkerStem = "almanac.upload.";
 /// S3 cannot append, so the whole journal is rewritten periodically. The pause is ten times the
 /// duration of the last rewrite, within these limits. If the process is killed, the records since
 /// the last rewrite are lost, and the next backup copies their archives again.
@@ -26,6 +33,13 @@ constexpr std::chrono::seconds kJournalPauseMax{60};
 
 s3::Body BodyOf(std::string_view bytes) {
   return [bytes] { return std::string(bytes); };
+}
+
+std::size_t ChoosePartBytes(const BucketOptions& options,
+                            std::optional<std::uint64_t> expected_bytes) {
+  if (!expected_bytes) return options.part_bytes_max;
+  return std::clamp<std::uint64_t>((*expected_bytes / options.parts_max + 1) * kUploadGrowthFactor,
+                                   options.part_bytes_min, options.part_bytes_max);
 }
 
 /// Limits the bytes that the requests of all uploads hold in memory. Thread-safe.
@@ -59,8 +73,8 @@ struct Bucket {
   const BucketOptions options;
   const ShardFileOptions spool{.files = options.files,
                                .scratch_directory = options.scratch_directory,
-                               .memory_bytes_max = options.part_bytes};
-  MemoryBudget budget{options.part_bytes << (kPartSizeCount - 1)};
+                               .memory_bytes_max = options.part_bytes_min};
+  MemoryBudget budget{std::max(kUploadMemoryBytes, options.part_bytes_max)};
   std::unique_ptr<BucketLock> lock{};
   /// The options for requests that change the bucket: each attempt first checks that the lock is
   /// still held. `lock` is null for a backup of only the metadata.
@@ -79,7 +93,8 @@ class ObjectReader final : public StoreReader {
     if (position_ == range_offset_ + range_.bytes.size()) {
       range_offset_ = position_;
       std::string().swap(range_.bytes);
-      Result<s3::Range> next = client_.Get(key_, position_, kRangeBytes);
+      Result<s3::Range> next =
+          client_.Get(key_, position_, std::min<std::uint64_t>(kRangeBytes, size_ - position_));
       if (!next) return tl::unexpected(next.error());
       if (next->object_size != size_ || next->etag != range_.etag) {
         return Fail(ErrorCode::kUnavailable, client_.UrlOf(key_) + " changed while it was read");
@@ -104,20 +119,25 @@ class ObjectReader final : public StoreReader {
 /// upload under its final name.
 class ObjectWriter final : public StoreWriter {
  public:
-  ObjectWriter(Bucket& bucket, std::string key) : bucket_(bucket), key_(std::move(key)) {}
+  ObjectWriter(Bucket& bucket, const std::string& name, std::size_t part_bytes)
+      : bucket_(bucket),
+        key_(bucket.options.prefix + name),
+        marker_(bucket.options.prefix + std::string(kUploadMarkerStem) + name +
+                std::string(kPendingEnding)),
+        part_bytes_(part_bytes) {}
   ~ObjectWriter() override {
     // If this fails, the next run aborts the upload.
-    if (upload_) static_cast<void>(bucket_.client->AbortUpload(*upload_, {.retries = false}));
+    if (upload_ && bucket_.client->AbortUpload(*upload_, {.retries = false})) ForgetUpload();
   }
   ObjectWriter(const ObjectWriter&) = delete;
   ObjectWriter& operator=(const ObjectWriter&) = delete;
 
   Status Append(std::string_view bytes) override {
     while (!bytes.empty()) {
-      if (part_->size() == PartBytes()) {
+      if (part_->size() == part_bytes_) {
         if (Status sent = SendPart().and_then([this] { return BeginPart(); }); !sent) return sent;
       }
-      const std::string_view piece = bytes.substr(0, PartBytes() - part_->size());
+      const std::string_view piece = bytes.substr(0, part_bytes_ - part_->size());
       if (Status added = part_->Append(piece); !added) return added;
       bytes.remove_prefix(piece.size());
       size_ += piece.size();
@@ -127,26 +147,34 @@ class ObjectWriter final : public StoreWriter {
 
   Status Commit() override {
     s3::Client& client = *bucket_.client;
-    if (!upload_) return client.Put(key_, [this] { return ReadPart(); }, bucket_.write_options);
+    if (!upload_) {
+      return bucket_.budget.RunWithReserved(size_, [&] {
+        return client.Put(key_, [this] { return ReadPart(); }, bucket_.write_options);
+      });
+    }
     return SendPart()
         .and_then(
             [&] { return client.CompleteUpload(*upload_, etags_, size_, bucket_.write_options); })
-        .map([this] { upload_.reset(); });
+        .map([this] { ForgetUpload(); });
   }
 
  private:
-  [[nodiscard]] std::size_t PartBytes() const {
-    return bucket_.options.part_bytes << (etags_.size() / bucket_.options.parts_of_one_size);
+  void ForgetUpload() {
+    upload_.reset();
+    // If this fails, the next run deletes the marker.
+    static_cast<void>(bucket_.client->Delete(marker_, bucket_.write_options));
   }
 
   Status BeginPart() {
-    if (etags_.size() == kPartSizeCount * bucket_.options.parts_of_one_size) {
-      return Fail(ErrorCode::kExhausted, bucket_.client->UrlOf(key_) + " exceeds the limit of " +
-                                             FormatBytes(size_) +
-                                             " for one archive; back this shard up to a directory");
+    if (etags_.size() == bucket_.options.parts_max) {
+      return Fail(ErrorCode::kExhausted,
+                  bucket_.client->UrlOf(key_) + " exceeds the limit of " + FormatBytes(size_) +
+                      (part_bytes_ == bucket_.options.part_bytes_max
+                           ? " for one archive; back this shard up to a directory"
+                           : " for this upload, because the shard has grown during the backup"));
     }
     part_ = std::make_unique<SpooledFile>(bucket_.spool);
-    return part_->Begin(PartBytes());
+    return part_->Begin(part_bytes_);
   }
 
   [[nodiscard]] Result<std::string> ReadPart() const {
@@ -156,7 +184,10 @@ class ObjectWriter final : public StoreWriter {
 
   Status SendPart() {
     if (!upload_) {
-      Result<s3::Upload> begun = bucket_.client->BeginUpload(key_);
+      Result<s3::Upload> begun =
+          bucket_.client
+              ->Put(marker_, BodyOf("an upload of influxd-ctl backup\n"), bucket_.write_options)
+              .and_then([this] { return bucket_.client->BeginUpload(key_); });
       if (!begun) return tl::unexpected(begun.error());
       upload_ = std::move(*begun);
     }
@@ -171,6 +202,8 @@ class ObjectWriter final : public StoreWriter {
 
   Bucket& bucket_;
   const std::string key_;
+  const std::string marker_;
+  const std::size_t part_bytes_;
   std::unique_ptr<SpooledFile> part_ = std::make_unique<SpooledFile>(bucket_.spool);
   std::optional<s3::Upload> upload_;  ///< Set while an upload is open.
   std::vector<std::string> etags_;
@@ -215,7 +248,8 @@ class BucketStore final : public Store {
     if (!listing) return tl::unexpected(listing.error());
     StoredFiles files;
     for (const s3::Object& object : listing->objects) {
-      files.push_back({object.key.substr(prefix.size()), FileKind::kFile, object.size});
+      files.push_back(
+          {object.key.substr(prefix.size()), FileKind::kFile, object.size, object.storage_class});
     }
     for (const std::string& inner : listing->folders) {
       const std::string name = inner.substr(prefix.size());
@@ -227,13 +261,27 @@ class BucketStore final : public Store {
       return Fail(ErrorCode::kNotFound, bucket_.client->UrlOf(prefix) + " has no objects");
     }
     std::ranges::stable_sort(files, {}, &StoredFile::name);
+    if (folder.empty()) {
+      const std::lock_guard lock(mutex_);
+      listed_ = files;
+    }
     return files;
   }
 
   Result<std::unique_ptr<StoreReader>> Open(const std::string& name) override {
-    Result<s3::Range> first = bucket_.client->Get(KeyOf(name), 0, kRangeBytes);
+    Result<s3::Range> first = bucket_.client->Get(KeyOf(name), 0, FirstRangeBytes(name));
     if (!first) return tl::unexpected(first.error());
     return std::make_unique<ObjectReader>(*bucket_.client, KeyOf(name), std::move(*first));
+  }
+
+  Result<bool> IsCold(const StoredFile& file) override {
+    Result<bool> is_cold = bucket_.client->IsCold(KeyOf(file.name), file.storage_class);
+    if (is_cold.value_or(false) && !has_warned_of_cold_.exchange(true)) {
+      bucket_.options.warn("archives such as " + PathOf(file.name) +
+                           " have moved to cold storage, so their shards must be copied again; "
+                           "exclude this prefix from the bucket's rule that moves them");
+    }
+    return is_cold;
   }
 
   // Checks with a listing that the bucket exists. A write cannot check that, because some servers
@@ -252,15 +300,17 @@ class BucketStore final : public Store {
     });
     if (!lock) return tl::unexpected(lock.error());
     bucket_.lock = std::move(*lock);
-    if (const Status aborted = AbortUploads(); !aborted) {
+    if (const Status aborted = CleanUpUploads(); !aborted) {
       bucket_.options.warn(aborted.error().message +
                            "; the uploads of interrupted backups may still take up space");
     }
     return {};
   }
 
-  Result<std::unique_ptr<StoreWriter>> Create(const std::string& name) override {
-    return std::make_unique<ObjectWriter>(bucket_, KeyOf(name));
+  Result<std::unique_ptr<StoreWriter>> Create(
+      const std::string& name, std::optional<std::uint64_t> expected_bytes) override {
+    return std::make_unique<ObjectWriter>(bucket_, name,
+                                          ChoosePartBytes(bucket_.options, expected_bytes));
   }
 
   Status Write(const std::string& name, std::string_view bytes) override {
@@ -290,9 +340,33 @@ class BucketStore final : public Store {
     return bucket_.options.prefix + name;
   }
 
+  /// Keeps the first range within the object. If the object was not listed, the response to a range
+  /// of one byte gives its size.
+  [[nodiscard]] std::size_t FirstRangeBytes(const std::string& name) {
+    const std::lock_guard lock(mutex_);
+    const StoredFile* const file = FindStoredFile(listed_, name);
+    return file == nullptr ? 1 : std::clamp<std::uint64_t>(file->size.value_or(1), 1, kRangeBytes);
+  }
+
+  Status CleanUpUploads() {
+    const std::string stem = KeyOf(std::string(kUploadMarkerStem));
+    const Result<s3::Listing> markers = bucket_.client->List(stem);
+    if (!markers) return tl::unexpected(markers.error());
+    for (const s3::Object& marker : markers->objects) {
+      std::string name = marker.key.substr(stem.size());
+      if (!name.ends_with(kPendingEnding)) continue;
+      name.resize(name.size() - kPendingEnding.size());
+      Status status = AbortUploads(KeyOf(name));
+      if (status) status = bucket_.client->Delete(marker.key, bucket_.write_options);
+      if (!status) return status;
+    }
+    // An upload has no marker if release 0.5.0 began it, or a request whose response was lost.
+    return AbortUploads(KeyOf(""));
+  }
+
   /// Aborts the uploads of interrupted runs, but not those of other programs or in other folders.
-  Status AbortUploads() {
-    const auto uploads = bucket_.client->ListUploads(KeyOf(""));
+  Status AbortUploads(const std::string& prefix) {
+    const auto uploads = bucket_.client->ListUploads(prefix);
     if (!uploads) return tl::unexpected(uploads.error());
     for (const s3::Upload& upload : *uploads) {
       const std::string name = upload.key.substr(bucket_.options.prefix.size());
@@ -305,6 +379,9 @@ class BucketStore final : public Store {
   }
 
   Bucket bucket_;
+  std::atomic<bool> has_warned_of_cold_{false};
+  std::mutex mutex_;
+  StoredFiles listed_;  ///< The last result of List(). Guarded by mutex_.
 };
 
 }  // namespace

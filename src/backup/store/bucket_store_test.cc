@@ -77,11 +77,13 @@ class BucketStoreTest : public ::testing::Test {
     return OpenBucket(
         std::make_unique<s3::Client>(clock_, random_, std::make_unique<ModelBucketSender>(bucket_),
                                      s3::Settings{{}, "r", "b", false, "h", "/b", ""}),
-        {"s3://b", "", files_, "/t", [](const std::string& text) { ADD_FAILURE() << text; }, 4, 2});
+        {"s3://b", "", files_, "/t", [](const std::string& text) { ADD_FAILURE() << text; }, 4, 31,
+         10});
   }
-  Status Upload(const std::string& bytes) {
+  Status Upload(const std::string& bytes, std::optional<std::uint64_t> expected_bytes) {
+    bucket_.parts.clear();
     const std::shared_ptr<Store> store = Open();
-    const std::unique_ptr<StoreWriter> file = store->Create("a").value();
+    const std::unique_ptr<StoreWriter> file = store->Create("a", expected_bytes).value();
     return file->Append(bytes).and_then([&] { return file->Commit(); });
   }
 
@@ -91,25 +93,33 @@ class BucketStoreTest : public ::testing::Test {
   ModelBucket bucket_;
 };
 
-TEST_F(BucketStoreTest, PartsGrowUpToTheLimitOfAnArchive) {
-  std::string bytes;
-  for (int i = 0; i < 248; ++i) bytes += static_cast<char>(i);
-  bucket_.reported_size = bytes.size();
-  ASSERT_TRUE(Upload(bytes));
-  std::string joined;
-  std::vector<std::size_t> sizes;
-  for (const std::string& part : bucket_.parts) {
-    joined += part;
-    sizes.push_back(part.size());
+TEST_F(BucketStoreTest, PartsHaveOneSizeUpToTheLimitOfAnArchive) {
+  using Estimate = std::optional<std::uint64_t>;
+  for (std::string bytes(32, 'x'); bytes.size() <= 310; bytes += static_cast<char>(bytes.size())) {
+    bucket_.reported_size = bytes.size();
+    for (const Estimate estimate :
+         {Estimate(), Estimate(bytes.size()), Estimate(bytes.size() / 4)}) {
+      ASSERT_TRUE(Upload(bytes, estimate)) << bytes.size();
+      const std::size_t part_bytes = bucket_.parts.at(0).size();
+      ASSERT_TRUE(part_bytes >= 4 && part_bytes <= 31 && bucket_.parts.size() <= 10);
+      std::vector<std::string> equal;
+      for (std::size_t at = 0; at < bytes.size(); at += part_bytes) {
+        equal.push_back(bytes.substr(at, part_bytes));
+      }
+      ASSERT_EQ(bucket_.parts, equal);
+    }
   }
-  EXPECT_EQ(joined, bytes);
-  EXPECT_THAT(sizes, ::testing::ElementsAre(4, 4, 8, 8, 16, 16, 32, 32, 64, 64));
-  EXPECT_EQ(Upload(bytes + "x").error().code, ErrorCode::kExhausted);
+  EXPECT_THAT(Upload(std::string(311, 'x'), 311).error().message,
+              ::testing::HasSubstr("for one archive"));
+  EXPECT_THAT(Upload(std::string(41, 'x'), 1).error().message, ::testing::HasSubstr("has grown"));
+  EXPECT_TRUE(bucket_.keys.empty());
+  const BucketOptions defaults{"", "", files_, "", nullptr};
+  EXPECT_EQ((defaults.part_bytes_max * defaults.parts_max) >> 30, 302U);
 }
 
 TEST_F(BucketStoreTest, AnUploadFailsIfTheObjectLacksAPart) {
   bucket_.reported_size = 4;
-  EXPECT_EQ(Upload("12345").error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(Upload("12345", 5).error().code, ErrorCode::kUnavailable);
 }
 
 TEST_F(BucketStoreTest, ARunWhoseLockWasTakenOverChangesNothing) {

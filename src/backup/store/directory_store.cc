@@ -139,7 +139,8 @@ class DirectoryStore final : public Store {
     return {};
   }
 
-  Result<std::unique_ptr<StoreWriter>> Create(const std::string& name) override {
+  Result<std::unique_ptr<StoreWriter>> Create(const std::string& name,
+                                              std::optional<std::uint64_t>) override {
     auto file = files_.Open(PathOf(name + std::string(kPendingEnding)), OpenMode::kCreate);
     if (!file) return tl::unexpected(file.error());
     return std::make_unique<LocalWriter>(files_, std::move(*file), PathOf(name));

@@ -29,6 +29,7 @@ struct StoredFile {
   std::string name;
   FileKind kind = FileKind::kFile;
   std::optional<std::uint64_t> size = {};  ///< Set if the store's listings include sizes.
+  std::string storage_class = {};          ///< Only in a bucket.
 };
 /// Sorted by name.
 using StoredFiles = std::vector<StoredFile>;
@@ -82,6 +83,8 @@ class Store {
   [[nodiscard]] virtual Result<std::unique_ptr<StoreReader>> Open(const std::string& name) = 0;
   /// Returns the whole file, or kCorrupt if it has more than `bytes_max` bytes.
   [[nodiscard]] Result<std::string> Read(const std::string& name, std::uint64_t bytes_max);
+  /// Whether a file of List() has moved to cold storage, so that a restore cannot count on it.
+  [[nodiscard]] virtual Result<bool> IsCold(const StoredFile&) { return false; }
 
   /// Creates the location if necessary. It never creates a bucket.
   [[nodiscard]] virtual Status Prepare() = 0;
@@ -89,7 +92,10 @@ class Store {
   /// kUnavailable if another process holds the lock. If the lock is lost, all later changes fail.
   [[nodiscard]] virtual Status Lock() = 0;
 
-  [[nodiscard]] virtual Result<std::unique_ptr<StoreWriter>> Create(const std::string& name) = 0;
+  /// `expected_bytes` is an estimate of the file's size, if there is one. A very large file may
+  /// fail with kExhausted if it has several times that size.
+  [[nodiscard]] virtual Result<std::unique_ptr<StoreWriter>> Create(
+      const std::string& name, std::optional<std::uint64_t> expected_bytes) = 0;
   /// Creates or replaces a file, atomically and durably.
   [[nodiscard]] virtual Status Write(const std::string& name, std::string_view bytes) = 0;
   /// Opens the journal for appending after `kept`, which must be a prefix of its current content.

@@ -12,6 +12,7 @@
 #include "backup/store/directory_store.h"
 #include "base/os/checksum_file.h"
 #include "base/os/named_file.h"
+#include "base/os/program_output.h"
 #include "base/random.h"
 #include "base/text/ascii.h"
 #include "client/cache/snapshot_answer.h"
@@ -42,7 +43,12 @@ Result<std::shared_ptr<backup::Store>> OpenBucketAt(Invocation& invocation, cons
   static SystemRandom random;
   const Environment& environment = invocation.environment();
   const auto variable = [&](const char* name) { return environment.Variable(name).value_or(""); };
-  Result<s3::Settings> settings = s3::ReadSettings(location.bucket, variable, *environment.files);
+  const auto run = [&clock = environment.clock](const std::vector<std::string>& command) {
+    return ReadProgramOutput(clock, command, s3::kCredentialProcessTimeout,
+                             s3::kCredentialProcessBytesMax);
+  };
+  Result<s3::Settings> settings =
+      s3::ReadSettings(location.bucket, variable, *environment.files, run);
   if (!settings) return tl::unexpected(settings.error());
   http::ClientOptions options;
   options.name = "s3";

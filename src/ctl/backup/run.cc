@@ -384,9 +384,9 @@ tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
       backup::ReadPrevious(*files, store, metadata.state.cluster_id, options.selection);
   if (!previous) return BackupError(previous.error());
   std::map<ShardId, backup::ArchiveEntry> archives;
-  for (const backup::ArchiveEntry& entry : previous->value_or(backup::Manifest()).files) {
-    if (backup::IsPresent(*files, store, entry)) archives[entry.shard] = entry;
-  }
+  const Status added =
+      backup::AddPresentArchives(*files, store, previous->value_or(backup::Manifest()), &archives);
+  if (!added) return BackupError(added.error());
   auto access = OpenStatisticsAccess(invocation, flags);
   if (!access) return BackupError(access.error());
   PointBackup run(invocation, flags, options, metadata, std::move(*access));

@@ -38,6 +38,9 @@ spec:
               {{- include "almanac.toolContainer" . | nindent 14 }}
                 - {name: TMPDIR, value: /backups}
               {{- if $bucket }}
+                {{- with .Values.backup.s3.addressingStyle }}
+                - {name: AWS_S3_ADDRESSING_STYLE, value: {{ quote . }}}
+                {{- end }}
               envFrom:
                 - secretRef: {name: {{ required "backup.s3.url needs backup.s3.secretName" .Values.backup.s3.secretName | quote }}}
               {{- end }}
