@@ -104,7 +104,7 @@ almanac_data_node_test(index_test 900 long)
 almanac_data_node_test(maintenance_test 900 long)
 almanac_data_node_test(continuous_queries_test 1200 long)
 # The fake computes no query results, and has no TLS.
-foreach(name answers_test reboot_test)
+foreach(name answers_test quick_return_test reboot_test)
   add_test(NAME real_nodes_${name}
            COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --nodes real
                    --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)

@@ -42,6 +42,19 @@ class Rendered(unittest.TestCase):
             self.assertEqual({at: leaf for at, leaf in leaves(chart).items() if not only_in_chart & set(at)},
                              leaves(manifests.kustomize(folder)), folder)
 
+    def test_data_nodes_get_the_examples_timers_unless_the_user_sets_others(self):
+        def environment(*settings):
+            container = render(*settings)["StatefulSet", "x-data"]["spec"]["template"]["spec"]["containers"][0]
+            return [(entry["name"], entry.get("value")) for entry in container["env"]]
+        example = (kit.TESTS.parent / "conf/examples/influxdb.conf").read_text()
+        for section, key in (("coordinator", "pool-max-idle-time"), ("hinted-handoff", "retry-max-interval")):
+            variable = f"INFLUXDB_{section}_{key}".upper().replace("-", "_")
+            for shipped in (dict(environment()), manifests.load("compose.yaml")[0]["x-data-environment"],
+                            manifests.load("helm", "reference-values.yaml")[0]["data"]["env"]):
+                self.assertIn(f'  {key} = "{shipped[variable]}"', example)
+            changed = environment(f"data.env.{variable}=7s")
+            self.assertEqual([value for name, value in changed if name == variable], ["7s"])
+
     def test_the_rules_are_those_of_the_package(self):
         with tempfile.TemporaryDirectory() as folder:
             kit.run("cp", "-r", CHART, folder)
