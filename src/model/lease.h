@@ -22,6 +22,18 @@ namespace almanac::model {
 /// names cannot stop the continuous queries of a cluster.
 inline constexpr std::string_view kContinuousQuerier = "continuous_querier";
 
+/// A data node whose process remembers a run of the continuous queries. Its next run computes every
+/// interval since that run again. All times are Unix nanoseconds.
+struct QueryRunner {
+  NodeId node{};
+  std::int64_t last_run = 0;       ///< Its last run began at this time or later.
+  std::int64_t granted_until = 0;  ///< No leader has permitted a run after this time.
+  std::int64_t started = 0;        ///< The start time that the node showed then, or 0.
+  /// Its next run would overwrite results, because a shard with their source points is gone.
+  bool is_unsafe = false;
+  friend bool operator==(const QueryRunner&, const QueryRunner&) = default;
+};
+
 /// One lease and its last holder. Kept when it has run out, so that the last holder is shown. Never
 /// in what clients see.
 struct Lease {
@@ -33,6 +45,11 @@ struct Lease {
   std::int64_t duration = 0;  ///< As it was last granted or renewed, nanoseconds.
   /// Fencing token: the log index of the grant (contracts 5); a renewal keeps it.
   LogIndex token;
+  /// Only for kContinuousQuerier, and from feature level 9 on. By rising node id.
+  std::vector<QueryRunner> runners{};
+
+  /// Null if no run of the node is recorded.
+  [[nodiscard]] const QueryRunner* FindRunner(NodeId node) const;
   friend bool operator==(const Lease&, const Lease&) = default;
 };
 

@@ -27,6 +27,12 @@ const Node* FindDataNode(const Cluster& cluster, std::string_view tcp_address) {
   return node == nodes.end() ? nullptr : &*node;
 }
 
+const Node* FindDataNode(const PublicState& state, NodeId id) {
+  const std::vector<Node>& nodes = state.data_nodes->nodes;
+  const auto found = std::ranges::find(nodes, id, &Node::id);
+  return found == nodes.end() ? nullptr : &*found;
+}
+
 bool WasRemoved(const PublicState& state, NodeId id) {
   const auto lists = [id](const Ref<NodeList>& list) {
     return std::ranges::find(list->nodes, id, &Node::id) != list->nodes.end();

@@ -18,6 +18,7 @@ namespace almanac::model {
 [[nodiscard]] const User* FindUser(const Cluster& cluster, std::string_view name);
 /// The first one listed with that TCP address.
 [[nodiscard]] const Node* FindDataNode(const Cluster& cluster, std::string_view tcp_address);
+[[nodiscard]] const Node* FindDataNode(const PublicState& state, NodeId id);
 
 /// Whether `id` was given to a node that is none of the cluster any more.
 [[nodiscard]] bool WasRemoved(const PublicState& state, NodeId id);

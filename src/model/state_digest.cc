@@ -54,6 +54,12 @@ Digest StateDigest(const Leases& leases) {
     builder.Add(static_cast<std::uint64_t>(lease.expires_at));
     builder.Add(static_cast<std::uint64_t>(lease.expires_wall));
     builder.Add(static_cast<std::uint64_t>(lease.duration));
+    for (const QueryRunner& runner : lease.runners) {
+      builder.Add("runner").Add(runner.node.value()).Add(std::uint64_t{runner.is_unsafe});
+      for (const std::int64_t time : {runner.last_run, runner.granted_until, runner.started}) {
+        builder.Add(static_cast<std::uint64_t>(time));
+      }
+    }
   }
   return builder.Finish();
 }

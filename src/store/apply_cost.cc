@@ -36,18 +36,22 @@ bool IsQuick(const model::Cluster& cluster, std::string_view payload) {
       return !SortsGroups(cluster, command);
     case model::CreateDatabase::kType:  // Users with cluster-wide grants receive privileges on it.
       return cluster.public_state().users.size() <= kQuickStepsMax;
+    case model::DeleteShardGroup::kType:
+    case model::DropShard::kType:
+    case model::RemoveShardOwner::kType: {  // They parse all continuous queries, once any has run.
+      const model::Lease* lease =
+          model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
+      return lease == nullptr || lease->runners.empty();
+    }
     case model::AcquireLease::kType:
     case model::CopyShardOwner::kType:
     case model::CreateContinuousQuery::kType:
     case model::CreateRetentionPolicy::kType:
     case model::CreateSubscription::kType:
     case model::CreateUser::kType:
-    case model::DeleteShardGroup::kType:
     case model::DropContinuousQuery::kType:
-    case model::DropShard::kType:
     case model::DropSubscription::kType:
     case model::HoldRestore::kType:
-    case model::RemoveShardOwner::kType:
     case model::SetAdminPrivilege::kType:
     case model::SetDefaultRetentionPolicy::kType:
     case model::SetPrivilege::kType:

@@ -82,6 +82,7 @@ Applied Apply(const std::shared_ptr<const Cluster>& cluster, const Command& comm
   return Entry(*cluster, entry).Once(&command, [&](Draft& draft) {
     if (RequiredLevel(command) > cluster->feature_level()) return Rejected(text::kLevelTooLow);
     Outcome outcome = std::visit([&](const auto& c) { return ApplyTo(draft, c, entry); }, command);
+    if (outcome.ok()) MarkUnsafeRunners(*cluster, draft, command, entry);
     const bool is_ours = TypeNumber(command) >= kFirstOwnType;
     draft.advances_index = !is_ours || (outcome.ok() && draft.advances_index);
     return outcome;

@@ -57,6 +57,11 @@ const Lease* FindLease(const Leases& leases, std::string_view name) {
   return place == leases.leases.end() || place->name != name ? nullptr : &*place;
 }
 
+const QueryRunner* Lease::FindRunner(NodeId node) const {
+  const auto found = std::ranges::find(runners, node, &QueryRunner::node);
+  return found == runners.end() ? nullptr : &*found;
+}
+
 Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& entry) {
   if (command.name.empty()) return Rejected(text::kLeaseNameRequired);
   if (command.name.size() > limits::kLeaseNameBytesMax) return Rejected(text::kNameTooLong);
@@ -67,6 +72,8 @@ Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& e
   const bool is_known = lease != next.leases.end() && lease->name == command.name;
   const bool is_held = is_known && IsHeld(*lease, now) && !PLANTED(LeaseTakenAway);
   if (is_held && lease->owner != command.owner) return Rejected(text::kLeaseHeld);
+  const QueryRunner* runner = is_known ? lease->FindRunner(command.owner) : nullptr;
+  if (runner != nullptr && runner->is_unsafe) return Rejected(text::kLeaseHeld);
   if (!is_held && !IsWithinShare(next.leases, command.name, command.owner, now)) {
     return Rejected(text::kTooManyLeases);
   }

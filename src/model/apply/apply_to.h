@@ -169,4 +169,12 @@ Outcome ApplyTo(Draft& draft, const AbandonRemoval& command, const EntryContext&
 Outcome ApplyTo(Draft& draft, const AcquireLease& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const PassLease& command, const EntryContext& entry);
 
+// apply_runners.cc
+Outcome ApplyTo(Draft& draft, const GrantQueries& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const ForgetRunner& command, const EntryContext& entry);
+/// Marks each node whose next run of the continuous queries would read a shard that `command` has
+/// taken away, unless an ordinary run would read it too.
+void MarkUnsafeRunners(const Cluster& before, Draft& after, const Command& command,
+                       const EntryContext& entry);
+
 }  // namespace almanac::model

@@ -65,7 +65,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts, HoldTask, NoteFiles>;
+               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, NoteFiles>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -138,6 +138,7 @@ void Describe(EventScope& scope, const RecordDisk& command);
 void Describe(EventScope& scope, const SettleCopies& command);
 void Describe(EventScope& scope, const SetMaintenance& command);
 void Describe(EventScope& scope, const PassLease& command);
+void Describe(EventScope& scope, const GrantQueries& command);
 
 // describe_homes.cc
 void Describe(EventScope& scope, const SetPlacementRule& command);

@@ -83,6 +83,14 @@ void Describe(EventScope& scope, const PassLease& command) {
                 FormatGoTime(WallTime{command.idle_since}));
 }
 
+void Describe(EventScope& scope, const GrantQueries& command) {
+  Describe(scope, command.pass);
+  const Node* node = FindDataNode(scope.after.state, command.pass.to);
+  if (command.recomputes_since == 0 || node == nullptr) return;
+  scope.Add("continuous-query.recompute", "", node->tcp_address,
+            "recomputes all results since " + FormatGoTime(WallTime{command.recomputes_since}));
+}
+
 void Describe(EventScope& scope, const SetMaintenance& command) {
   const std::vector<MaintenanceMark>& before = MaintenanceOf(scope.before).marks;
   if (command.until == 0 && std::ranges::count(before, command.node, &MaintenanceMark::node) == 0) {

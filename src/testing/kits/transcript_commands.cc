@@ -307,6 +307,12 @@ void Read(Line& l, PassLease& c) {
        static_cast<std::int64_t>(l.Number("duration")),
        static_cast<std::int64_t>(l.NumberOr("idle_since", 0))};
 }
+/// With ran= and until=, it records a run of the new holder.
+void Read(Line& l, GrantQueries& c) {
+  Read(l, c.pass);
+  if (l.MaybeText("ran")) c.runners = {{c.pass.to, l.Time("ran"), l.Time("until")}};
+}
+void Read(Line& l, ForgetRunner& c) { c = {NodeId(l.Number("node")), l.Time("until")}; }
 /// Each sound=ID and outdated=ID is a shard on the node. With kind=, the line describes a job too.
 void Read(Line& l, SettleCopies& c) {
   if (l.MaybeText("kind")) Read(l, c.job);

@@ -358,6 +358,11 @@ std::vector<std::string> Dump(const Cluster& cluster) {
     lines.push_back("lease" + Shown("name", lease.name) + Shown("owner", lease.owner.value()) +
                     Shown("until", FormatDuration(lease.expires_at)) +
                     Shown("token", lease.token.value()));
+    for (const QueryRunner& runner : lease.runners) {
+      lines.push_back("runner" + Shown("node", runner.node.value()) +
+                      Shown("ran", FormatTime(runner.last_run)) +
+                      (runner.is_unsafe ? " unsafe" : ""));
+    }
   }
   for (const RemovalJob& job : cluster.private_state().removals->jobs) {
     lines.push_back("removal" + Shown("raft-id", job.raft_id.value()) +

@@ -118,6 +118,30 @@ struct Layout<model::PassLease> {
 };
 
 template <>
+struct Layout<model::QueryRunner> {
+  using T = model::QueryRunner;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "last_run", &T::last_run),
+                 Required(3, "granted_until", &T::granted_until),
+                 Required(4, "started", &T::started), Required(5, "is_unsafe", &T::is_unsafe)};
+};
+
+template <>
+struct Layout<model::GrantQueries> {
+  using T = model::GrantQueries;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "pass", &T::pass), Repeated(2, "runners", &T::runners),
+                 Required(3, "recomputes_since", &T::recomputes_since)};
+};
+
+template <>
+struct Layout<model::ForgetRunner> {
+  using T = model::ForgetRunner;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "granted_until", &T::granted_until)};
+};
+
+template <>
 struct Layout<model::Disks> {
   using T = model::Disks;
   static constexpr auto kRows = std::tuple{Repeated(1, "nodes", &T::nodes)};

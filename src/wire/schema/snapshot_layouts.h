@@ -93,7 +93,8 @@ struct Layout<model::Lease> {
                                            Required(3, "expires_at", &T::expires_at),
                                            Required(4, "expires_wall", &T::expires_wall),
                                            Required(5, "duration", &T::duration),
-                                           Required(6, "token", &T::token)};
+                                           Required(6, "token", &T::token),
+                                           Repeated(7, "runners", &T::runners)};
 };
 
 template <>

@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which points a continuous query reads: its *reach*.
+//
+// Layer: model. Pure. Log entries of feature level 9 depend on these results, so a change of them
+// needs a new level.
+//
+// For example, take GROUP BY time(10m), and a node whose last run was at 10:12. If it runs again at
+// 10:47, it reads the points from 10:10 on. A node that had just run would continue at 10:40. The
+// first node therefore *rereads* 10:10 to 10:40.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "model/cluster.h"
+
+namespace almanac::model {
+
+/// The durations are nanoseconds, and 0 if the statement lacks them.
+struct QueryReach {
+  /// Pairs of database and retention policy. An empty policy is the default one.
+  std::set<std::pair<std::string, std::string>> sources{};
+  std::int64_t interval = 0;  ///< Of GROUP BY time(). No node runs a query that has none.
+  std::int64_t resample_every = 0;
+  std::int64_t resample_for = 0;
+  /// How far before its own interval a result can read, as that of moving_average() does.
+  std::int64_t look_back = 0;
+  bool is_shifted = false;  ///< An offset or a time zone moves the bounds of the intervals.
+
+  /// The start of the oldest interval that a node computes, if its previous run was at `last_run`.
+  /// For a shifted query, the result can be too early. Needs an `interval`.
+  [[nodiscard]] UnixNanos FirstResultAfter(UnixNanos last_run) const;
+  /// Whether a node's first run since its start computes results. Otherwise it only notes the time.
+  [[nodiscard]] bool computes_at_first_run() const {
+    return resample_for > interval || (resample_every != 0 && resample_every != interval);
+  }
+};
+
+/// Reads a CREATE CONTINUOUS QUERY statement of `database`. It accepts any text.
+[[nodiscard]] QueryReach ParseQueryReach(std::string_view database, std::string_view statement);
+
+/// Parses all continuous queries, and omits those without an interval.
+[[nodiscard]] std::vector<QueryReach> ReachesOfQueries(const PublicState& state);
+
+/// The sources of `query` that exist.
+[[nodiscard]] std::vector<const RetentionPolicy*> SourcePolicies(const Cluster& cluster,
+                                                                 const QueryReach& query);
+
+/// Visits the live groups that a node would reread at `now`, if its last run was at `last_run`. The
+/// order is unspecified, and a group can be visited more than once.
+void ForEachRereadGroup(
+    const Cluster& cluster, const std::vector<QueryReach>& queries, UnixNanos last_run,
+    UnixNanos now, const std::function<void(const RetentionPolicy&, const ShardGroup&)>& visit);
+
+}  // namespace almanac::model
