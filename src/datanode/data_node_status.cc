@@ -2,6 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "datanode/data_node_status.h"
 
+#include <atomic>
+#include <memory>
+
 #include <boost/json.hpp>
 
 #include "datanode/diagnosis.h"
@@ -27,19 +30,24 @@ Pong PongOf(const http::ClientResponse& response) {
 // A node that leaves its cluster keeps its open connections, and serves them with its old services.
 // Those say "disjoined" even after it has joined again, so only a new connection can confirm that.
 Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& address,
-                                                            bool needs_own_connection) {
+                                                            bool needs_own_connection,
+                                                            std::function<void()> on_refusal) {
   http::ClientRequest request;
   request.url = scheme_ + "://" + address + "/status";
   request.deadline = clock_.Now() + kStatusTimeout;
   request.needs_own_connection = needs_own_connection;
+  request.on_refusal = std::move(on_refusal);
   return http::Fetch(client_, std::move(request));
 }
 
-Result<Pong> HttpDataNodeProbe::Ping(const std::string& address) {
-  if (Status parsed = CheckDataNodeAddress(address); !parsed) return tl::unexpected(parsed.error());
-  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false).map(PongOf);
-  if (!pong || !pong->is_detached) return pong;
-  return FetchStatus(address, /*needs_own_connection=*/true).map(PongOf);
+PingResult HttpDataNodeProbe::Ping(const std::string& address) {
+  if (Status parsed = CheckDataNodeAddress(address); !parsed)
+    return {tl::unexpected(parsed.error())};
+  const auto is_refused = std::make_shared<std::atomic<bool>>(false);
+  const auto on_refusal = [is_refused] { *is_refused = true; };
+  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false, on_refusal).map(PongOf);
+  if (!pong || !pong->is_detached) return {std::move(pong), *is_refused};
+  return {FetchStatus(address, /*needs_own_connection=*/true).map(PongOf)};
 }
 
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {

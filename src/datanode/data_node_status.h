@@ -6,6 +6,7 @@
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "base/clock.h"
@@ -25,6 +26,11 @@ struct Pong {
   bool is_detached = false;  ///< A data node that knows no meta server has responded.
 };
 
+struct PingResult {
+  Result<Pong> pong;
+  bool is_refused = false;  ///< The host has refused the connection, so no process has the port.
+};
+
 /// Thread-safe.
 class DataNodeProbe {
  public:
@@ -40,11 +46,12 @@ class HttpDataNodeProbe final : public DataNodeProbe {
       : client_(client), scheme_(std::move(scheme)), clock_(clock) {}
   [[nodiscard]] Result<DataNodeStatus> GetStatus(const std::string& address) override;
   /// Whether anything responds to that request. Unlike GetStatus(), it investigates no failure.
-  [[nodiscard]] Result<Pong> Ping(const std::string& address);
+  [[nodiscard]] PingResult Ping(const std::string& address);
 
  private:
-  [[nodiscard]] Result<http::ClientResponse> FetchStatus(const std::string& address,
-                                                         bool needs_own_connection);
+  [[nodiscard]] Result<http::ClientResponse> FetchStatus(
+      const std::string& address, bool needs_own_connection,
+      std::function<void()> on_refusal = nullptr);
 
   http::Sender& client_;
   const std::string scheme_;

@@ -48,6 +48,22 @@ class CatchingUp(VolumeCase):
             self.assertEqual(numbers_on(stopped), list(range(written)))
             self.assertEqual(self.readiness(stopped.tcp), "ok")
 
+    def test_a_node_that_restarts_just_after_add_data_is_not_ready_before_its_handoff(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        slow = data_node.Settings(announce_interval="3s", extra={
+            "hinted-handoff": {"retry-interval": "12s", "retry-max-interval": "12s"}})
+        self.cluster.form()
+        (sender,) = self.cluster.join_data(1, slow)
+        self.cluster.let_the_leader_see()
+        (added,) = self.cluster.join_data(1, slow)
+        self.cluster.create_database(DATABASE, 2)
+        added.kill()
+        sender.write(DATABASE, lines(range(800)))
+        added.start()
+        self.assertEqual(numbers_on(added), [])
+        pc.wait_for("the node is ready", lambda: self.readiness(added.tcp) == "ok", 60, 0.1)
+        self.assertEqual(numbers_on(added), list(range(800)))
+
     def test_a_delivered_queue_that_was_opened_again_holds_no_node_back(self):
         """A real node keeps the file of such a queue, and never makes an attempt that would show that it is empty."""
         self.cluster = self.enterContext(kit.Cluster(1))

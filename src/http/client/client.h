@@ -46,6 +46,8 @@ struct ClientRequest {
   std::function<bool(std::string_view)> on_body = nullptr;
   /// The request gets a new connection, which no other request uses.
   bool needs_own_connection = false;
+  /// Runs before `done`, on the client's thread, if the host has refused the connection. Optional.
+  std::function<void()> on_refusal = nullptr;
 };
 
 struct ClientResponse {

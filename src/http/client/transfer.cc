@@ -303,6 +303,11 @@ ErrorCode Transfer::CodeOf(CURLcode code) const {
 }
 
 Result<ClientResponse> Transfer::Outcome(CURLcode code) {
+  if (code == CURLE_COULDNT_CONNECT && request_.on_refusal && ProxyFor(request_.url).empty()) {
+    long os_error = 0;
+    curl_easy_getinfo(easy_.get(), CURLINFO_OS_ERRNO, &os_error);
+    if (os_error == ECONNREFUSED) request_.on_refusal();
+  }
   if (code != CURLE_OK) return Fail(CodeOf(code), DescribeFailure(request_, Cause(code)));
   long status = 0;
   curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &status);

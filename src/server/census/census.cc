@@ -165,11 +165,32 @@ bool Census::HasRestartedSince(const DataNodeReport& node) const {
          IsNewerProcess(*found->second, node.listing.get());
 }
 
+bool Census::MayHaveRestarted(const CensusReport& report, NodeId id) const {
+  const DataNodeReport* node = report.Find(id);
+  if (node == nullptr) return false;
+  const auto cluster = env_.store.view()->cluster;
+  const bool may_own_shards =
+      node->shard_count > 0 ||
+      cluster->public_state().max_shard_id != report.cluster->public_state().max_shard_id;
+  const bool is_new = !node->is_start_checked && RecordedEpoch(*cluster, id) == 0;
+  return (env_.watches_activity && is_new && may_own_shards) || HasRestartedSince(*node);
+}
+
+void Census::NoteMembers(const std::vector<model::Node>& nodes) {
+  const std::lock_guard lock(mutex_);
+  std::map<NodeId, Instant> members;
+  for (const model::Node& node : nodes) {
+    members[node.id] = members_since_.try_emplace(node.id, env_.clock.Now()).first->second;
+  }
+  members_since_ = std::move(members);
+}
+
 void Census::Tick() {
-  Instant due = next_round_.load();
-  if (due == Instant::max()) return;
   const auto view = env_.store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
+  NoteMembers(nodes);
+  const Instant due = next_round_.load();
+  if (due == Instant::max()) return;
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
@@ -239,6 +260,8 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     contact.down_since.reset();
   }
   out.run = contact.run;
+  out.start = contact.start;
+  out.is_start_checked = contact.is_start_checked;
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;

@@ -50,7 +50,7 @@ struct CensusEnvironment {
   const AnnouncementTable& announcements;
   datanode::NodeObserver& nodes;
   /// Whether a data node responds at this TCP address. Blocks for a few seconds at most.
-  std::function<Result<datanode::Pong>(const std::string&)> ping;
+  std::function<datanode::PingResult(const std::string&)> ping;
   const Clock& clock;
   /// Classifies the shards of `next`, which follows the report `last`.
   std::shared_ptr<const ShardTally> (*tally)(const CensusReport& last, const CensusReport& next);
@@ -83,6 +83,9 @@ class Census {
   /// Whether the node's process has ended since the listing in `node`. It looks at the connection
   /// now, so it also knows what no report has yet. Never blocks.
   [[nodiscard]] bool HasRestartedSince(const DataNodeReport& node) const;
+  /// The same, but also true for a new node that may have missed writes in an unseen restart. The
+  /// census contacts such a node only after its first announcement.
+  [[nodiscard]] bool MayHaveRestarted(const CensusReport& report, NodeId id) const;
 
   // These three block, so call them on a worker. Simultaneous callers share their calls to the
   // nodes. kClosed after Stop().
@@ -133,6 +136,9 @@ class Census {
     std::optional<Instant> down_since;
     std::optional<Instant> returned_at;
     std::optional<Instant> uploaded_at;
+    ProcessStart start;
+    std::optional<Instant> linked_at;  ///< Since then, this server notices every restart.
+    bool is_start_checked = false;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
@@ -152,6 +158,7 @@ class Census {
   void ClassifyShards(CensusReport* draft);
   /// Whether a node's process has ended since the last call.
   [[nodiscard]] bool FindEndedRuns();
+  void NoteMembers(const std::vector<model::Node>& nodes);
   /// These three need mutex_.
   [[nodiscard]] bool HasRunEnded(const Contact& contact) const;
   [[nodiscard]] bool IsNewerProcess(const Contact& contact, const ShardListing* listing) const;
@@ -174,6 +181,9 @@ class Census {
   /// On threads of calls_ and reads_.
   void Ask(const ContactPtr& contact, Instant stale_before);
   void Read(const ContactPtr& contact, Instant not_before);
+  /// Updates `start` from the statistics, and notices a restart that no link has shown. Needs
+  /// mutex_.
+  void NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const;
   /// Returns the node's run; 0 if it is not known to be a data node.
   [[nodiscard]] datanode::NodeRun Link(const Contact& contact);
   /// Releases `lock` during the call.
@@ -197,8 +207,9 @@ class Census {
   CatchUpWatch catch_up_;
   std::atomic<Duration> tally_took_{};
 
-  mutable std::mutex mutex_;  ///< Guards the next two, and the fields of each Contact but `node`.
+  mutable std::mutex mutex_;  ///< Guards the next three, and the fields of each Contact but `node`.
   std::map<NodeId, ContactPtr> contacts_;
+  std::map<NodeId, Instant> members_since_;  ///< When this server first had each in its metadata.
   std::shared_ptr<const CensusReport> report_;
   Condition answered_;
 

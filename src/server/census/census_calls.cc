@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/numbers.h"
 #include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
 
@@ -139,7 +140,7 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
 void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   if (is_stopped_) return;
   const Instant began = env_.clock.Now();
-  const Result<datanode::Pong> pinged = env_.ping(contact->node.tcp_address);
+  const auto [pinged, is_refused] = env_.ping(contact->node.tcp_address);
   std::unique_lock lock(mutex_);
   // A node that was down may have come back with an empty disk.
   const bool was_down = !contact->has_responded.value_or(true);
@@ -159,10 +160,13 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
   contact->is_detached = pinged && pinged->is_detached;
+  if (is_refused) contact->start.refused_at = began;
+  if (is_refused && !env_.watches_activity) contact->start = {.after = began, .refused_at = began};
   bool has_restarted = false;
   if (run != datanode::NodeRun() && run != contact->run) {
     has_restarted = std::exchange(contact->run, run) != datanode::NodeRun();
     contact->has_run_ended = false;
+    if (!has_restarted) contact->linked_at = listing->asked_at;
     contact->needs_listing = true;  // The last listing may come from an earlier process.
   }
   if (pinged && (was_down || has_restarted)) {
@@ -192,8 +196,10 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
   const auto is_held = [&](const DataNodeReport& node) { return IsHeldForCatchUp(node, now); };
-  if (contact.read_at == Instant::min() || std::ranges::any_of(report_->nodes, is_held))
+  if (contact.read_at <= contact.linked_at.value_or(Instant::min()) ||
+      std::ranges::any_of(report_->nodes, is_held)) {
     return true;
+  }
   // Retry every round after a quick failure: a refused connection costs the node nothing.
   if (contact.is_unreadable && contact.read_until < contact.read_at + kBetweenReads) return true;
   const bool is_suspect = seen == nullptr || !seen->activity || seen->activity->is_suspect ||
@@ -244,6 +250,31 @@ bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline)
   return true;
 }
 
+void Census::NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const {
+  ProcessStart& start = contact.start;
+  const bool is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
+  if (statistics.started && statistics.clock) {
+    const std::int64_t shown = std::max<std::int64_t>(StartOf(statistics), 1);
+    const Duration uptime(ClampedSum(statistics.clock->unix_nanos, -shown));
+    // Only the first reading counts, because a later step of the node's clock changes its uptime.
+    // The previous process was still running at `shown_at`.
+    if (shown != start.shown) {
+      start.after = std::max(contact.read_at - std::max(uptime, Duration()),
+                             start.shown_at.value_or(Instant::min()));
+    }
+    start.shown = shown;
+    start.shown_at = contact.read_at;
+  } else if (is_hidden || (start.shown == 0 && contact.returned_at > start.refused_at)) {
+    start = {.after = std::max(start.after, start.refused_at), .refused_at = start.refused_at};
+  }
+  const auto member = members_since_.find(contact.node.id);
+  if (!contact.returned_at && member != members_since_.end() && start.after > member->second) {
+    contact.returned_at = contact.read_at;
+    contact.needs_listing = true;
+  }
+  if (contact.linked_at && contact.read_at >= *contact.linked_at) contact.is_start_checked = true;
+}
+
 void Census::Read(const ContactPtr& contact, Instant not_before) {
   if (is_stopped_) return;
   const std::string& address = contact->node.tcp_address;
@@ -267,6 +298,7 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   // its HTTP port is unreachable.
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
+  NoteStart(*contact, statistics);
   // Do not report a failed read during an upload, which blocks it, or during an outage.
   const bool is_excused = contact->uploaded_at > timing.asked_at ||
                           contact->returned_at > timing.asked_at || contact->has_responded != true;

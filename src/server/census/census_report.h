@@ -75,6 +75,16 @@ enum class DataNodeState {
   kDown,
 };
 
+/// What proves when a data node's process has started. A broken connection proves nothing.
+struct ProcessStart {
+  /// The process started after this time. That follows from its uptime or, if its statistics are
+  /// off or hidden, from `refused_at`.
+  std::optional<Instant> after{};
+  std::int64_t shown = 0;               ///< Its start time by its own clock, or 0.
+  std::optional<Instant> shown_at{};    ///< When the statistics last showed that time.
+  std::optional<Instant> refused_at{};  ///< When its TCP port last refused a connection.
+};
+
 struct DataNodeReport {
   model::Node node;
   DataNodeState state = DataNodeState::kUp;
@@ -111,6 +121,9 @@ struct DataNodeReport {
   /// On the leader: the shards for which it has failed to store a write, and when that was last
   /// seen. An entry ends when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> missed_writes{};
+  ProcessStart start{};
+  /// On the leader: a restart since `add-data` is ruled out or has set `returned_at`.
+  bool is_start_checked = false;
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -195,6 +208,8 @@ struct ShardTally {
   /// The under-replicated shards that lack only owners which are behind, incomplete, without a full
   /// index, or down for maintenance.
   std::size_t explained = 0;
+  /// The under-replicated shards that lack only owners in maintenance, which are down or behind.
+  std::size_t in_maintenance = 0;
   std::size_t unindexed = 0;
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
   std::set<NodeId> outdated_listings{};       ///< The nodes of ShardStanding::unconfirmed.

@@ -119,7 +119,8 @@ struct PlayedDataCluster {
       : observer(clock, nodes, [&store] { return AddressesOfDataNodes(*store.view()->cluster); }),
         census({store, announcements, observer,
                 [this](const std::string& address) {
-                  return nodes.Ping(address).map([] { return datanode::Pong(); });
+                  return datanode::PingResult{
+                      nodes.Ping(address).map([] { return datanode::Pong(); })};
                 },
                 clock, fitness::UpdateTally}),
         moves({store,

@@ -35,8 +35,7 @@ fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string
     }
   }
   fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
-  const DataNodeReport* seen = report->Find(asked);
-  if (seen != nullptr && context.data.census.HasRestartedSince(*seen)) evidence.restarted = asked;
+  if (context.data.census.MayHaveRestarted(*report, asked)) evidence.restarted = asked;
   return ReadinessOf(fitness::Judge(evidence), asked);
 }
 
