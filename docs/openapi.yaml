@@ -1359,6 +1359,7 @@ paths:
                 node: {type: string, description: "A data node's TCP address, a meta node's HTTP address, or the id of either."}
                 for: {type: string, description: 'The lifetime of the mark: 1h by default, and at most 168h.'}
                 force: {type: boolean, description: Accepts an outage of unreplicated shards or of the quorum.}
+                when-ready: {type: boolean, description: "For `end`: keeps the mark while the node is down, starting or catching up."}
                 dry-run: *dry-run
       responses:
         <<: *job-errors
@@ -1718,6 +1719,7 @@ components:
         dry-run: {type: boolean}
         job: {type: [integer, "null"], description: Null for an empty plan and for a dry run of a new job.}
         started-earlier: {type: boolean, description: "The job is that of an earlier request: one with the same id, or a drain of the same node."}
+        hands-over-queries: {type: boolean, description: "Of a drain: present until the node has handed over the continuous queries."}
         move-count: {type: integer}
         bytes: {type: integer}
         omitted-count: {type: integer, description: Moves beyond the limit of one job.}
@@ -1972,6 +1974,7 @@ components:
               token: {type: integer}
               expiration: {$ref: "#/components/schemas/Time"}
               held: {type: boolean}
+              address: {type: string, description: "The owner's TCP address, if it is a data node."}
             additionalProperties: false
       additionalProperties: false
     Peers: {type: [array, "null"], items: {type: string}}

@@ -70,8 +70,11 @@ groups:
             the meta servers.
           command: influxd-ctl health
 
+      # Silent while the servers that are down for maintenance account for all failed scrapes.
       - alert: AlmanacServerDown
-        expr: instance:almanac_up == 0
+        expr: >-
+          instance:almanac_up == 0
+          unless on (job) sum by (job) (1 - instance:almanac_up) <= max by (job) (almanac_servers_down_for_maintenance)
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -103,7 +103,7 @@ Result<std::vector<ShownLease>> ParseLeases(std::string_view body) {
   for (const json::object& item : JsonObjects(*object, "leases")) {
     leases.push_back(ShownLease{JsonText(item, "name"), JsonNumber(item, "owner"),
                                 JsonNumber(item, "token"), JsonText(item, "expiration"),
-                                JsonFlag(item, "held")});
+                                JsonFlag(item, "held"), JsonText(item, "address")});
   }
   return leases;
 }

@@ -58,6 +58,7 @@ struct ShownLease {
   std::uint64_t token = 0;
   std::string expiration;
   bool is_held = false;
+  std::string address{};  ///< Of the owner, if that is a data node.
 };
 
 /// GET /status of a meta node, or of a data node at its TCP port.

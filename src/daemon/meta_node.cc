@@ -198,6 +198,7 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return OwnAnnouncement(options, environment); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
+          [this] { return leases.FindUnsafe(); },
           config.shards.verifies(),
           [this] { return data_nodes.deletes().running(); }};
 }

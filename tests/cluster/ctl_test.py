@@ -100,7 +100,7 @@ class NewCommands(unittest.TestCase):
     def test_leases_show_the_last_holder(self):
         with harness.Cluster(settings={"lease-duration": "2s"}) as cluster:
             cluster.form()
-            header = ["Name", "Owner", "Token", "State", "Expires"]
+            header = ["Name", "Owner", "Token", "State", "Expires", "Address"]
             leader = cluster.leader()
             follower = next(n for n in cluster.nodes if n is not leader)
             self.assertEqual(ctl(cluster, follower, "leases"), (0, "Leases\n==========\n%s\n" % "  ".join(header), ""))

@@ -102,13 +102,14 @@ almanac_data_node_test(placement_test 900 long)
 almanac_data_node_test(moving_answers_test 1800 long)
 almanac_data_node_test(index_test 900 long)
 almanac_data_node_test(maintenance_test 900 long)
-almanac_data_node_test(continuous_queries_test 1200 long)
+almanac_data_node_test(continuous_queries_test 1800 long)
+almanac_data_node_test(former_holders_test 900 long)
 # The fake computes no query results, and has no TLS.
 foreach(name answers_test quick_return_test reboot_test)
   add_test(NAME real_nodes_${name}
            COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --nodes real
                    --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
-  set_tests_properties(real_nodes_${name} PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 77 LABELS "real-nodes;long")
+  set_tests_properties(real_nodes_${name} PROPERTIES TIMEOUT 3600 SKIP_RETURN_CODE 77 LABELS "real-nodes;long")
 endforeach()
 almanac_data_node_test(telegraf_test 400 long)
 almanac_data_node_test(old_tools_test 600 long)

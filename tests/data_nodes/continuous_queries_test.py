@@ -3,96 +3,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Continuous queries through reboots and crashes. With real nodes, every stored result is checked."""
 import dataclasses
-import datetime
-import http.client
-import re
-import sys
-import threading
 import time
-import unittest
 
 import downsample_kit
 import operator_kit as kit
 import scenario
 from downsample_kit import INTERVAL
 from maintenance_test import run
+from querier_kit import SETTINGS, QuerierCase
 from scenario import data_node, pc
 
-#: A real node's own pace for the lease, and a handoff that arrives only seconds after a node's start.
-SETTINGS = dataclasses.replace(kit.QUICK, continuous_query_interval="1s", quick_handoff=False,
-                               extra={"hinted-handoff": {"retry-max-interval": "10s"}})
 
-
-class ContinuousQueries(unittest.TestCase):
-    def begin(self, count, servers=1, owners=0):
-        """Returns `count` nodes, the first of which has the lease. With `owners`, further nodes own all shards."""
-        cluster = self.cluster = self.enterContext(kit.Cluster(servers))
-        cluster.form()
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", "together").returncode, 30, 0.5)
-        self.serving = cluster.join_data(owners or count, SETTINGS)
-        cluster.create_database("db", len(self.serving))
-        self.serving[0].write("db", downsample_kit.line(), consistency="all")
-        nodes = cluster.join_data(count, SETTINGS) if owners else self.serving
-        cluster.let_the_leader_see()
-        target = f"/lease?name=continuous_querier&nodeid={cluster.node_id(nodes[0])}"
-        self.assertEqual(pc.request(cluster.leader().http, "GET", target)[0], 200)
-        ending = threading.Event()
-        writer = threading.Thread(target=self.write, args=(ending,))
-        writer.start()
-        self.addCleanup(writer.join)
-        self.addCleanup(ending.set)
-        self.serving[0].query(downsample_kit.create_statement("rp"))
-        self.assertTrue(data_node.continuous_query_runners(cluster.data, 30))
-        self.start = downsample_kit.next_boundary()
-        self.serving = list(cluster.data)
-        return list(nodes)
-
-    def write(self, ending):
-        while not ending.wait(0.1):
-            for node in self.serving[:1]:
-                try:
-                    node.write("db", downsample_kit.line())
-                except (OSError, http.client.HTTPException, ValueError) as error:
-                    print(f"a write failed: {error!r}", file=sys.stderr)
-
-    def holder(self):
-        (lease,) = self.cluster.leader().get_json("/leases")["leases"]
-        return next(node for node in self.cluster.data if self.cluster.node_id(node) == lease["owner"])
-
-    def gaps(self):
-        """The start of each recorded gap, in nanoseconds."""
-        times = re.findall(r"continuous-query.gap .* since (\S{19})", self.cluster.must("events"))
-        return [int(datetime.datetime.fromisoformat(text + "+00:00").timestamp()) * 10**9 for text in times]
-
-    def maintain(self, action, node, **options):
-        done = run(self.cluster, action, node, **{"wait": "90s", **options})
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout + done.stderr
-
-    def reboot(self, node, meanwhile=lambda: time.sleep(12)):
-        self.serving = [each for each in self.serving if each is not node]
-        self.assertNotIn("leave a gap", self.maintain("start", node))
-        self.assertIsNot(self.holder(), node)
-        node.stop()
-        meanwhile()
-        node.start(wait=False)
-        self.maintain("end", node)
-        self.serving = [*self.serving, node]
-
-    def bad_intervals(self):
-        """Waits until the queries have run past the present."""
-        end = downsample_kit.next_boundary()
-        time.sleep((end - time.time_ns()) / 10**9)
-        for _ in range(2):
-            self.assertEqual(len(data_node.continuous_query_runners(self.serving, 30)), 1)
-        if not scenario.REAL:
-            return {}
-        bad = downsample_kit.bad_intervals(
-            lambda statement: [(row["time"], row["count"]) for row in self.serving[0].query(statement, "db")],
-            self.start, end)
-        print(f"{len(bad)} of {(end - self.start) // INTERVAL} intervals are bad", file=sys.stderr)
-        return bad
-
+class ContinuousQueries(QuerierCase):
     def test_two_nodes_take_turns(self):
         nodes = self.begin(2)
         for node in nodes * 2:
@@ -166,6 +88,48 @@ class ContinuousQueries(unittest.TestCase):
         self.assertIn("has not handed over the continuous queries", done.stdout + done.stderr)
         self.assertIn("its stop can leave a gap", done.stderr)
         self.assertGreater(time.monotonic() - began, 50)
+
+    def test_a_handover_waits_for_nodes_that_ask_every_30_seconds(self):
+        self.begin(2, settings=dataclasses.replace(SETTINGS, continuous_query_interval="30s"))
+        holder = self.holder()
+        self.serving.remove(holder)
+        self.assertNotIn("leave a gap", self.maintain("start", holder, wait="5m"))
+        holder.stop()
+        self.assertEqual((self.bad_intervals(), self.gaps()), ({}, []))
+
+    def test_a_drained_holder_is_removed_without_a_gap(self):
+        (holder,) = self.begin(1, owners=3)
+        self.serving.remove(holder)
+        self.cluster.must("drain", holder.tcp, "-y")
+        self.cluster.must("remove-data", holder.tcp)
+        self.cluster.data.remove(holder)
+        holder.kill()
+        self.cluster.join_data(1, SETTINGS)
+        holder = self.holder()
+        self.serving.remove(holder)
+        self.cluster.must("drain", holder.tcp, *kit.TO_THE_END)
+        self.assertIsNot(self.holder(), holder)
+        self.assertEqual((self.bad_intervals(), self.gaps()), ({}, []))
+
+    def test_a_first_run_that_resamples_waits_until_the_node_has_its_points(self):
+        """Only the holder asks for the lease, and its handoff arrives seconds after its first request."""
+        slow = {"hinted-handoff": {"retry-interval": "14s", "retry-max-interval": "14s"}}
+        select = downsample_kit.SELECT.format(policy="rp", where="")
+        holder, other = self.begin(2, statement=f"CREATE CONTINUOUS QUERY counts ON db RESAMPLE FOR 2m "
+                                                f"BEGIN {select} fill(0) END")
+        other.settings = dataclasses.replace(SETTINGS, continuous_query_interval="1h", extra=slow)
+        self.reboot(other, lambda: None)
+        self.serving = [other]
+        holder.kill()
+        time.sleep(15)
+        written = other.count("db", "live")
+        holder.start()
+        self.assertLess(holder.count("db", "live"), written)
+        pc.wait_for("the holder runs the query", holder.continuous_query_runs, 90, 0.1)
+        self.assertGreaterEqual(holder.count("db", "live"), written)
+        self.serving = [other, holder]
+        if scenario.REAL:
+            self.assertEqual(self.bad_intervals(), {})
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 """influxd-ctl maintenance: when a node may stop, and what holds while it is marked."""
 import concurrent.futures
 import json
+import os
 import time
 import unittest
 
@@ -16,7 +17,7 @@ from scenario import START, data_node, pc
 def run(cluster, action, node, *flags, wait="40s", delay="0"):
     """`node` is a data node, a server or a name."""
     name = node if isinstance(node, str) else getattr(node, "tcp", node.http)
-    return cluster.ctl("maintenance", action, name, "-wait", wait, "-delay", delay, *flags,
+    return cluster.ctl("maintenance", action, name, "-wait", wait, "-delay", delay, *flags, timeout=330,
                        bind=next(server.http for server in cluster.nodes if server.alive()))
 
 
@@ -39,6 +40,38 @@ class Maintenance(unittest.TestCase):
                 raise ValueError(done.stdout + done.stderr)
             return True
         pc.wait_for(f"the refusal says {text!r}", is_refused, 30, 0.5)
+
+    def test_end_lifts_the_mark_when_the_node_is_ready_or_the_wait_is_over(self):
+        with kit.Cluster(1) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            first, second = cluster.begin(2)
+            first.write("db", data_node.points(16, START), consistency="all")
+            cluster.let_the_leader_see()
+            self.succeeds(cluster, "start", first)
+            first.stop()
+            second.write("db", data_node.points(32, START))
+            ending = pool.submit(self.succeeds, cluster, "end", first)
+            starts_at = time.monotonic() + 4
+            while not ending.done():
+                self.assertEqual(status_kit.status(cluster)["reasons"], [])
+                metrics = pc.request(cluster.leader().http, "GET", "/metrics")[2].decode()
+                self.assertIn('almanac_shards{health="under-replicated"} 0', metrics)
+                if not first.alive() and time.monotonic() > starts_at:
+                    self.assertIn('almanac_shards{health="maintenance"} 1', metrics)
+                    first.start(wait=False)
+            self.assertIn("is ready", ending.result())
+            self.assertEqual(readiness(cluster, first), "ok")
+
+            self.succeeds(cluster, "start", first)
+            first.stop()
+            self.assertEqual(run(cluster, "end", first, wait="2s").returncode, 1)
+            self.assertIn("data-node-down", status_kit.codes(status_kit.status(cluster)))
+
+            os.remove(first.client_file)
+            first.start()
+            done = run(cluster, "end", first)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("add-data " + first.tcp, done.stderr)
+            self.assertNotIn("waited", done.stderr)
 
     def test_a_node_stops_and_returns_complete_before_the_next_may_stop(self):
         with kit.Cluster(1, {"heal-after": "3s"}) as cluster:
@@ -71,6 +104,7 @@ class Maintenance(unittest.TestCase):
             self.succeeds(cluster, "start", second)
             second.stop()
             self.assertEqual(first.count("db"), 32)
+            spare.kill()   # Otherwise heal-after soon gives it a replica, and then the first node may stop.
             self.refused("it is down", cluster, "end", second)
             self.refused(second.tcp + " is down", cluster, "start", first, "-force")
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the loop of docs/maintenance.md on a secured cluster with default timers, under a client of deploy/haproxy.cfg.
+"""Runs the loop of docs/maintenance.md on a secured cluster with shipped timers, under a client of deploy/haproxy.cfg.
 
 The test has network and mount namespaces of its own. Each host is a local address with a name in /etc/hosts, and a
 script stands in for ssh. Only real data nodes serve HTTPS, so the test needs them.
 """
+import concurrent.futures
 import contextlib
 import dataclasses
 import http.client
@@ -30,6 +31,7 @@ import auth_test  # noqa: E402
 import downsample_kit  # noqa: E402
 import network_test  # noqa: E402
 import shell_blocks  # noqa: E402
+import shipped_kit  # noqa: E402
 import status_kit  # noqa: E402
 from haproxy_test import HAPROXY  # noqa: E402
 from scenario import data_node, pc  # noqa: E402
@@ -98,10 +100,12 @@ class Client(threading.Thread):
 
 
 class Reboot(unittest.TestCase):
+    downtime = DOWNTIME
+
     def start_cluster(self):
         hosts = [(f"10.77.0.{at}", name) for at, name in enumerate((*METAS, *DATAS, BALANCER), 1)]
         for address, _ in hosts:
-            subprocess.run(["ip", "address", "add", address + "/32", "dev", "lo"], check=True)
+            subprocess.run(["ip", "address", "replace", address + "/32", "dev", "lo"], check=True)
         self.enterContext(network_test.private_hosts())(hosts)
         cluster = self.cluster = self.enterContext(scenario.Cluster(0))
         self.root = Path(cluster.root)
@@ -135,8 +139,8 @@ class Reboot(unittest.TestCase):
         https = {"https-enabled": True, "https-certificate": certificate, "https-private-key": key,
                  "pprof-enabled": True, "pprof-auth-enabled": True}
         settings = dataclasses.replace(
-            status_kit.DEFAULTS, host=name, auth=True, meta_secret=SECRET, meta_tls=True, tcp_tls=(certificate, key),
-            index="tsi1", extra={**status_kit.DEFAULTS.extra, "http": https})
+            shipped_kit.SETTINGS, host=name, auth=True, meta_secret=SECRET, meta_tls=True, tcp_tls=(certificate, key),
+            index="tsi1", extra={**shipped_kit.SETTINGS.extra, "http": https})
         node = data_node.DataNode(scenario.REAL, str(self.root / name), settings, (name + ":8088", name + ":8086"))
         self.cluster.data.append(node)
         return node.start(wait=False)
@@ -156,7 +160,7 @@ class Reboot(unittest.TestCase):
                 order.unlink()
                 (folder / order.stem).unlink()
                 self.hosts[order.stem].stop()
-                time.sleep(DOWNTIME[order.stem])
+                time.sleep(self.downtime[order.stem])
                 (folder / order.stem).write_text(uuid.uuid4().hex)
                 self.hosts[order.stem].start(wait=False)
                 self.booted_at[order.stem] = time.monotonic()
@@ -204,7 +208,8 @@ class Reboot(unittest.TestCase):
         self.assertNotIn("continuous-query.gap", self.cluster.must("events"))
         print(f"all {(end - start) // downsample_kit.INTERVAL} downsampled intervals are right", file=sys.stderr)
 
-    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
+    def begin(self):
+        """Returns a running client, and the start of the first interval that must get a result."""
         self.start_cluster()
         self.start_balancer()
         pc.wait_for("the database is created", lambda: query("CREATE DATABASE db WITH REPLICATION 2"), 60, 0.5)
@@ -217,10 +222,74 @@ class Reboot(unittest.TestCase):
         first_interval = downsample_kit.next_boundary()
         pc.wait_for("the client writes", lambda: client.acknowledged >= 200, 60, 0.1)
         client.before_loop = client.acknowledged - 10
+        return client, first_interval
 
-        print(self.run_loop(), file=sys.stderr)
+    @contextlib.contextmanager
+    def repeating(self, action, pause):
+        """Runs `action` beside the block, and raises its first error afterwards."""
+        ending = threading.Event()
+
+        def repeat():
+            while not ending.wait(pause):
+                action()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            repeated = pool.submit(repeat)
+            try:
+                yield
+            finally:
+                ending.set()
+            repeated.result()
+
+    @contextlib.contextmanager
+    def expecting_no_warning(self):
+        warnings = []
+
+        def look():
+            done = self.cluster.ctl("-o", "json", "status", bind=",".join(node.http for node in self.cluster.nodes))
+            if done.returncode:
+                warnings.append(f"{time.strftime('%X')} {json.loads(done.stdout).get('reasons', done.stdout)}")
+        with self.repeating(look, 0.5):
+            yield
+        self.assertFalse(warnings, "\n".join(warnings))
+
+    def holder(self):
+        (lease,) = self.cluster.leader().get_json("/leases")["leases"]
+        return self.hosts[lease["address"].split(":")[0]]
+
+    def test_quick_reboots_under_bursts_change_no_result(self):
+        def burst():
+            with concurrent.futures.ThreadPoolExecutor(30) as writers:
+                list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(90)))
+        self.downtime = dict.fromkeys(DOWNTIME, 10)
+        client, first_interval = self.begin()
+        for _ in range(3):
+            holder = self.holder()
+            holder.pause()
+            time.sleep(15)
+            holder.resume()
+            self.cluster.must("maintenance", "end", holder.tcp)
+            status_kit.wait_status(self.cluster, "the cluster is ok", lambda found: found["verdict"] == "ok", 90, 1)
+            self.assertIs(self.holder(), holder)
+            # The pause is not planned, so it may delay or fail a write beyond the end of its interval.
+            client.failures.clear()
+            first_interval, stored = downsample_kit.next_boundary(), query("SELECT count FROM counts")
+            with self.expecting_no_warning(), self.repeating(burst, 8):
+                for action in ("start", "end"):
+                    self.assertEqual(self.cluster.ctl("maintenance", action, holder.tcp, timeout=200).returncode, 0)
+                last = self.holder().name
+                print(self.run_loop(), file=sys.stderr)
+            self.assertEqual((list(self.booted_at)[-1], client.failures), (last, []))
+            self.assert_downsampled(first_interval)
+            self.assertEqual(query(f"SELECT count FROM counts LIMIT {len(stored[0]['series'][0]['values'])}"), stored)
+        self.assertNotIn("continuous-query.recompute", self.cluster.must("events"))
+
+    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
+        client, first_interval = self.begin()
+        last = self.holder().name
+        with self.expecting_no_warning():
+            print(self.run_loop(), file=sys.stderr)
         self.print_gaps(client)
-        self.assertEqual(list(self.booted_at), list(self.hosts))
+        self.assertEqual(list(self.booted_at), sorted(self.hosts, key=lambda name: name == last))
         self.assertEqual(client.failures, [])
         self.assert_downsampled(first_interval)
         client.before_loop = client.acknowledged - 10

@@ -75,6 +75,7 @@ def healthy():
         values["almanac_raft_peer_lag_entries", A, peer(server)] = 0
     values[VERDICT, A, ""] = values[FAILED_WRITES, A, NODE] = values[HANDOFF, A, NODE] = 0
     values[SERIES, A, DATABASE] = 6000
+    values["almanac_servers_down_for_maintenance", A, ""] = 0
     return values
 
 
@@ -222,6 +223,7 @@ SILENT = {
     "one election": blip("almanac_raft_has_leader", 1),
     "rolling restart": elections(3)
     | {("up", server, ""): f"1+0x{BEFORE + 3 * n} 0 0 1+0x{AFTER}" for n, server in enumerate(SERVERS)},
+    "server down in maintenance": down(C) | fault("almanac_servers_down_for_maintenance", 1, [A]),
     "data node restart": blip("almanac_data_node_up", 3, NODE),
     "data node down in maintenance": NODE_FAILS | fault(MAINTENANCE, 1, labels=NODE),
     "only a follower has a data node's old certificate": fault(NODE_CERTIFICATE, 1, [C], NODE),

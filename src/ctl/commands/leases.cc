@@ -19,10 +19,10 @@ CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
   const auto leases = ParseLeases(*body);
   if (!leases) return NewError(OperationError(leases.error().message).value());
   invocation.SetAnswer(*body);
-  std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires"}};
+  std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires", "Address"}};
   for (const ShownLease& lease : *leases) {
     rows.push_back({lease.name, std::to_string(lease.owner), std::to_string(lease.token),
-                    lease.is_held ? "held" : "expired", lease.expiration});
+                    lease.is_held ? "held" : "expired", lease.expiration, lease.address});
   }
   invocation.out() << "Leases\n==========\n";
   PrintSpaceTable(rows, invocation.out());

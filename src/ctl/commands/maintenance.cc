@@ -101,7 +101,7 @@ class MaintenanceRun {
     if (!step) {
       // Undo only a maintenance that this run began. If an earlier run began it, the node may
       // already be stopped, and must stay in maintenance.
-      if (may_be_in_maintenance && !before->contains("until")) UndoMaintenanceStart(&step.error());
+      if (may_be_in_maintenance && !before->contains("until")) EndAtOnce(&step.error());
       return tl::unexpected(step.error());
     }
     const std::vector<std::string> outages = TextsIn(*step, "outages");
@@ -125,8 +125,11 @@ class MaintenanceRun {
   }
 
   CommandResult End() {
-    const JsonReply step = flags_.dry_run ? Send("end", /*is_dry_run=*/true) : Await("end");
-    if (!step) return tl::unexpected(step.error());
+    JsonReply step = flags_.dry_run ? Send("end", /*is_dry_run=*/true) : Await("end");
+    if (!step) {
+      if (is_marked_) EndAtOnce(&step.error());
+      return tl::unexpected(step.error());
+    }
     if (flags_.dry_run) {
       return PrintPlan(invocation_, "maintenance",
                        {{"end the maintenance of " + PrintableText(DescribeStepNode(*step))},
@@ -146,7 +149,7 @@ class MaintenanceRun {
         .Text("address", http::JsonText(step, "address"));
   }
 
-  JsonReply Send(const std::string& action, bool is_dry_run = false) {
+  JsonReply Send(const std::string& action, bool is_dry_run = false, bool is_when_ready = true) {
     const Answer answer = leader_.Ask({.method = "POST",
                                        .address = "",
                                        .path = "/maintenance",
@@ -154,6 +157,7 @@ class MaintenanceRun {
                                                 {"node", node_},
                                                 {"for", FormatGoDuration(flags_.lifetime())},
                                                 {"force", flags_.force ? "true" : "false"},
+                                                {"when-ready", is_when_ready ? "true" : "false"},
                                                 {"dry-run", is_dry_run ? "true" : "false"}}});
     is_leaderless_ = !answer && IsTransientStepFailure(answer.error());
     if (!answer) {
@@ -180,6 +184,7 @@ class MaintenanceRun {
     std::string obstacles;
     const auto is_over = [&] {
       step = Send(action);
+      if (step) is_marked_ = step->contains("until");
       obstacles = step ? FormatList(TextsIn(*step, "obstacles"), "; ") : step.error().message;
       if (step ? obstacles.empty() || HasObstacleWithFlag(*step, "permanent") : !is_leaderless_) {
         return true;
@@ -192,8 +197,7 @@ class MaintenanceRun {
                                       kMaintenanceStepPause, is_over);
     is_refused_ = step && !obstacles.empty() && !step->contains("until");
     if (!step || obstacles.empty()) return step;
-    // The server turns the obstacle "continuous-queries" into a warning after a minute. If -wait
-    // ends earlier, this command does the same.
+    // A gap in the results of continuous queries can be recomputed, so it prevents no stop.
     if (std::ranges::all_of(http::JsonObjects(*step, "obstacles"), [](const auto& each) {
           return http::JsonText(each, "code") == "continuous-queries";
         })) {
@@ -239,8 +243,8 @@ class MaintenanceRun {
     SleepFor(clock_, flags_.delay);
   }
 
-  void UndoMaintenanceStart(CommandError* error) {
-    if (Send("end")) return;
+  void EndAtOnce(CommandError* error) {
+    if (Send("end", /*is_dry_run=*/false, /*is_when_ready=*/false)) return;
     error->next = "the node may remain in maintenance; run: " +
                   invocation_.RunHere("maintenance end " + ShellWord(node_));
   }
@@ -253,6 +257,7 @@ class MaintenanceRun {
     for (const std::string& outage : TextsIn(step, "outages")) {
       plan.would.push_back("accept that " + PrintableText(outage));
     }
+    for (const std::string& warning : TextsIn(step, "warnings")) invocation_.Warn(warning);
     return PrintPlan(invocation_, "maintenance", plan);
   }
 
@@ -264,6 +269,7 @@ class MaintenanceRun {
   bool is_leaderless_ = false;  ///< The last request failed for lack of a leader.
   /// The last wait ended with obstacles, and the node is not in maintenance.
   bool is_refused_ = false;
+  bool is_marked_ = false;  ///< The last response in a wait showed the node in maintenance.
 };
 
 CommandResult CheckMaintenanceUsage(const MaintenanceFlags& flags, const Arguments& arguments) {

@@ -8,12 +8,14 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
 #include "ctl/jobs/give_up_shards.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/jobs/strays.h"
+#include "ctl/output/progress_report.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {
@@ -93,6 +95,26 @@ CommandResult UndoDrain(JobClient& client, const CommandFlags& flags, const std:
   return {};
 }
 
+/// Plans the drain again, once the node has handed over the continuous queries or `wait` is over.
+JsonReply PlanRestOfDrain(JobClient& client, const std::string& node, Duration wait) {
+  const Clock& clock = client.invocation().environment().clock;
+  ProgressReport report(client.invocation(), {.first_line_after = {}, .may_draw_bar = false});
+  const std::string text = node + " has not handed over the continuous queries";
+  const Instant now = clock.Now();
+  JsonReply rest;
+  const auto is_over = [&] {
+    rest = client.Post("/drain", {{"node", node}, {"dry-run", "true"}, {"limit", "0"}});
+    if (!rest || !http::JsonFlag(*rest, "hands-over-queries")) return true;
+    report.Show({.text = "Waiting: " + text});
+    return false;
+  };
+  if (!PollUntil(clock, now + std::min(wait, Instant::max() - now), std::chrono::seconds(2),
+                 is_over)) {
+    client.invocation().Warn(text + "; `remove-data` refuses it until then");
+  }
+  return rest;
+}
+
 CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Arguments& words) {
   if (auto valid = Expect(words, {"tcpAddr"}); !valid) return valid;
   const std::string& node = words[0];
@@ -109,7 +131,7 @@ CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Argum
   CommandResult drained = RunJobRequest(client, flags, request);
   if (!drained || flags.dry_run || flags.wait == Duration::zero()) return drained;
   // An older job may have put a shard there in the meantime.
-  const auto rest = client.Post("/drain", {{"node", node}, {"dry-run", "true"}, {"limit", "0"}});
+  const JsonReply rest = PlanRestOfDrain(client, node, flags.wait);
   if (!rest) return tl::unexpected(rest.error());
   const std::uint64_t left =
       http::JsonNumber(*rest, "move-count") + http::JsonNumber(*rest, "refusal-count");

@@ -81,6 +81,16 @@ bool IsExplainedByMaintenance(const CensusReport& report, const ShardStanding& s
                              [&](NodeId node) { return report.Find(node)->is_in_maintenance; });
 }
 
+bool LacksOnlyOwnersInMaintenance(const CensusReport& report, const ShardStanding& standing) {
+  std::size_t expected = standing.replicas.size();
+  for (const auto* owners : {&standing.down, &standing.behind}) {
+    for (const NodeId node : *owners) {
+      if (report.Find(node)->is_in_maintenance) ++expected;
+    }
+  }
+  return standing.health == ShardHealth::kUnderReplicated && expected >= standing.wanted;
+}
+
 void CountStanding(const CensusReport& report, const ShardStanding& standing, ShardTally* tally) {
   ++tally->total;
   tally->outdated_listings.insert(standing.unconfirmed.begin(), standing.unconfirmed.end());
@@ -89,6 +99,7 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   if (!standing.incomplete.empty()) ++tally->incomplete;
   if (!standing.unindexed.empty()) ++tally->unindexed;
   if (IsExplainedByMaintenance(report, standing)) ++tally->explained;
+  if (LacksOnlyOwnersInMaintenance(report, standing)) ++tally->in_maintenance;
   for (const NodeId node : standing.displaced) ++tally->displaced[node];
   if (standing.conflicts > 0) ++tally->conflicting;
   if (!standing.problem.empty()) ++tally->incomparable;

@@ -16,6 +16,7 @@
 #include "server/fitness/standing.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
+#include "server/leases/querier_advice.h"
 
 namespace almanac::server {
 namespace {
@@ -117,16 +118,39 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
   }
 }
 
-/// Takes the servers that are down for maintenance out of the facts. The notes name them.
-void ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
-  if (!health->raft) return;
+/// Takes the servers that are down for maintenance out of the facts, and returns their number. The
+/// notes name them.
+std::size_t ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
+  if (!health->raft) return 0;
+  std::size_t count = 0;
   for (const model::Member& member : facts.cluster->private_state().members->members) {
     const NodeId node = MetaNodeIdOf(*facts.cluster, member);
     if (!model::IsInMaintenance(*facts.cluster, node, facts.now)) continue;
-    std::erase_if(health->raft->peers, [&](const consensus::PeerProgress& peer) {
+    std::erase(health->silent_nodes, member.http_address);
+    count += std::erase_if(health->raft->peers, [&](const consensus::PeerProgress& peer) {
       return peer.id == member.raft_id && !peer.is_active;
     });
   }
+  return count;
+}
+
+/// Adds a note, or a warning if no node runs the continuous queries.
+void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
+  const auto& [nodes, stopped_since] = facts.unsafe_queriers;
+  if (nodes.empty()) return;
+  const WallTime last_run = stopped_since.value_or(WallTime());
+  const RestartAdvice advice = AdviseRestart(fitness::Judge(*facts.health.census), nodes,
+                                             last_run == WallTime() ? facts.now : last_run);
+  HealthReason reason{
+      .code = "continuous-queries-unsafe", .text = advice.cause, .advice = advice.remedy};
+  if (!advice.needs_outage) {
+    reason.commands = {"influxd-ctl maintenance start " + ShellWord(advice.address)};
+  }
+  if (!stopped_since) return status->notes.push_back(std::move(reason));
+  reason.code = "continuous-queries-stopped";
+  reason.text = "no data node runs the continuous queries: " + reason.text;
+  reason.advice = "start a data node that is down, or " + reason.advice;
+  status->reasons.push_back(std::move(reason));
 }
 
 /// The verified shards, less those with a handoff queue, whose points may be on no replica yet.
@@ -181,7 +205,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (const ServerStatus& server : status.servers) {
     if (!server.is_up) std::erase(health.silent_nodes, server.http_address);
   }
-  ExcuseServers(facts, &health);
+  status.servers_down_for_maintenance = ExcuseServers(facts, &health);
   // A server without a leader may have old metadata.
   if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster);
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
@@ -189,9 +213,10 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
+  if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);
+  AddUnsafeQueriers(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());
-  if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);
   status.verified = CountVerified(facts);
   if (census.shards->replicated > 0) {
     status.verified_percent = status.verified * 100 / census.shards->replicated;

@@ -18,6 +18,7 @@
 #include "server/announcements/announcement.h"
 #include "server/census/census_report.h"
 #include "server/health/health.h"
+#include "server/leases/querier_rule.h"
 #include "server/shards/verify/delete_watch.h"
 
 namespace almanac::server {
@@ -41,6 +42,7 @@ struct ClusterFacts {
   Duration querier_silence{};
   bool verifies = false;  ///< Whether the leader compares replicas by itself.
   RunningDeletes deletes{};
+  UnsafeQueriers unsafe_queriers{};
 };
 
 struct ServerStatus {
@@ -62,6 +64,7 @@ struct ClusterStatus {
   std::size_t spare_servers = 0;
   std::size_t spare_data_nodes = 0;
   std::vector<HealthReason> notes{};  ///< Worth knowing, but they do not change the verdict.
+  std::size_t servers_down_for_maintenance = 0;
 };
 
 /// Finds it by its addresses, because a member is registered before its meta node has an id.

@@ -111,6 +111,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   facts.announced[facts.health.self_raft] = sources.own_announcement();
   facts.capacity_percent = sources.capacity_percent;
   if (sources.querier_silence) facts.querier_silence = sources.querier_silence();
+  if (sources.unsafe_queriers) facts.unsafe_queriers = sources.unsafe_queriers();
   if (sources.deletes) facts.deletes = sources.deletes();
   facts.instant = sources.clock.Now();
   facts.verifies = sources.verifies;

@@ -37,7 +37,8 @@ struct HealthSources {
   std::function<Announcement()> own_announcement;
   std::uint64_t capacity_percent = 100;
   std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.
-  bool verifies = false;                                ///< As in ClusterFacts.
+  std::function<UnsafeQueriers()> unsafe_queriers = nullptr;
+  bool verifies = false;  ///< As in ClusterFacts.
   std::function<RunningDeletes()> deletes = nullptr;
 };
 

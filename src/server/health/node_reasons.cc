@@ -13,6 +13,7 @@
 #include "base/text/quantities.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
+#include "server/census/catch_up_watch.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/judge.h"
 #include "server/health/capacity_reason.h"
@@ -109,6 +110,7 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, fitness::
     return;
   }
   if (is.Has(kHung)) return out->Add(id, HungNodeReason(census, node));
+  if (is.Has(kMaintenance)) return;  // A node lists no shards while it stops or starts.
   if (!node.problem.empty()) {
     return out->Add(id, {.code = "data-node-unlisted",
                          .text = DataNodeName(node) + " responds, but " + node.problem,
@@ -132,6 +134,7 @@ void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonLis
               .commands = {"influxd-ctl add-data " + ShellWord(node.node.tcp_address)}});
   }
   if (!is.HasAny({kStarting, kCatchingUp, kOverdue})) return;
+  if (is.Has(kMaintenance) && !is.Has(kOverdue)) return;
   const std::string lack = is.Has(kStarting) || node.awaits_queues
                                ? "the leader has not yet checked what it has missed"
                                : "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
@@ -264,6 +267,7 @@ void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
   for (const auto& [id, shards] : sender.activity->stalled) {
     const DataNodeReport* target = census.Find(id);
     if (target == nullptr || target->state == DataNodeState::kDown) continue;
+    if (target->is_in_maintenance && IsHeldForCatchUp(*target, census.taken_at)) continue;
     out->Add(id,
              {.code = "handoff-stalled",
               .text = DataNodeName(sender) + " has not delivered its queued points of " +
@@ -280,6 +284,8 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
   // A busy node cannot send statistics either. If that lasts, `data-node-hung` reports it.
   // A detached node fails every request for them, and has a reason of its own.
   if (node.state == DataNodeState::kBusy || node.is_detached) return;
+  // The HTTP port closes first when a node stops, and opens last.
+  if (node.is_in_maintenance && !node.hides_statistics) return;
   if (!node.activity_problem.empty()) {
     return out->Add(
         node.node.id,

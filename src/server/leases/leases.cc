@@ -119,6 +119,8 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
   const model::Cluster& cluster = *view.cluster;
   const model::Lease* lease =
       model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
+  if (lease == nullptr && cluster.feature_level() >= model::GrantQueries::kLevel)
+    lease = &ungranted_;
   Querier* querier = CurrentQuerier();
   if (querier == nullptr || lease == nullptr ||
       cluster.feature_level() < model::PassLease::kLevel || !HasContinuousQueries(cluster)) {
@@ -127,16 +129,17 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
   const WallTime wall_now = clock_.WallNow();
   auto report = report_();
   const std::vector<model::MaintenanceMark>& marks = model::MaintenanceOf(cluster).marks;
-  if (report != querier->report || marks != querier->marks) {
+  const auto& placement = cluster.private_state().placement;
+  if (report != querier->report || marks != querier->marks || placement != querier->placement) {
     querier->facts = GatherQuerierFacts(fitness::Judge({*report, cluster, wall_now}));
     querier->report = std::move(report);
     querier->marks = marks;
-    std::erase_if(querier->waiting_since, [&](const auto& each) {
-      return !model::IsInMaintenance(cluster, each.first, wall_now);
-    });
+    querier->placement = placement;
+    std::erase_if(querier->waiting_since,
+                  [&](const auto& each) { return !querier->facts.Of(each.first).is_leaving(); });
   }
-  return QuerierSituation{*lease, model::IsHeld(*lease, store_.ClusterTimeNow()), querier->facts,
-                          clock_.Now(), wall_now};
+  querier->facts.keeps_records = cluster.feature_level() >= model::GrantQueries::kLevel;
+  return QuerierSituation{*lease, store_.ClusterTimeNow(), querier->facts, clock_.Now(), wall_now};
 }
 
 QuerierClearance Leases::CheckStop(NodeId node) {
@@ -144,12 +147,21 @@ QuerierClearance Leases::CheckStop(NodeId node) {
   const auto view = store_.view();
   const std::optional<QuerierSituation> at = Observe(*view);
   if (!at || !querier_) return {};
-  const QuerierStop stop = querier_->rule.CheckStop(*at, node);
-  if (stop == QuerierStop::kHarmless) {
+  QuerierClearance found{
+      querier_->rule.CheckStop(*at, node), {}, querier_->rule.FindRecomputation(*at, node)};
+  if (found.stop == QuerierStop::kHarmless) {
     querier_->waiting_since.erase(node);
-    return {};
+  } else if (at->facts.Of(node).is_leaving()) {
+    found.waited = at->now - querier_->waiting_since.try_emplace(node, at->now).first->second;
   }
-  return {stop, at->now - querier_->waiting_since.try_emplace(node, at->now).first->second};
+  return found;
+}
+
+UnsafeQueriers Leases::FindUnsafe() {
+  const std::lock_guard lock(mutex_);
+  const auto view = store_.view();
+  const std::optional<QuerierSituation> at = Observe(*view);
+  return at && querier_ ? querier_->rule.FindUnsafe(*at) : UnsafeQueriers();
 }
 
 void Leases::AcquireQuerier(NodeId owner, Done done) {
@@ -159,7 +171,9 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
   const QuerierStep step = at && querier_ ? querier_->rule.Ask(*at, owner) : QuerierStep();
   lock.unlock();
   std::string name(model::kContinuousQuerier);
-  if (!at || step.kind == QuerierStep::Kind::kAcquire) {
+  // If this entry fails, the record stays, which is safe.
+  if (step.forget) store_.ExecuteOwn(*step.forget, [](const Result<store::Executed>& /*done*/) {});
+  if (!at || (step.kind == QuerierStep::Kind::kAcquire && step.records.empty())) {
     return AcquirePlainly(std::move(name), owner, std::move(done));
   }
   if (step.kind == QuerierStep::Kind::kRefuse) return done(LeaseAnswer{false, at->lease});
@@ -170,13 +184,13 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
                             done(std::move(answer));
                           });
   }
-  const model::PassLease command{at->lease.owner, step.to, duration_.count(),
-                                 step.idle_since.unix_nanos};
-  store_.ExecuteOwn(
-      command, [this, owner, done = std::move(done)](const Result<store::Executed>& executed) {
-        if (!executed) return done(tl::unexpected(executed.error()));
-        done(FromOutcome(*store_.view(), executed->outcome, model::kContinuousQuerier, owner));
-      });
+  const model::PassLease pass{at->lease.owner, step.to, duration_.count(),
+                              step.idle_since.unix_nanos};
+  if (view->cluster->feature_level() < model::GrantQueries::kLevel) {
+    return Order(pass, std::move(name), owner, std::move(done));
+  }
+  Order(model::GrantQueries{pass, step.records, step.recomputes_since.unix_nanos}, std::move(name),
+        owner, std::move(done));
 }
 
 void Leases::AcquirePlainly(std::string name, NodeId owner, Done done) {
@@ -197,6 +211,10 @@ void Leases::AcquirePlainly(std::string name, NodeId owner, Done done) {
 
 void Leases::Order(std::string name, NodeId owner, Done done) {
   const model::AcquireLease command{name, owner, duration_.count()};
+  Order(command, std::move(name), owner, std::move(done));
+}
+
+void Leases::Order(const model::Command& command, std::string name, NodeId owner, Done done) {
   store_.ExecuteOwn(command, [this, name = std::move(name), owner,
                               done = std::move(done)](Result<store::Executed> executed) {
     if (!executed) {

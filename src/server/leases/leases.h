@@ -36,6 +36,7 @@ struct LeaseAnswer {
 struct QuerierClearance {
   QuerierStop stop = QuerierStop::kHarmless;
   Duration waited{};  ///< Since the first check that found `stop` harmful.
+  std::optional<Recomputation> recomputation{};
 };
 
 /// Thread-safe; never blocks. What is answered from memory is what was replicated: a member that
@@ -61,8 +62,10 @@ class Leases {
   /// their lease. Zero on a follower.
   [[nodiscard]] Duration querier_silence() const;
 
-  /// What the stop of a data node in maintenance would do to the continuous queries now.
+  /// What the stop of a node in maintenance or draining would do to the continuous queries now.
   [[nodiscard]] QuerierClearance CheckStop(NodeId node);
+  /// Empty on a follower.
+  [[nodiscard]] UnsafeQueriers FindUnsafe();
 
  private:
   /// What the leader of one term remembers for the lease for continuous queries.
@@ -70,8 +73,9 @@ class Leases {
     Term term;
     QuerierRule rule;
     QuerierFacts facts{};
-    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these two.
+    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these three.
     std::vector<model::MaintenanceMark> marks{};
+    std::shared_ptr<const model::Placement> placement{};
     std::map<NodeId, Instant> waiting_since{};
   };
 
@@ -83,11 +87,15 @@ class Leases {
   void AcquirePlainly(std::string name, NodeId owner, Done done);
   /// By an entry of the log.
   void Order(std::string name, NodeId owner, Done done);
+  void Order(const model::Command& command, std::string name, NodeId owner, Done done);
 
   store::Store& store_;
   const Duration duration_;
   const Clock& clock_;
   const Report report_;
+  /// Stands for the lease for continuous queries before its first grant.
+  const model::Lease ungranted_{
+      std::string(model::kContinuousQuerier), {}, 0, 0, duration_.count(), {}};
   std::mutex mutex_;
   std::optional<Querier> querier_;  ///< Guarded by mutex_.
   /// Instant::max() while no request is expected.

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/numbers.h"
 #include "model/lookups.h"
 
 namespace almanac::server {
@@ -14,14 +15,66 @@ namespace {
 /// A returning node lacks only the points that were written while it was down. Those are in the
 /// shard groups within this distance of the present, unless clients write old points.
 constexpr Duration kRecentSpan = std::chrono::minutes(30);
+/// A shard that expires within this time could be deleted before a former holder has read it.
+constexpr Duration kExpiryNotice = std::chrono::minutes(10);
 
-QuerierState QuerierStateOf(fitness::Conditions conditions) {
+QuerierState QuerierStateOf(fitness::Conditions conditions, bool resamples) {
   using enum fitness::Condition;
   if (conditions.Has(kDown)) return QuerierState::kDown;
-  if (conditions.HasAny({kStarting, kCatchingUp})) return QuerierState::kReturning;
-  const bool is_sound =
-      IsFit(conditions.Without({kMaintenance, kDraining}), fitness::Purpose::kClients);
-  return is_sound ? QuerierState::kSound : QuerierState::kUnfit;
+  if (conditions.Has(kHung)) return QuerierState::kHung;
+  // A node on a new disk gets all new writes, so only a query that resamples misses points there.
+  if (conditions.HasAny({kStarting, kCatchingUp}) || (resamples && conditions.Has(kRefilling))) {
+    return QuerierState::kReturning;
+  }
+  return IsFit(conditions, fitness::Purpose::kService) ? QuerierState::kSound
+                                                       : QuerierState::kUnfit;
+}
+
+/// An owner reads its own copy. Any other node reads that of any owner that responds.
+bool ReadsAllPoints(const fitness::JudgedShard& shard, NodeId reader) {
+  const auto is_complete = [](const fitness::JudgedCopy& copy) {
+    return IsFit(copy.conditions, fitness::Purpose::kReplica) &&
+           !copy.conditions.Has(fitness::Condition::kOtherDisk);
+  };
+  if (const fitness::JudgedCopy* own = shard.Find(reader)) return is_complete(*own);
+  return std::ranges::any_of(shard.copies, is_complete) &&
+         std::ranges::all_of(shard.copies, [&](const fitness::JudgedCopy& copy) {
+           return is_complete(copy) || copy.conditions.Has(fitness::Condition::kDown);
+         });
+}
+
+bool LacksSources(const fitness::Judge& judge, const std::vector<model::QueryReach>& queries,
+                  const model::QueryRunner& runner) {
+  const std::int64_t now = judge.now().unix_nanos;
+  bool lacks = false;
+  const auto check = [&](const model::RetentionPolicy& policy, const model::ShardGroup& group) {
+    const bool expires = policy.duration > 0 &&
+                         ClampedSum(group.end_time, policy.duration) < now + kExpiryNotice.count();
+    lacks = lacks || expires || std::ranges::any_of(group.shards, [&](const model::Shard& shard) {
+              return !ReadsAllPoints(judge.OfShard(shard), runner.node);
+            });
+  };
+  model::ForEachRereadGroup(judge.cluster(), queries, runner.last_run, now, check);
+  return lacks;
+}
+
+void AddRecentOwners(const fitness::Judge& judge, QuerierFacts* facts) {
+  std::set<const model::RetentionPolicy*> sources;
+  for (const model::QueryReach& query : facts->queries) {
+    for (const auto* policy : SourcePolicies(judge.cluster(), query)) sources.insert(policy);
+  }
+  const auto add_owners = [&](const model::ShardGroup& group) {
+    for (const model::Shard& shard : group.shards) {
+      std::set<NodeId> owners;
+      for (const model::ShardOwner& owner : shard.owners) owners.insert(owner.node_id);
+      facts->owners.insert(std::move(owners));
+    }
+  };
+  const std::int64_t now = judge.now().unix_nanos;
+  for (const model::RetentionPolicy* policy : sources) {
+    model::ForEachGroupIn(policy->shard_groups, now - kRecentSpan.count(),
+                          now + kRecentSpan.count(), add_owners);
+  }
 }
 
 }  // namespace
@@ -37,40 +90,48 @@ bool QuerierFacts::MayRead(NodeId runner, NodeId source) const {
   });
 }
 
-std::size_t QuerierFacts::CountLacking(NodeId node) const {
+std::size_t QuerierFacts::CountSetsWithout(NodeId node) const {
   return static_cast<std::size_t>(std::ranges::count_if(
       owners, [&](const std::set<NodeId>& each) { return !each.contains(node); }));
 }
 
+bool QuerierFacts::Resamples() const {
+  return std::ranges::any_of(queries, &model::QueryReach::computes_at_first_run);
+}
+
+WallTime QuerierFacts::FirstResultAfter(WallTime last_run) const {
+  WallTime first = last_run;
+  for (const model::QueryReach& query : queries) {
+    first.unix_nanos = std::min(first.unix_nanos, query.FirstResultAfter(last_run.unix_nanos));
+  }
+  return first;
+}
+
 QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
-  QuerierFacts facts;
-  const model::PublicState& state = judge.cluster().public_state();
-  for (const DataNodeReport& node : judge.census().nodes) {
-    const fitness::Conditions conditions = judge.OfNode(node.node.id);
-    facts.nodes[node.node.id] = {QuerierStateOf(conditions),
-                                 conditions.Has(fitness::Condition::kMaintenance),
-                                 node.returned_at};
-  }
+  const model::Cluster& cluster = judge.cluster();
+  QuerierFacts facts{.queries = model::ReachesOfQueries(cluster.public_state())};
+  const bool resamples = facts.Resamples();
   const model::Lease* lease =
-      model::FindLease(*judge.cluster().private_state().leases, model::kContinuousQuerier);
-  if (lease != nullptr && model::WasRemoved(state, lease->owner)) {
-    facts.nodes[lease->owner] = {QuerierState::kDown};
+      model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
+  for (const DataNodeReport& node : judge.census().nodes) {
+    const NodeId id = node.node.id;
+    const fitness::Conditions conditions = judge.OfNode(id);
+    const model::QueryRunner* former =
+        lease == nullptr || lease->owner == id ? nullptr : lease->FindRunner(id);
+    facts.nodes[id] = {
+        QuerierStateOf(conditions, resamples),
+        conditions.Has(fitness::Condition::kMaintenance),
+        node.returned_at,
+        node.start,
+        conditions.Has(fitness::Condition::kDraining),
+        former != nullptr && !former->is_unsafe && LacksSources(judge, facts.queries, *former),
+        Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos)};
   }
-  const auto add_owners = [&](const model::ShardGroup& group) {
-    for (const model::Shard& shard : group.shards) {
-      std::set<NodeId> owners;
-      for (const model::ShardOwner& owner : shard.owners) owners.insert(owner.node_id);
-      facts.owners.insert(std::move(owners));
-    }
-  };
-  const std::int64_t now = judge.now().unix_nanos;
-  state.databases.ForEach([&](const model::Database& database) {
-    if (database.continuous_queries.empty()) return;
-    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      model::ForEachGroupIn(policy.shard_groups, now - kRecentSpan.count(),
-                            now + kRecentSpan.count(), add_owners);
-    });
-  });
+  if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
+    facts.nodes[lease->owner] = {.state = QuerierState::kDown,
+                                 .start = {.refused_at = Instant::max()}};
+  }
+  AddRecentOwners(judge, &facts);
   return facts;
 }
 

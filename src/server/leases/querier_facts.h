@@ -6,22 +6,26 @@
 // Layer: server/leases. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/strong_id.h"
+#include "model/queries/query_reach.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {
 
 enum class QuerierState : std::uint8_t {
   kSound,
-  kUnfit,      ///< It runs, but gets no clients, for example because its writes fail.
-  kReturning,  ///< It is starting or catching up, so it may lack the newest points.
+  kUnfit,  ///< It runs, but gets no clients, for example because its writes fail.
+  kHung,
+  kReturning,  ///< It is starting or catching up, so it may lack points that the queries read.
   kDown,       ///< Or removed from the cluster.
 };
 
@@ -29,16 +33,25 @@ struct QuerierNode {
   QuerierState state = QuerierState::kSound;
   bool is_in_maintenance = false;
   std::optional<Instant> returned_at{};  ///< When it came back from its last restart or outage.
+  ProcessStart start{};
+  bool is_draining = false;
+  /// It is a former holder, and would now recompute results from a shard that is about to expire,
+  /// or from a copy that lacks points.
+  bool lacks_sources = false;
+  Duration clock_offset{};  ///< Its clock minus this server's, as far as is known.
 
   [[nodiscard]] bool is_ready() const {
     return state == QuerierState::kSound && !is_in_maintenance;
   }
+  [[nodiscard]] bool is_leaving() const { return is_in_maintenance || is_draining; }
 };
 
 struct QuerierFacts {
   std::map<NodeId, QuerierNode> nodes{};
-  /// The distinct sets of owners among the recent shards of databases with continuous queries.
+  /// The distinct sets of owners among the recent shards that continuous queries read.
   std::set<std::set<NodeId>> owners{};
+  std::vector<model::QueryReach> queries{};
+  bool keeps_records = true;  ///< The feature level has model::QueryRunner.
 
   /// A node that is not in `nodes` is reported as kUnfit.
   [[nodiscard]] QuerierNode Of(NodeId node) const;
@@ -46,10 +59,31 @@ struct QuerierFacts {
   /// shard that `runner` does not own.
   [[nodiscard]] bool MayRead(NodeId runner, NodeId source) const;
   /// The number of sets in `owners` that lack the node.
-  [[nodiscard]] std::size_t CountLacking(NodeId node) const;
+  [[nodiscard]] std::size_t CountSetsWithout(NodeId node) const;
+  /// Whether a query computes results in a node's first run, as one with RESAMPLE FOR does.
+  [[nodiscard]] bool Resamples() const;
+  /// The time of the oldest result that a node computes, if its previous run was at `last_run`.
+  [[nodiscard]] WallTime FirstResultAfter(WallTime last_run) const;
 };
 
-/// Visits every data node and database, but only the recent shard groups.
+/// The referenced objects must outlive the call.
+struct QuerierSituation {
+  const model::Lease& lease;  ///< Its owner is 0 if it has never been granted.
+  std::int64_t cluster_time = 0;
+  const QuerierFacts& facts;
+  Instant now;
+  WallTime wall_now;
+
+  [[nodiscard]] bool is_held() const { return model::IsHeld(lease, cluster_time); }
+  /// Converts a time in Unix nanoseconds. A time in the future becomes `now`.
+  [[nodiscard]] Instant InstantOf(std::int64_t time) const {
+    return now - Duration(std::max<std::int64_t>(
+                     0, wall_now.unix_nanos - std::max<std::int64_t>(0, time)));
+  }
+};
+
+/// Visits every data node and continuous query, but only the shard groups that are recent or that a
+/// former holder would read.
 [[nodiscard]] QuerierFacts GatherQuerierFacts(const fitness::Judge& judge);
 
 }  // namespace almanac::server

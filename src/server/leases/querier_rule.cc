@@ -13,24 +13,47 @@ namespace {
 
 using StepKind = QuerierStep::Kind;
 
-/// By default, a data node asks for the lease every second, so every idle node asks within this
-/// time.
-constexpr std::chrono::seconds kLeaseRequestRound{2};
-
 bool IsDownOrReturning(const QuerierNode& node) { return node.state >= QuerierState::kReturning; }
+
+/// Negative while the lease is held. Cluster time stands still while all servers are down, so only
+/// the wall clock shows that time.
+Duration TimeSinceExpiry(const QuerierSituation& at) {
+  return Duration(std::max(ClampedSum(at.cluster_time, -at.lease.expires_at),
+                           ClampedSum(at.wall_now.unix_nanos, -at.lease.expires_wall)));
+}
 
 }  // namespace
 
 QuerierStep QuerierRule::Ask(const QuerierSituation& at, NodeId asker) {
-  asked_at_[asker] = at.now;
+  roster_.NoteRequest(at, asker);
   NoteAbsences(at.facts);
-  if (!last_run_) {
-    // Under an earlier leader, the last renewal is the last known run.
-    const std::int64_t renewed = std::clamp<std::int64_t>(
-        ClampedSum(at.lease.expires_wall, -at.lease.duration), 0, at.wall_now.unix_nanos);
-    last_run_ = {at.now - Duration(at.wall_now.unix_nanos - renewed), WallTime{renewed}};
+  if (!last_run_) ResumeHandover(at);
+  last_run_ = LastRun(at);
+  if (IsUnsafe(at, asker)) return {StepKind::kRefuse};
+  const model::QueryRunner* stored = at.lease.FindRunner(asker);
+  const bool is_outdated = stored != nullptr && roster_.RecordOf(at, asker) == nullptr;
+  QuerierStep step = asker == at.lease.owner ? AnswerHolder(at) : AnswerOtherNode(at, asker);
+  if (is_outdated) step.forget = model::ForgetRunner{asker, stored->granted_until};
+  return step;
+}
+
+// Another node's run since the holder's recorded one was the first half of a handover. A different
+// successor would turn that node into a former holder.
+void QuerierRule::ResumeHandover(const QuerierSituation& at) {
+  const model::QueryRunner* holder = roster_.RecordOf(at, at.lease.owner);
+  if (holder == nullptr || !at.facts.Of(holder->node).is_leaving()) return;
+  for (const model::QueryRunner& other : at.lease.runners) {
+    const QuerierNode node = at.facts.Of(other.node);
+    if (other.granted_until >= holder->last_run && node.is_ready() && !node.is_draining &&
+        roster_.RecordOf(at, other.node) != nullptr) {
+      handover_ = {holder->node, other.node, LastRun(at).at, LastRun(at).wall, true};
+    }
   }
-  return asker == at.lease.owner ? AnswerHolder(at) : AnswerOtherNode(at, asker);
+}
+
+void QuerierRule::NoteNoQueries(Instant now) {
+  last_run_ = {now, WallTime()};
+  roster_.NoteNoQueries(now);
 }
 
 void QuerierRule::NoteAbsences(const QuerierFacts& facts) {
@@ -39,77 +62,142 @@ void QuerierRule::NoteAbsences(const QuerierFacts& facts) {
     if (!node.is_ready()) continue;
     absent_.erase(id);
     overdue_.erase(id);
+    if (!node.is_draining) recomputations_.erase(id);
   }
 }
 
-void QuerierRule::NoteRun(const QuerierSituation& at, NodeId node) {
-  ran_at_[node] = at.now;
+QuerierRule::Run QuerierRule::LastRun(const QuerierSituation& at) const {
+  if (last_run_) return *last_run_;
+  // The run was under an earlier leader. Without a record, the last renewal is the best estimate.
+  const model::QueryRunner* record = at.lease.FindRunner(at.lease.owner);
+  const std::int64_t renewed = ClampedSum(at.lease.expires_wall, -at.lease.duration);
+  const std::int64_t time = record == nullptr ? renewed : record->last_run;
+  return {at.InstantOf(time), WallTime{std::clamp<std::int64_t>(time, 0, at.wall_now.unix_nanos)}};
+}
+
+Instant QuerierRule::HolderActiveAt(const QuerierSituation& at) const {
+  return std::max(LastRun(at).at, handover_ ? handover_->since : Instant::min());
+}
+
+bool QuerierRule::IsUnsafe(const QuerierSituation& at, NodeId node) const {
+  const model::QueryRunner* record = roster_.RecordOf(at, node);
+  if (record == nullptr) return false;
+  const bool is_active =
+      node == at.lease.owner || (handover_ && (node == handover_->from || node == handover_->to));
+  return record->is_unsafe || (!is_active && at.facts.Of(node).lacks_sources);
+}
+
+bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
+  const QuerierNode holder = at.facts.Of(at.lease.owner);
+  const bool has_ended = std::max(holder.start.refused_at, holder.start.after) > HolderActiveAt(at);
+  return (has_ended && IsDownOrReturning(holder)) || IsUnsafe(at, at.lease.owner);
+}
+
+bool QuerierRule::IsHolderAwaited(const QuerierSituation& at) const {
+  const NodeId id = at.lease.owner;
+  const QuerierNode holder = at.facts.Of(id);
+  if (!at.facts.nodes.contains(id) || holder.state == QuerierState::kDown ||
+      holder.state == QuerierState::kHung || holder.start.after > HolderActiveAt(at)) {
+    return false;
+  }
+  return TimeSinceExpiry(at) < kLongRunMax &&
+         (roster_.MayBeRunning(id) || roster_.IsExpected(at, id, {}));
+}
+
+bool QuerierRule::IsVacant(const QuerierSituation& at) const {
+  return IsHolderGone(at) || (!at.is_held() && !IsHolderAwaited(at));
+}
+
+// Without a start time, every outage may have been a restart.
+bool QuerierRule::MayHolderHaveRestarted(const QuerierSituation& at) const {
+  const QuerierNode holder = at.facts.Of(at.lease.owner);
+  if (holder.start.after > HolderActiveAt(at)) return true;
+  if (holder.start.shown_at > holder.returned_at) return false;
+  return holder.returned_at > HolderActiveAt(at) ||
+         (TimeSinceExpiry(at) >= Duration() && !handover_ && !roster_.WasGranted(at.lease.owner));
+}
+
+QuerierStep QuerierRule::PassTo(const QuerierSituation& at, NodeId node) const {
+  QuerierStep step{StepKind::kPass, node};
+  const auto record = roster_.FinalRecordOf(at, at.lease.owner);
+  if (record && record->node != node) step.records.push_back(*record);
+  return step;
+}
+
+QuerierStep QuerierRule::Grant(const QuerierSituation& at, NodeId node, QuerierStep step) {
+  if (const auto record = roster_.NoteGrant(at, node)) step.records.push_back(*record);
   last_run_ = {at.now, at.wall_now};
+  step.to = node;
+  return step;
+}
+
+QuerierStep QuerierRule::EndGap(const QuerierSituation& at, NodeId node) {
+  const std::optional<WallTime> remembered = roster_.RememberedRun(at, node);
+  const bool computes = remembered || at.facts.Resamples();
+  if (computes && MustPause(at, FindHazardousNodes(at, node, /*can_wait=*/false))) {
+    return {StepKind::kRefuse};
+  }
+  QuerierStep step = PassTo(at, node);
+  const bool is_interrupted = handover_ && !handover_->has_predecessor_run;
+  step.idle_since = is_interrupted ? handover_->last_run : LastRun(at).wall;
+  if (remembered && node != at.lease.owner) {
+    step.recomputes_since = at.facts.FirstResultAfter(*remembered);
+  }
+  handover_.reset();
+  pause_.reset();
+  is_catching_up_ = computes;
+  return Grant(at, node, std::move(step));
 }
 
 QuerierStep QuerierRule::AnswerOtherNode(const QuerierSituation& at, NodeId asker) {
-  const QuerierNode node = at.facts.Of(asker);
-  const bool replaces =
-      IsDownOrReturning(at.facts.Of(at.lease.owner)) && node.state == QuerierState::kSound;
-  if (at.is_held && !replaces) return {StepKind::kRefuse};
-  // A better node will ask again within a moment.
-  if (Successor(at, kLeaseRequestRound).value_or(asker) != asker) return {StepKind::kRefuse};
-  const WallTime idle_since = last_run_ ? last_run_->wall : WallTime();
-  handover_.reset();
-  pause_.reset();
-  is_catching_up_ = false;
-  NoteRun(at, asker);
-  return {StepKind::kPass, asker, idle_since};
+  const bool is_sound = at.facts.Of(asker).state == QuerierState::kSound;
+  if (!IsVacant(at) || (at.is_held() && !is_sound)) return {StepKind::kRefuse};
+  // A better node will ask within its pace.
+  if (Successor(at, {}).value_or(asker) != asker) return {StepKind::kRefuse};
+  return EndGap(at, asker);
 }
 
 QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
-  const QuerierNode node = at.facts.Of(holder);
   is_catching_up_ = false;
-  // The census has not seen the holder return yet. The gap in its runs is recorded once the census
-  // sees the return.
-  if (node.state == QuerierState::kDown) return {StepKind::kAcquire};
-  // Cluster time stands still while all servers are down, so only the wall clock shows that gap.
-  const bool has_lapsed = !at.is_held || at.wall_now.unix_nanos >= at.lease.expires_wall;
-  const Instant known_at = std::max(last_run_->at, handover_ ? handover_->since : Instant::min());
-  if (node.returned_at > known_at || (has_lapsed && !HasRunSinceStart(at.facts, holder))) {
-    const WallTime idle_since = last_run_->wall;
-    NoteRun(at, holder);
-    return {StepKind::kPass, holder, idle_since};
-  }
-  std::set<NodeId> hazards = FindHazardousNodes(at);
-  if (node.is_in_maintenance || (handover_ && !handover_->has_predecessor_run)) {
-    // The holder may stop soon, and the intervals that a pause has postponed would then be lost.
-    std::erase_if(hazards,
-                  [&](NodeId id) { return at.facts.Of(id).state != QuerierState::kReturning; });
-  }
-  if (MustPause(at, std::move(hazards))) return {StepKind::kPause};
-  if (const std::optional<QuerierStep> pass = HandOver(at)) return *pass;
-  NoteRun(at, holder);
-  return {StepKind::kAcquire};
+  // The census will soon know whether the holder has restarted, and what it has missed.
+  if (roster_.HasJustReturned(at, holder)) return {StepKind::kPause};
+  if (MayHolderHaveRestarted(at)) return EndGap(at, holder);
+  // The intervals that a pause postpones are lost if the holder stops.
+  const bool stops_soon =
+      at.facts.Of(holder).is_in_maintenance || (handover_ && !handover_->has_predecessor_run);
+  if (MustPause(at, FindHazardousNodes(at, holder, !stops_soon))) return {StepKind::kPause};
+  if (std::optional<QuerierStep> step = HandOver(at)) return std::move(*step);
+  return Grant(at, holder, {StepKind::kAcquire});
 }
 
 // Returns nothing if the holder may run.
 std::optional<QuerierStep> QuerierRule::HandOver(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
+  const auto can_run = [&](NodeId node) {
+    return !IsDownOrReturning(at.facts.Of(node)) && !IsUnsafe(at, node);
+  };
   if (handover_ && holder == handover_->to) {
     if (!std::exchange(handover_->has_successor_run, true)) return std::nullopt;
-    const NodeId from = handover_->from;
-    if (!handover_->has_predecessor_run && !IsDownOrReturning(at.facts.Of(from))) {
-      return QuerierStep{StepKind::kPass, from};
+    if (!handover_->has_predecessor_run) {
+      return can_run(handover_->from) ? PassTo(at, handover_->from) : EndGap(at, holder);
     }
   } else if (handover_ && holder == handover_->from && handover_->has_successor_run) {
     if (!std::exchange(handover_->has_predecessor_run, true)) return std::nullopt;
-    if (!IsDownOrReturning(at.facts.Of(handover_->to))) {
-      return QuerierStep{StepKind::kPass, handover_->to};
-    }
+    if (can_run(handover_->to)) return PassTo(at, handover_->to);
   }
   handover_.reset();
-  if (!at.facts.Of(holder).is_in_maintenance) return std::nullopt;
-  const std::optional<NodeId> successor = Successor(at, Duration(at.lease.duration));
-  if (!successor) return std::nullopt;
-  handover_ = {holder, *successor, at.now};
-  return QuerierStep{StepKind::kPass, *successor};
+  if (!at.facts.Of(holder).is_leaving()) return std::nullopt;
+  const std::optional<NodeId> successor = PlannedSuccessor(at);
+  if (!successor || !roster_.LastRequest(at, *successor)) return std::nullopt;
+  QuerierStep step = PassTo(at, *successor);
+  recomputations_.erase(holder);
+  if (const std::optional<Recomputation> found = FindRecomputation(at, holder)) {
+    recomputations_[holder] = *found;
+    step.recomputes_since = found->since;
+  }
+  handover_ = {holder, *successor, at.now, LastRun(at).wall};
+  return step;
 }
 
 bool QuerierRule::MustPause(const QuerierSituation& at, std::set<NodeId> awaited) {
@@ -130,55 +218,92 @@ bool QuerierRule::MustPause(const QuerierSituation& at, std::set<NodeId> awaited
   return true;
 }
 
-std::set<NodeId> QuerierRule::FindHazardousNodes(const QuerierSituation& at) const {
+std::set<NodeId> QuerierRule::FindHazardousNodes(const QuerierSituation& at, NodeId runner,
+                                                 bool can_wait) const {
   std::set<NodeId> hazards;
   for (const auto& [id, node] : at.facts.nodes) {
-    const bool is_returning = node.state == QuerierState::kReturning;
+    const bool is_returning =
+        node.state == QuerierState::kReturning || roster_.HasJustReturned(at, id);
     const bool may_return = node.is_in_maintenance || (absent_.contains(id) && !node.is_ready());
     const bool is_hazard =
-        id == at.lease.owner ? is_returning
-                             : (is_returning || may_return) && at.facts.MayRead(at.lease.owner, id);
+        id == runner ? is_returning
+                     : (is_returning || (can_wait && may_return)) && at.facts.MayRead(runner, id);
     if (is_hazard && !overdue_.contains(id)) hazards.insert(id);
   }
   return hazards;
 }
 
-bool QuerierRule::HasRunSinceStart(const QuerierFacts& facts, NodeId node) const {
-  const auto ran = ran_at_.find(node);
-  return ran != ran_at_.end() && !(facts.Of(node).returned_at > ran->second);
-}
-
-std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duration window) const {
-  // Prefer an owner of the shards, because it needs no pause when another node stops. Next, prefer
-  // the node that recomputes least: a former holder recomputes everything since its last run, even
-  // intervals whose points have partly expired.
-  using Rank = std::tuple<std::size_t, Duration, Duration, NodeId>;
+std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duration patience) const {
+  // A former holder is the last choice, because it would also recompute the results of points that
+  // a user has deleted. An owner of the shards needs no pause when another node stops.
+  using Rank = std::tuple<bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
   std::optional<Rank> best;
-  for (const auto& [id, asked_at] : asked_at_) {
-    if (id == at.lease.owner || at.now - asked_at > window || !at.facts.Of(id).is_ready()) continue;
-    const Duration recomputed =
-        HasRunSinceStart(at.facts, id) ? at.now - ran_at_.at(id) : Duration();
-    const Rank rank{at.facts.CountLacking(id), recomputed, at.now - asked_at, id};
+  for (const auto& [id, node] : at.facts.nodes) {
+    if (id == at.lease.owner || !node.is_ready() || IsUnsafe(at, id) ||
+        !roster_.IsExpected(at, id, patience)) {
+      continue;
+    }
+    const std::optional<WallTime> remembered = roster_.RememberedRun(at, id);
+    const std::optional<Instant> asked_at = roster_.LastRequest(at, id);
+    const Rank rank{node.is_draining,
+                    remembered.has_value(),
+                    !asked_at,
+                    at.facts.CountSetsWithout(id),
+                    -remembered.value_or(WallTime()).unix_nanos,
+                    at.now - asked_at.value_or(at.now),
+                    id};
     best = std::min(best.value_or(rank), rank);
   }
   return best ? std::optional(std::get<NodeId>(*best)) : std::nullopt;
 }
 
+std::optional<NodeId> QuerierRule::PlannedSuccessor(const QuerierSituation& at) const {
+  const std::optional<NodeId> best = Successor(at, Duration(at.lease.duration));
+  // Two draining nodes would hand the lease back and forth.
+  const bool is_pointless =
+      best && at.facts.Of(*best).is_draining && !at.facts.Of(at.lease.owner).is_in_maintenance;
+  return is_pointless ? std::nullopt : best;
+}
+
+std::optional<Recomputation> QuerierRule::FindRecomputation(const QuerierSituation& at,
+                                                            NodeId node) const {
+  if (recomputations_.contains(node)) return recomputations_.at(node);
+  const auto successor = node == at.lease.owner && !handover_ ? PlannedSuccessor(at) : std::nullopt;
+  if (!successor) return std::nullopt;
+  const std::optional<WallTime> remembered = roster_.RememberedRun(at, *successor);
+  if (!remembered) return std::nullopt;
+  return Recomputation{*successor, at.facts.FirstResultAfter(*remembered)};
+}
+
+UnsafeQueriers QuerierRule::FindUnsafe(const QuerierSituation& at) const {
+  UnsafeQueriers found;
+  bool can_continue = !IsVacant(at);
+  for (const auto& [id, node] : at.facts.nodes) {
+    if (node.state == QuerierState::kDown) continue;
+    if (!IsUnsafe(at, id)) {
+      can_continue = can_continue || roster_.IsExpected(at, id, {});
+    } else if (node.state != QuerierState::kReturning) {  // That node may have restarted.
+      found.nodes.push_back(id);
+    }
+  }
+  if (!can_continue && !found.nodes.empty()) found.stopped_since = LastRun(at).wall;
+  return found;
+}
+
 QuerierStop QuerierRule::CheckStop(const QuerierSituation& at, NodeId node) const {
   const NodeId holder = at.lease.owner;
-  if (!at.is_held || at.facts.Of(holder).state == QuerierState::kDown ||
-      at.facts.Of(node).state == QuerierState::kDown) {
-    return QuerierStop::kHarmless;
+  if (at.facts.Of(node).state == QuerierState::kDown) return QuerierStop::kHarmless;
+  const bool has_no_runner = IsVacant(at) || at.facts.Of(holder).state == QuerierState::kDown;
+  if (holder == node && !has_no_runner) {
+    return handover_ || PlannedSuccessor(at) ? QuerierStop::kHandingOver
+                                             : QuerierStop::kNoSuccessor;
   }
-  if (holder == node) {
-    const bool may_find_one = at.now - leads_since_ <= kLeaseRequestRound;
-    return may_find_one || Successor(at, Duration(at.lease.duration)) ? QuerierStop::kHandingOver
-                                                                      : QuerierStop::kNoSuccessor;
-  }
-  if (handover_ && handover_->from == node && !handover_->has_predecessor_run) {
+  if (handover_ && handover_->from == node && !handover_->has_predecessor_run &&
+      !IsUnsafe(at, node) && roster_.IsExpected(at, node, Duration(at.lease.duration))) {
     return QuerierStop::kHandingOver;
   }
-  const std::set<NodeId> hazards = FindHazardousNodes(at);
+  if (has_no_runner) return QuerierStop::kHarmless;
+  const std::set<NodeId> hazards = FindHazardousNodes(at, holder, /*can_wait=*/true);
   const bool is_settled = pause_ ? pause_->awaited == hazards : !hazards.contains(node);
   // A holder in maintenance pauses only for a node that is returning.
   const bool will_settle = !at.facts.Of(holder).is_in_maintenance;

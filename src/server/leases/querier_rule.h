@@ -1,15 +1,25 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which data node runs the continuous queries, so that a reboot leaves no gap in their
-// results and no result is computed from a node that lacks points.
+// Decides which data node runs the continuous queries, so that no stored result is overwritten, a
+// reboot leaves no gap, and no result is computed from a node that lacks points.
 //
 // Layer: server/leases. Pure.
 //
-// The rule rests on how a data node behaves:
-// - It asks for the lease before each run, so its next request proves that the run has ended.
-// - Its first run since its start computes nothing, and only notes the interval in progress.
+// A *run* is one pass of a data node over all continuous queries. The node behaves as follows:
+// - It asks for the lease before each run, so its next request proves that the run has ended. The
+//   time between its requests is its *pace*.
+// - Its first run since its start only notes the time, unless a query has a RESAMPLE clause.
 // - Each later run computes all intervals since its own previous run, however long ago that was.
+//
+// A *former holder* has had the lease, and has not restarted since. It is *unsafe* if its next run
+// would overwrite results, because source points are gone. A *gap* is a time without results.
+//
+// For example, raw points live for a day, and A, B and C ask for the lease:
+// - On Monday, A hands the lease to B for a maintenance, which is then called off.
+// - On Wednesday, Monday's shard expires. A would now store zeros for Monday, so it is unsafe.
+// - On Thursday, B crashes, and C takes over. Without C, no node would run the queries until A or B
+//   has restarted, because a gap can be recomputed and an overwritten result cannot.
 #pragma once
 
 #include <chrono>
@@ -17,25 +27,20 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "base/clock.h"
-#include "model/lease.h"
+#include "model/lease_commands.h"
 #include "server/leases/querier_facts.h"
+#include "server/leases/querier_roster.h"
 
 namespace almanac::server {
 
 /// The longest pause of the continuous queries. A pause delays every result, and the postponed
 /// intervals are lost if the holder crashes.
 inline constexpr std::chrono::minutes kQuerierPauseMax{10};
-
-/// The referenced objects must outlive the call.
-struct QuerierSituation {
-  const model::Lease& lease;
-  bool is_held = false;
-  const QuerierFacts& facts;
-  Instant now;
-  WallTime wall_now;
-};
+/// A holder that is up and has not ended its run keeps the lease for this long after its expiry.
+inline constexpr std::chrono::minutes kLongRunMax{10};
 
 struct QuerierStep {
   enum class Kind : std::uint8_t {
@@ -46,28 +51,48 @@ struct QuerierStep {
   };
   Kind kind = Kind::kAcquire;
   NodeId to{};
-  WallTime idle_since{};  ///< For kPass. If not 0, results since this time may be missing.
+  WallTime idle_since{};        ///< For kPass. If not 0, results since this time may be missing.
+  WallTime recomputes_since{};  ///< For kPass. If not 0, `to` computes these results again.
+  std::vector<model::QueryRunner> records{};  ///< They must be stored before the response.
+  /// Set if the caller has restarted. It must be proposed first.
+  std::optional<model::ForgetRunner> forget{};
 };
 
-/// How stopping a data node for maintenance would affect the continuous queries.
+/// A former holder that gets the lease, and the time of the oldest result that it computes again.
+struct Recomputation {
+  NodeId node{};
+  WallTime since{};
+};
+
+struct UnsafeQueriers {
+  std::vector<NodeId> nodes{};  ///< The unsafe nodes that are not down.
+  /// Set if only these nodes ask for the lease: the time of the last run of any node.
+  std::optional<WallTime> stopped_since{};
+};
+
+/// How stopping a data node that is in maintenance or draining would affect the continuous queries.
 enum class QuerierStop : std::uint8_t {
   kHarmless,
   kHandingOver,  ///< The node holds the lease, and another node is about to take over.
   kRunning,      ///< The holder has not ended a run that may read the node.
-  kNoSuccessor,  ///< The node holds the lease, and no ready node asks for it.
+  kNoSuccessor,  ///< The node holds the lease, and no ready and safe node asks for it.
 };
 
 /// Holds the in-memory state of one leader. Each new leader creates a new instance.
 /// Thread-compatible.
 class QuerierRule {
  public:
-  explicit QuerierRule(Instant leads_since) : leads_since_(leads_since) {}
+  explicit QuerierRule(Instant leads_since) : roster_(leads_since) {}
 
   /// Answers a request for the lease. If a kPass fails, a later request repeats it.
   [[nodiscard]] QuerierStep Ask(const QuerierSituation& at, NodeId asker);
   [[nodiscard]] QuerierStop CheckStop(const QuerierSituation& at, NodeId node) const;
+  /// What is recomputed because `node` gives up the lease, or would be if it did so now.
+  [[nodiscard]] std::optional<Recomputation> FindRecomputation(const QuerierSituation& at,
+                                                               NodeId node) const;
+  [[nodiscard]] UnsafeQueriers FindUnsafe(const QuerierSituation& at) const;
   /// Call it while no continuous query exists, so that this time does not count as a gap.
-  void NoteNoQueries(Instant now) { last_run_ = {now, WallTime()}; }
+  void NoteNoQueries(Instant now);
 
  private:
   struct Run {
@@ -80,6 +105,7 @@ class QuerierRule {
     NodeId from;
     NodeId to;
     Instant since;
+    WallTime last_run;  ///< Of `from`, before the handover.
     bool has_successor_run = false;
     bool has_predecessor_run = false;
   };
@@ -91,23 +117,42 @@ class QuerierRule {
   [[nodiscard]] QuerierStep AnswerOtherNode(const QuerierSituation& at, NodeId asker);
   [[nodiscard]] QuerierStep AnswerHolder(const QuerierSituation& at);
   [[nodiscard]] std::optional<QuerierStep> HandOver(const QuerierSituation& at);
+  /// Lets `node` run after a gap, unless that run could read a node that lacks points.
+  [[nodiscard]] QuerierStep EndGap(const QuerierSituation& at, NodeId node);
+  [[nodiscard]] QuerierStep PassTo(const QuerierSituation& at, NodeId node) const;
+  /// Completes a step after which `node` runs.
+  [[nodiscard]] QuerierStep Grant(const QuerierSituation& at, NodeId node, QuerierStep step);
   [[nodiscard]] bool MustPause(const QuerierSituation& at, std::set<NodeId> awaited);
-  /// Notes a run of `node` that begins now.
-  void NoteRun(const QuerierSituation& at, NodeId node);
+  /// Continues what an earlier leader has begun.
+  void ResumeHandover(const QuerierSituation& at);
   void NoteAbsences(const QuerierFacts& facts);
 
-  /// The nodes whose state could make a run of the holder store wrong results.
-  [[nodiscard]] std::set<NodeId> FindHazardousNodes(const QuerierSituation& at) const;
-  /// Returns the best ready node, other than the holder, that has asked for the lease within
-  /// `window`.
-  [[nodiscard]] std::optional<NodeId> Successor(const QuerierSituation& at, Duration window) const;
-  [[nodiscard]] bool HasRunSinceStart(const QuerierFacts& facts, NodeId node) const;
+  /// The nodes whose state could make a run of `runner` store wrong results. Unless the runner
+  /// `can_wait`, these are only the nodes that have returned and still lack points.
+  [[nodiscard]] std::set<NodeId> FindHazardousNodes(const QuerierSituation& at, NodeId runner,
+                                                    bool can_wait) const;
+  /// Returns the best ready and safe node, other than the holder, that is expected to ask for the
+  /// lease. It need not have asked yet.
+  [[nodiscard]] std::optional<NodeId> Successor(const QuerierSituation& at,
+                                                Duration patience) const;
+  /// The same for a handover, which can wait longer.
+  [[nodiscard]] std::optional<NodeId> PlannedSuccessor(const QuerierSituation& at) const;
+  [[nodiscard]] bool IsUnsafe(const QuerierSituation& at, NodeId node) const;
+  /// Whether the holder is unsafe, or its process is known to have ended.
+  [[nodiscard]] bool IsHolderGone(const QuerierSituation& at) const;
+  /// Whether the holder keeps the lease although it has expired.
+  [[nodiscard]] bool IsHolderAwaited(const QuerierSituation& at) const;
+  [[nodiscard]] bool IsVacant(const QuerierSituation& at) const;
+  [[nodiscard]] bool MayHolderHaveRestarted(const QuerierSituation& at) const;
+  [[nodiscard]] Run LastRun(const QuerierSituation& at) const;
+  /// When the holder last ran, or was given the lease.
+  [[nodiscard]] Instant HolderActiveAt(const QuerierSituation& at) const;
 
-  Instant leads_since_;
-  std::map<NodeId, Instant> asked_at_;
-  std::map<NodeId, Instant> ran_at_;
+  QuerierRoster roster_;
   std::optional<Run> last_run_;  ///< The newest run of any node.
   std::optional<Handover> handover_;
+  /// By node that has handed the lease to a former holder, until that node is ready again.
+  std::map<NodeId, Recomputation> recomputations_;
   std::optional<Pause> pause_;
   bool is_catching_up_ = false;  ///< The holder's present run is the first after a pause.
   /// The nodes that were in maintenance, and have not been ready since. `maintenance end` can end

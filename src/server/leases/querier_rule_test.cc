@@ -5,7 +5,10 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
 #include <vector>
+
+#include "testing/kits/querier_world.h"
 
 namespace almanac::server {
 namespace {
@@ -14,135 +17,12 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-constexpr NodeId kNodeA{1};
-constexpr NodeId kNodeB{2};
-constexpr NodeId kNodeC{3};
-
-/// Each running node asks once a second. kNodeA holds the lease, and the interval is 5 s.
-class QuerierWorld {
- public:
-  /// `shift` and `lag` move the requests against the intervals, and against each other.
-  explicit QuerierWorld(std::set<NodeId> owners, Duration shift = {},
-                        Duration lag = milliseconds(300))
-      : now_(Instant() + std::chrono::hours(1) + shift) {
-    facts.owners = {std::move(owners)};
-    Duration phase{};
-    for (const NodeId id : {kNodeA, kNodeB, kNodeC}) {
-      facts.nodes[id] = {};
-      nodes_[id].next_request = now_ + phase % seconds(1);
-      phase += lag;
-    }
-    Renew(kNodeA);
-    first_interval_ = Interval();
-    Run(seconds(10));
-  }
-
-  void Run(Duration time) {
-    for (const Instant end = now_ + time; now_ < end; now_ += milliseconds(50)) {
-      for (auto& [id, node] : nodes_) {
-        if (now_ < node.next_request) continue;
-        node.next_request += seconds(1);
-        if (node.asks && IsGranted(id)) Compute(id, &node);
-      }
-    }
-  }
-  void Mark(NodeId id) {
-    facts.nodes[id].is_in_maintenance = true;
-    for (int waited = 0; CheckStop(id) != QuerierStop::kHarmless; ++waited) {
-      ASSERT_LT(waited, 120) << "a handover takes at most 6 s";
-      Run(milliseconds(50));
-    }
-  }
-  void Stop(NodeId id) {
-    Silence(id);
-    nodes_[id].last_interval.reset();
-    facts.nodes[id].state = QuerierState::kDown;
-  }
-  void Silence(NodeId id) { nodes_[id].asks = false; }
-  /// The mark ends first, and the census notices the node only after it has begun to serve reads.
-  void Return(NodeId id) {
-    facts.nodes[id].is_in_maintenance = false;
-    nodes_[id].asks = nodes_[id].lacks_points = true;
-    Run(seconds(2));
-    facts.nodes[id] = {QuerierState::kReturning, false, now_};
-    Run(seconds(8));
-    nodes_[id].lacks_points = false;
-    facts.nodes[id].state = QuerierState::kSound;
-  }
-  void Reboot(NodeId id, Duration downtime) {
-    Mark(id);
-    Stop(id);
-    Run(downtime);
-    Return(id);
-  }
-  void ChangeLeader() { rule = QuerierRule(now_); }
-
-  [[nodiscard]] QuerierStop CheckStop(NodeId id) const { return rule.CheckStop(Situation(), id); }
-  [[nodiscard]] NodeId holder() const { return lease_.owner; }
-  [[nodiscard]] Instant now() const { return now_; }
-  [[nodiscard]] WallTime wall() const { return {now_.time_since_epoch().count()}; }
-  /// The intervals without a right result, except the newest.
-  [[nodiscard]] std::int64_t CountBad() const {
-    return Interval() - 1 - first_interval_ -
-           std::ranges::count_if(right_, [&](std::int64_t at) { return at < Interval() - 1; });
-  }
-
-  QuerierFacts facts;
-  QuerierRule rule{Instant()};
-  std::vector<WallTime> gaps;
-  int passes = 0;
-
- private:
-  struct Node {
-    Instant next_request;
-    bool asks = true;
-    bool lacks_points = false;
-    std::optional<std::int64_t> last_interval{};
-  };
-
-  [[nodiscard]] std::int64_t Interval() const { return now_.time_since_epoch() / seconds(5); }
-  [[nodiscard]] QuerierSituation Situation() const {
-    return {lease_, model::IsHeld(lease_, wall().unix_nanos), facts, now_, wall()};
-  }
-  void Renew(NodeId owner) {
-    lease_.owner = owner;
-    lease_.duration = Duration(minutes(1)).count();
-    lease_.expires_at = lease_.expires_wall = wall().unix_nanos + lease_.duration;
-  }
-  bool IsGranted(NodeId id) {
-    const QuerierStep step = rule.Ask(Situation(), id);
-    if (step.kind == QuerierStep::Kind::kRefuse) return false;
-    const bool is_pass = step.kind == QuerierStep::Kind::kPass;
-    EXPECT_TRUE(is_pass || id == holder());
-    passes += is_pass ? 1 : 0;
-    if (step.idle_since != WallTime()) gaps.push_back(step.idle_since);
-    Renew(is_pass ? step.to : id);
-    return step.kind != QuerierStep::Kind::kPause && holder() == id;
-  }
-  void Compute(NodeId id, Node* node) {
-    const bool is_wrong = std::ranges::any_of(nodes_, [&](const auto& each) {
-      return each.second.lacks_points && (each.first == id || facts.MayRead(id, each.first));
-    });
-    for (auto at = node->last_interval.value_or(Interval()); at < Interval(); ++at) {
-      right_.insert(at);
-      if (is_wrong) right_.erase(at);
-    }
-    node->last_interval = Interval();
-  }
-
-  Instant now_;
-  model::Lease lease_;
-  std::map<NodeId, Node> nodes_;
-  std::int64_t first_interval_ = 0;
-  std::set<std::int64_t> right_;
-};
-
 TEST(QuerierRule, RebootsLeaveNoBadIntervalAtAnyTiming) {
   const std::vector<std::set<NodeId>> placements = {
       {kNodeA, kNodeB, kNodeC}, {kNodeA, kNodeB}, {kNodeB, kNodeC}, {kNodeC}};
   for (const std::set<NodeId>& owners : placements) {
     for (int step = 0; step < 60; ++step) {
-      QuerierWorld world(owners, milliseconds(250 * step), milliseconds(150 + 300 * (step % 3)));
+      QuerierWorld world(owners, {milliseconds(250 * step), milliseconds(150 + 300 * (step % 3))});
       for (const NodeId id : {kNodeA, kNodeB, kNodeC, kNodeB, kNodeA}) {
         world.Reboot(id, step % 10 == 0 ? minutes(3) : seconds(15));
       }
@@ -210,7 +90,7 @@ TEST(QuerierRule, APausedHolderCatchesUpBeforeItsOwnMaintenance) {
 
 TEST(QuerierRule, ACrashCostsAtMostOneIntervalAndIsRecorded) {
   for (int step = 0; step < 20; ++step) {
-    QuerierWorld world({kNodeA, kNodeC}, milliseconds(250 * step));
+    QuerierWorld world({kNodeA, kNodeC}, {milliseconds(250 * step)});
     const WallTime crashed = world.wall();
     world.Stop(kNodeA);
     world.Run(seconds(20));
@@ -264,7 +144,7 @@ TEST(QuerierRule, TheOldHolderGetsTheLeaseBackIfItsSuccessorDies) {
 
 TEST(QuerierRule, AChangeOfLeaderDuringAHandoverCostsAtMostOneInterval) {
   for (int step = 0; step < 100; ++step) {
-    QuerierWorld world({kNodeA, kNodeB}, milliseconds(250 * (step % 20)));
+    QuerierWorld world({kNodeA, kNodeB}, {milliseconds(250 * (step % 20))});
     world.facts.nodes[kNodeA].is_in_maintenance = true;
     world.Run(seconds(step / 20) + milliseconds(100));
     world.ChangeLeader();
@@ -277,13 +157,180 @@ TEST(QuerierRule, AChangeOfLeaderDuringAHandoverCostsAtMostOneInterval) {
 TEST(QuerierRule, ALeaseThatExpiresIsAGapOnlyIfQueriesExisted) {
   for (const bool had_queries : {true, false}) {
     QuerierWorld world({kNodeA, kNodeB});
-    world.Silence(kNodeA);
+    world.Freeze(kNodeA);
     world.Run(seconds(58));
     EXPECT_EQ(world.holder(), kNodeA);
     if (!had_queries) world.rule.NoteNoQueries(world.now());
     world.Run(seconds(3));
     EXPECT_EQ(world.holder(), kNodeB);
     EXPECT_EQ(world.gaps.size(), had_queries ? 1U : 0U);
+  }
+}
+
+TEST(QuerierRule, AHolderThatOnlyPausesKeepsItsLease) {
+  QuerierWorld world({kNodeA, kNodeB});
+  world.Freeze(kNodeA);
+  world.Run(seconds(40));
+  world.Return(kNodeA);
+  world.Run(seconds(5));
+  EXPECT_EQ(world.passes, 0);
+  EXPECT_EQ(world.CountBad(), 0);
+}
+
+TEST(QuerierRule, ALongRunKeepsTheLeaseForTenMinutesMore) {
+  QuerierWorld world({kNodeA, kNodeB});
+  world.run_time = minutes(3);
+  world.Run(minutes(8));
+  world.ChangeLeader();
+  world.Run(minutes(4));
+  world.run_time = minutes(30);
+  world.Run(minutes(11));
+  EXPECT_EQ(world.passes, 0);
+  world.Run(seconds(10));
+  EXPECT_EQ(world.holder(), kNodeB);
+  EXPECT_EQ(world.gaps.size(), 1U);
+}
+
+TEST(QuerierRule, AnUnsafeNodeGetsNoLeaseUntilItHasRestarted) {
+  QuerierWorld world({kNodeA, kNodeB});
+  world.Stop(kNodeC);
+  world.CallOffMaintenance(kNodeA);
+  world.Run(minutes(1));
+  world.DropPoints();
+  world.ChangeLeader();
+  world.Freeze(kNodeA);
+  world.Return(kNodeA);
+  EXPECT_EQ(world.unsafe().nodes, std::vector{kNodeA});
+  EXPECT_FALSE(world.unsafe().stopped_since);
+
+  world.facts.nodes[kNodeB].is_in_maintenance = true;
+  EXPECT_EQ(world.CheckStop(kNodeB), QuerierStop::kNoSuccessor);
+  world.Stop(kNodeB);
+  world.Run(minutes(15));
+  EXPECT_EQ(world.holder(), kNodeB);
+  EXPECT_TRUE(world.unsafe().stopped_since);
+
+  world.Reboot(kNodeA, seconds(1));
+  world.Run(seconds(10));
+  EXPECT_EQ(world.holder(), kNodeA);
+  EXPECT_TRUE(world.unsafe().nodes.empty());
+  EXPECT_EQ(world.overwritten, 0);
+}
+
+TEST(QuerierRule, AHolderThatWasCutOffForLongCanBecomeUnsafe) {
+  QuerierWorld world({kNodeA});
+  world.Stop(kNodeB);
+  world.Stop(kNodeC);
+  world.DropPoints();
+  EXPECT_TRUE(world.unsafe().nodes.empty()) << "its runs are ordinary ones";
+  world.Freeze(kNodeA);
+  world.Run(minutes(2));
+  world.DropPoints();
+  world.Return(kNodeA);
+  EXPECT_TRUE(world.unsafe().stopped_since);
+}
+
+TEST(QuerierRule, AStartTimeEndsNoRecordIfItIsTheSameOrAGrantHasFollowed) {
+  QuerierWorld world({kNodeA, kNodeB});
+  const Instant before_last_grant = world.now();
+  world.CallOffMaintenance(kNodeA);
+  world.Run(minutes(1));
+  for (const ProcessStart& start : {ProcessStart{world.now(), 1}, {before_last_grant, 2}}) {
+    world.facts.nodes[kNodeA].start = start;
+    world.Run(seconds(3));
+    world.ChangeLeader();
+    world.Run(seconds(3));
+    EXPECT_NE(world.lease().FindRunner(kNodeA), nullptr);
+  }
+  world.facts.nodes[kNodeA].start = {.after = world.now(), .refused_at = world.now()};
+  world.Run(seconds(2));
+  EXPECT_EQ(world.lease().FindRunner(kNodeA), nullptr);
+}
+
+TEST(QuerierRule, ASafeFormerHolderIsTheLastChoiceAndItsRangeIsNamed) {
+  QuerierWorld world({kNodeA, kNodeB});
+  const WallTime handed = world.wall();
+  world.CallOffMaintenance(kNodeA);
+  world.Run(minutes(1));
+  world.ChangeLeader();
+  world.Mark(kNodeB);
+  ASSERT_EQ(world.holder(), kNodeC) << "although it owns no shard";
+  EXPECT_TRUE(world.recomputations.empty());
+
+  world.facts.nodes[kNodeA].lacks_sources = true;
+  world.Run(seconds(2));
+  EXPECT_EQ(world.unsafe().nodes, std::vector{kNodeA});
+  world.facts.nodes[kNodeA].lacks_sources = false;
+  world.Mark(kNodeC);
+  EXPECT_EQ(world.recomputations, std::vector{handed});
+  const auto named = world.rule.FindRecomputation(world.Situation(), kNodeC);
+  EXPECT_EQ(named.value_or(Recomputation()).node, kNodeA);
+  EXPECT_EQ(named.value_or(Recomputation()).since, handed);
+}
+
+TEST(QuerierRule, AHandoverTakesAsLongAsTheNodesPaceNeeds) {
+  for (const seconds pace : {seconds(30), seconds(150)}) {
+    for (int lag = 1; lag < 10; lag += 2) {
+      QuerierWorld world({kNodeA, kNodeB, kNodeC}, {.lag = pace * lag / 10, .pace = pace});
+      if (pace < minutes(1)) world.ChangeLeader();
+      for (int turn = 0; turn < 3; ++turn) world.Reboot(world.holder(), seconds(5));
+      world.Run(2 * pace);
+      EXPECT_EQ(world.CountBad(), 0) << pace.count() << " s, lag " << lag;
+      EXPECT_TRUE(world.gaps.empty());
+    }
+  }
+}
+
+TEST(QuerierRule, ADrainingHolderHandsOverButNotToAnotherDrainingNode) {
+  QuerierWorld world({kNodeA, kNodeB});
+  world.facts.nodes[kNodeA].is_draining = world.facts.nodes[kNodeB].is_draining = true;
+  world.AwaitClearance(kNodeA);
+  world.facts.nodes[kNodeC].is_draining = true;
+  world.Run(minutes(1));
+  EXPECT_EQ(world.holder(), kNodeC);
+  EXPECT_EQ(world.passes, 3);
+  EXPECT_EQ(world.CountBad(), 0);
+}
+
+TEST(QuerierRule, AFirstRunThatResamplesWaitsForANodeThatLacksPoints) {
+  for (const NodeId restarted : {kNodeA, kNodeB}) {
+    QuerierWorld world({kNodeA, kNodeB}, {.resamples = true});
+    for (const NodeId id : {kNodeB, kNodeC}) world.Stop(id);
+    world.Run(minutes(1));
+    world.Stop(kNodeA);
+    world.Return(restarted);
+    world.Run(seconds(10));
+    EXPECT_EQ(world.holder(), restarted);
+    EXPECT_EQ(world.overwritten, 0);
+    EXPECT_EQ(world.CountBad(), 0);
+  }
+}
+
+TEST(QuerierRule, NoOrderOfFaultsOverwritesAResultAndRestartsAlwaysHelp) {
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    std::mt19937 random(seed);
+    QuerierWorld world({kNodeA, kNodeB, kNodeC}, {milliseconds(50 * seed)});
+    for (int step = 0; step < 40; ++step) {
+      const NodeId id = random() % 2 == 0 ? world.holder() : NodeId(1 + random() % 3);
+      QuerierNode& node = world.facts.nodes[id];
+      const auto dice = random() % 8;
+      if (dice == 0) world.ChangeLeader();
+      if (dice == 1) world.DropPoints();
+      if (dice == 2) world.Stop(id);
+      if (dice == 3) world.Freeze(id);
+      if (dice > 3 && node.state == QuerierState::kDown) world.Return(id);
+      if (dice > 5) node.is_in_maintenance = !node.is_in_maintenance;
+      world.Run(milliseconds(50 * (1 + random() % (random() % 4 == 0 ? 1600 : 60))));
+    }
+    for (const NodeId id : {kNodeA, kNodeB, kNodeC}) {
+      world.Stop(id);
+      world.Return(id);
+    }
+    world.Run(minutes(2));
+    const std::int64_t bad = world.CountBad();
+    world.Run(minutes(1));
+    ASSERT_EQ(world.CountBad(), bad) << "seed " << seed;
+    ASSERT_EQ(world.overwritten, 0) << "seed " << seed;
   }
 }
 

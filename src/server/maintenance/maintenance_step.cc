@@ -41,7 +41,7 @@ class MaintenanceStep {
 
  private:
   Status StartOrConfirm() {
-    AwaitQuerier(env_.leases, clock_, request_, &outcome_);
+    AwaitQuerier(env_, request_, &outcome_);
     if (Status checked = request_.is_server ? CheckServer() : CheckDataNode(); !checked) {
       return checked;
     }
@@ -72,32 +72,51 @@ class MaintenanceStep {
   }
 
   Status End() {
+    if (!request_.keeps_mark) return Unmark().and_then([this] { return CheckReturn(); });
+    return CheckReturn().and_then([this] { return is_on_its_way_ ? Status() : Unmark(); });
+  }
+
+  Status Unmark() {
     ReadMetadata();
-    if (IsMarked(request_.node) && !request_.is_dry_run) {
-      if (Status ended = Propose(0); !ended) return ended;
-    }
+    return IsMarked(request_.node) && !request_.is_dry_run ? Propose(0) : Status();
+  }
+
+  Status CheckReturn() {
+    ReadMetadata();
     if (request_.is_server) {
       ReadVoters();
       const auto voter = std::ranges::find(voters_, request_.node, &VoterFact::node);
-      if (voter == voters_.end() || !voter->is_current) AddNotReady("it is down or behind");
+      is_on_its_way_ = voter == voters_.end() || !voter->is_current;
+      if (is_on_its_way_) AddNotReady("it is down or behind");
       return {};
     }
     if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
     using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    // A draining node never gets clients again, and a dry run leaves the mark in place.
-    fitness::Conditions conditions = judge.OfNode(request_.node).Without({kDraining, kMaintenance});
+    fitness::Conditions conditions = judge.OfNode(request_.node);
+    if (env_.census.MayHaveRestarted(*census_, request_.node)) conditions.Set(kStarting);
     // Failing writes take no node out of service if most nodes have them.
     if (ReadinessOf(judge, request_.node).kind == fitness::Readiness::Kind::kOk) {
       conditions.Set(kWritesFailing, false);
     }
-    const auto bar = FindBarringCondition(conditions, fitness::Purpose::kClients);
-    if (bar || conditions.Has(kOverdue)) AddNotReady(Describe(bar.value_or(kOverdue), "it"));
+    auto bar = FindBarringCondition(conditions, fitness::Purpose::kService);
+    if (!bar && conditions.Has(kOverdue)) bar = kOverdue;
+    // A starting node opens its HTTP port last.
+    if (!bar && request_.keeps_mark && IsMarked(request_.node) && conditions.Has(kQueuesUnknown) &&
+        census_->Find(request_.node)->activity) {
+      bar = kQueuesUnknown;
+    }
+    if (!bar) return {};
+    // Any other condition is a fault that the mark must not hide, and a mark would block a refill.
+    is_on_its_way_ = fitness::Conditions{kDown, kStarting, kCatchingUp, kQueuesUnknown}.Has(*bar);
+    AddNotReady(Describe(*bar, "it") +
+                    (bar == kDetached ? "; " + Remedy(kDetached, request_.address, {}) : ""),
+                /*is_permanent=*/bar == kDetached && request_.keeps_mark);
     return {};
   }
 
-  void AddNotReady(const std::string& cause) {
-    Add({{ObstacleKind::kNotReady, request_.address + " is not ready: " + cause}});
+  void AddNotReady(const std::string& cause, bool is_permanent = false) {
+    Add({{ObstacleKind::kNotReady, request_.address + " is not ready: " + cause, is_permanent}});
   }
 
   void Add(StopObstacles found) {
@@ -230,6 +249,7 @@ class MaintenanceStep {
   std::shared_ptr<const model::Cluster> cluster_;
   WallTime now_;  ///< When `cluster_` was read.
   std::vector<VoterFact> voters_;
+  bool is_on_its_way_ = false;  ///< The node is not ready, but only as in every reboot.
   MaintenanceOutcome outcome_;
 };
 

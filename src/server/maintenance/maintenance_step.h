@@ -35,6 +35,7 @@ struct MaintenanceRequest {
   bool is_dry_run = false;
   Duration lifetime{};
   model::Origin origin{};
+  bool keeps_mark = false;  ///< For kEnd: the mark stays while the node is on its way back.
 };
 
 struct MaintenanceOutcome {

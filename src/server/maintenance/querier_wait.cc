@@ -5,44 +5,79 @@
 #include <chrono>
 #include <string>
 
+#include "base/go/go_time.h"
 #include "base/os/await.h"
+#include "model/lookups.h"
+#include "server/census/census.h"
+#include "server/leases/querier_advice.h"
 
 namespace almanac::server {
 namespace {
 
-constexpr std::chrono::minutes kQuerierWaitMax{1};
 /// A handover takes up to five requests, a second apart. The first step waits for it, so that a
 /// client that checks only once does not fail because of it.
 constexpr std::chrono::seconds kHandoverTime{6};
 constexpr std::chrono::milliseconds kBetweenQuerierChecks{50};
+/// How long `remove-data` waits for a handover. It allows for a few seconds in each run.
+constexpr std::chrono::seconds kDrainedHandoverTime{20};
+
+std::string WarnOfMissingSuccessor(const MaintenanceEnvironment& env, const std::string& address) {
+  const std::vector<NodeId> unsafe = env.leases.FindUnsafe().nodes;
+  std::string text = address + " runs the continuous queries, and no " +
+                     (unsafe.empty() ? "ready" : "safe") +
+                     " node asks to take over; its stop can leave a gap in their results";
+  if (unsafe.empty()) return text;
+  const auto report = env.census.report();
+  const RestartAdvice advice =
+      AdviseRestart(fitness::Judge(*report), unsafe, env.health.clock.WallNow());
+  return text + "; " + advice.cause + "; to avoid the gap, end this maintenance, and first " +
+         advice.remedy;
+}
 
 }  // namespace
 
-void AwaitQuerier(Leases& leases, const Clock& clock, const MaintenanceRequest& request,
+void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& request,
                   MaintenanceOutcome* outcome) {
-  if (request.action != MaintenanceAction::kConfirm || request.is_server || request.is_dry_run) {
-    return;
-  }
+  if (request.is_server) return;
+  const bool waits = request.action == MaintenanceAction::kConfirm && !request.is_dry_run;
+  const Clock& clock = env.health.clock;
   QuerierClearance found;
   static_cast<void>(PollUntil(clock, clock.Now() + kHandoverTime, kBetweenQuerierChecks, [&] {
-    found = leases.CheckStop(request.node);
-    return found.stop == QuerierStop::kHarmless || found.stop == QuerierStop::kNoSuccessor ||
-           found.waited >= kHandoverTime;
+    found = env.leases.CheckStop(request.node);
+    return !waits || found.stop == QuerierStop::kHarmless ||
+           found.stop == QuerierStop::kNoSuccessor || found.waited >= kHandoverTime;
   }));
-  if (found.stop == QuerierStop::kHarmless) return;
-  std::string text = "a run of the continuous queries has not ended, and may be reading ";
-  if (found.stop == QuerierStop::kRunning) {
-    text += request.address;
-  } else if (found.stop == QuerierStop::kHandingOver) {
-    text = request.address + " has not handed over the continuous queries";
-  } else {
-    text = request.address + " runs the continuous queries, and no ready node asks to take over";
+  const auto cluster = env.store.view()->cluster;
+  const Recomputation again = found.recomputation.value_or(Recomputation());
+  if (const model::Node* node = model::FindDataNode(cluster->public_state(), again.node)) {
+    outcome->warnings.push_back(
+        node->tcp_address + " takes over the continuous queries, and recomputes all results from " +
+        FormatGoTime(again.since) +
+        " until now, because it has run them before; a result changes if you have deleted its "
+        "source points");
   }
-  if (found.stop != QuerierStop::kNoSuccessor && found.waited < kQuerierWaitMax) {
-    outcome->obstacles.push_back({ObstacleKind::kQueries, text});
-  } else {
-    outcome->warnings.push_back(text + "; its stop can leave a gap in their results");
+  if (found.stop == QuerierStop::kNoSuccessor) {
+    outcome->warnings.push_back(WarnOfMissingSuccessor(env, request.address));
+  } else if (waits && found.stop == QuerierStop::kHandingOver) {
+    outcome->obstacles.push_back(
+        {ObstacleKind::kQueries, request.address + " has not handed over the continuous queries"});
+  } else if (waits && found.stop == QuerierStop::kRunning) {
+    outcome->obstacles.push_back(
+        {ObstacleKind::kQueries,
+         "a run of the continuous queries has not ended, and may be reading " + request.address});
   }
+}
+
+Status AwaitDrainedQuerier(Leases& leases, const Clock& clock, const model::Node& node) {
+  if (PollUntil(clock, clock.Now() + kDrainedHandoverTime, kBetweenQuerierChecks,
+                [&] { return leases.CheckStop(node.id).stop != QuerierStop::kHandingOver; })) {
+    return {};
+  }
+  return Fail(ErrorCode::kPrecondition,
+              node.tcp_address +
+                  " has not handed over the continuous queries, so its removal would leave a gap "
+                  "in their results; repeat the command, because that takes up to five times the "
+                  "data nodes' run-interval");
 }
 
 }  // namespace almanac::server

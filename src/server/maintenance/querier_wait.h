@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of a maintenance step that waits for the continuous queries to leave a data node.
+// Waits for the continuous queries to leave a data node that is about to stop.
 //
 // Layer: server/maintenance. Blocking: for worker threads.
 #pragma once
@@ -12,9 +12,14 @@
 
 namespace almanac::server {
 
-/// Adds an obstacle while the node's stop would harm the queries, and after a minute a warning
-/// instead. It acts only when a data node is confirmed, and blocks for a few seconds at most.
-void AwaitQuerier(Leases& leases, const Clock& clock, const MaintenanceRequest& request,
+/// When a data node is confirmed, adds an obstacle while its stop would harm the queries, or a
+/// warning if no node can take over. A dry run only warns. Blocks for a few seconds at most.
+void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& request,
                   MaintenanceOutcome* outcome);
+
+/// Waits a few seconds for a draining node to hand the queries over. kPrecondition if it needs
+/// longer. It succeeds at once if no node can take over.
+[[nodiscard]] Status AwaitDrainedQuerier(Leases& leases, const Clock& clock,
+                                         const model::Node& node);
 
 }  // namespace almanac::server

@@ -18,7 +18,8 @@ void AddCensus(const CensusReport& report, Families& to) {
   to.Begin("shards", "Shards by health, without _internal.", MetricType::Gauge);
   to.Value(Number(tally.total - tally.under_replicated - tally.unavailable - tally.ownerless),
            {{"health", "healthy"}});
-  to.Value(Number(tally.under_replicated), {{"health", "under-replicated"}});
+  to.Value(Number(tally.under_replicated - tally.in_maintenance), {{"health", "under-replicated"}});
+  to.Value(Number(tally.in_maintenance), {{"health", "maintenance"}});
   to.Value(Number(tally.unavailable), {{"health", "unavailable"}});
   to.Value(Number(tally.ownerless), {{"health", "ownerless"}});
   to.Gauge("shards_replicated", "Shards with several owners.", Number(tally.replicated));
@@ -169,6 +170,8 @@ void AddVerdict(const ClusterFacts& facts, Families& to) {
   const ClusterStatus status = AssessCluster(facts);
   to.Gauge("cluster_verdict", "The verdict of influxd-ctl status: 0 ok, 1 warning, 2 critical.",
            static_cast<double>(status.verdict));
+  to.Gauge("servers_down_for_maintenance", "Meta servers that are down and in maintenance.",
+           Number(status.servers_down_for_maintenance));
   if (status.reasons.empty()) return;
   std::map<std::string, Severity> by_code;
   for (const HealthReason& reason : status.reasons)

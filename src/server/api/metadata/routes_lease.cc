@@ -8,6 +8,7 @@
 #include "base/numbers.h"
 #include "http/error_body.h"
 #include "http/url.h"
+#include "model/lookups.h"
 #include "server/api/access/access_table.h"
 #include "server/api/routes.h"
 #include "server/api/stall_guard.h"
@@ -46,9 +47,10 @@ void AnswerLease(const CallPtr& call, const Result<LeaseAnswer>& answer) {
 }
 
 /// For people, so with what /lease leaves to a header, and with those that have run out.
-std::string ListedLeaseJson(const model::Lease& lease, bool is_held) {
+std::string ListedLeaseJson(const model::Lease& lease, bool is_held, const model::Node* owner) {
   return "{\"name\":" + http::JsonQuote(lease.name) +
          ",\"owner\":" + std::to_string(lease.owner.value()) +
+         (owner == nullptr ? "" : ",\"address\":" + http::JsonQuote(owner->tcp_address)) +
          ",\"token\":" + std::to_string(lease.token.value()) + ",\"expiration\":\"" +
          FormatGoTime(WallTime{lease.expires_wall}) +
          "\",\"held\":" + (is_held ? "true" : "false") + "}";
@@ -91,7 +93,8 @@ void ListLeases(const CallPtr& call) {
   const std::int64_t now = context.store.ClusterTimeNow();
   std::string out;
   for (const model::Lease& lease : view->cluster->private_state().leases->leases) {
-    out += (out.empty() ? "" : ",") + ListedLeaseJson(lease, model::IsHeld(lease, now));
+    const model::Node* owner = model::FindDataNode(view->cluster->public_state(), lease.owner);
+    out += (out.empty() ? "" : ",") + ListedLeaseJson(lease, model::IsHeld(lease, now), owner);
   }
   call->Json("{\"leases\":[" + out + "]}");
 }

@@ -7,12 +7,14 @@
 
 #include "http/error_body.h"
 #include "http/url.h"
+#include "model/placement/placement.h"
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/orphaned_shards.h"
 #include "server/census/census.h"
 #include "server/census/lost_shards.h"
+#include "server/maintenance/querier_wait.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -94,8 +96,14 @@ void RemoveListed(const CallPtr& call, std::string address) {
   if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
   // A forced removal must not wait behind copies; the other kind may merge for hours.
   const auto on_worker = force == Force::kYes ? OnDataWorker : OnCopyWorker;
-  on_worker(call, [call, address = std::move(address), force, id = node->id] {
+  on_worker(call, [call, address = std::move(address), force, listed = *node] {
     const ApiContext& context = call->context();
+    const NodeId id = listed.id;
+    if (force == Force::kNo &&
+        model::PlacementOf(*context.store.view()->cluster).MarksOf(id).is_draining) {
+      const Status handed = AwaitDrainedQuerier(context.data.leases, context.clock, listed);
+      if (!handed) return FailOperation(call, handed.error());
+    }
     const OrphanedShards orphans(*context.store.view()->cluster, id);
     auto removed = context.data.nodes.Remove(address, force, call->origin());
     if (!removed) return FailOperation(call, removed.error());

@@ -102,6 +102,7 @@ void ChangeMaintenance(const CallPtr& call) {
     }
   }
   request.is_forced = parameters.Flag("force");
+  request.keeps_mark = parameters.Flag("when-ready");
   request.is_dry_run = parameters.Flag("dry-run");
   if (!parameters.Accept()) return;
   OnDataWorker(call, [call, request] { AnswerMaintenance(call, request); });

@@ -90,7 +90,13 @@ void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder orde
                                  " shard " + std::to_string(order.shard->value()) + ": " +
                                  planned->plan.refusals.front().reason);
     }
-    call->Json(boost::json::serialize(PlanJson(order, *planned, limit)));
+    boost::json::object plan = PlanJson(order, *planned, limit);
+    if (order.kind == OrderKind::kDrain &&
+        call->context().data.leases.CheckStop(order.nodes.front()).stop ==
+            QuerierStop::kHandingOver) {
+      plan["hands-over-queries"] = true;
+    }
+    call->Json(boost::json::serialize(plan));
   });
 }
 
