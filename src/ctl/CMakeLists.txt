@@ -12,7 +12,7 @@ almanac_library(ctl
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
           restore/cluster_restore.cc restore/older_backups.cc
           restore/homes.cc restore/merge.cc restore/merge_client.cc restore/merge_review.cc
-          restore/merge_claim.cc
+          restore/merge_claim.cc restore/shard_ids.cc
           restore/abandon.cc restore/unrestored_text.cc restore/review.cc restore/skipped_copies.cc
           command_line/help.cc command_line/times.cc status/advice.cc status/workload.cc
           commands/access.cc command_line/new_password.cc output/access_tables.cc

@@ -113,7 +113,9 @@ TEST(SnapshotCodec, KeepsOpenRestoresAndTheLastBackup) {
       9,
       10,
       {{1, "s", "b", 2, 3, 4, 11, ShardId(5), ShardId(6), ShardGroupId(7), ShardGroupId(8), plan},
-       {.id = 9}}});
+       {.id = 9}},
+      12,
+      model::DoubtfulBackup{"b", "-db x", 2}});
   const model::Cluster cluster({}, state);
   ExpectIdentity(cluster);
   for (const std::uint64_t id : {5U, 6U, 7U}) {

@@ -106,6 +106,20 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
           invocation.RunHere(words + " " + ShellWord(own))});
 }
 
+/// A backup's name must sort after those of earlier backups, so a wrong date is passed on.
+void WarnOfFutureName(Invocation& invocation, const std::string& name) {
+  // Backups in quick succession also take later names, by one second each.
+  constexpr Duration kLeadMax = std::chrono::minutes(5);
+  const std::int64_t now = invocation.environment().clock.WallNow().unix_nanos;
+  const Duration lead(backup::TimeInFileName(name).value_or(WallTime()).unix_nanos - now);
+  if (lead <= kLeadMax) return;
+  invocation.Warn("the date of " + name + " is " +
+                  FormatGoDuration(std::chrono::round<std::chrono::minutes>(lead)) +
+                  " ahead of this machine's clock, because it must follow an earlier backup with "
+                  "such a date; check the clock, and if it is right, back up to a new directory or "
+                  "prefix to get true dates");
+}
+
 CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, BackupOptions options,
                          const std::shared_ptr<backup::Store>& store) {
   const Environment& environment = invocation.environment();
@@ -134,6 +148,7 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, Back
   }
   const auto summary = BackUpPoints(invocation, flags, options, &*metadata, **repository);
   if (!summary) return tl::unexpected(summary.error());
+  WarnOfFutureName(invocation, summary->manifest.name);
   JsonObject answer =
       ReportBackup(invocation, options, *metadata, *summary, environment.clock.Now() - began);
   if (options.keep > 0) {

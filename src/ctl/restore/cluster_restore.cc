@@ -113,8 +113,10 @@ void ClusterRestore::ReviewClusterIsEmpty(const RestoreTarget& target, RestoreRe
       {false,
        "-cluster needs an empty cluster, and this one has the " +
            NameList("database", names, kExistingDatabasesNamedMax),
-       "check that this is the new cluster; if it has no points that you need, stop its clients, "
-       "run DROP DATABASE, and repeat the command"});
+       "check that this is the new cluster, and stop its clients. To keep their points, run "
+       "`backup NEW-DIRECTORY` now. Then run DROP DATABASE, repeat this command, and bring the "
+       "points back with `restore -merge -db NAME NEW-DIRECTORY`; see "
+       "docs/rebuild.md#if-clients-wrote-before-the-restore"});
 }
 
 void ClusterRestore::ReviewUsersAndRoles(const RestoreTarget& target, RestoreReview* review) {

@@ -117,6 +117,46 @@ model::PlacementRule RestorePlacementPlanner::PlannedRule(const model::Placement
   return own == nullptr ? model::PlacementRule::kUnset : own->rule;
 }
 
+bool RestorePlacementPlanner::WillBeTogether(const model::PlacementRules& stored,
+                                             const std::string& database) const {
+  const model::PlacementRule own = PlannedRule(stored, database);
+  return (own == model::PlacementRule::kUnset ? PlannedRule(stored, "") : own) ==
+         model::PlacementRule::kTogether;
+}
+
+void RestorePlacementPlanner::WarnOfNewSplits(const backup::SavedBackup& saved,
+                                              const backup::RestoreSelection& selection,
+                                              const RestoreTarget& target,
+                                              RestoreReview* review) const {
+  constexpr std::size_t kSplitNamedMax = 10;
+  const std::string& selected = selection.options.database;
+  std::vector<std::string> names;
+  bool has_stored_rule = false;
+  for (const model::RestoredDatabase& database : selection.databases) {
+    const std::string& name = database.name;
+    const model::Database* before =
+        saved.metadata.state.databases.Find(selected.empty() ? name : selected);
+    // ChooseRules() has warned if the backup's rule is lost.
+    const bool was_together = std::ranges::any_of(selection.rules, [&](const auto& each) {
+      return each.database == name && each.rule == model::PlacementRule::kTogether;
+    });
+    if (was_together || WillBeTogether(target.rules, name) || before == nullptr ||
+        model::IsSplit(*before) || !WouldSpreadingSplit(database, target.nodes.size())) {
+      continue;
+    }
+    names.push_back(name);
+    has_stored_rule |=
+        changes_.contains("") || PlannedRule(target.rules, name) != model::PlacementRule::kUnset;
+  }
+  if (names.empty()) return;
+  review->warnings.push_back(
+      "the rule spread will split " + NameList("database", names, kSplitNamedMax) + " over " +
+      FormatCount(target.nodes.size(), "data node") +
+      ", so that some queries return nothing at random; run " +
+      (has_stored_rule ? "" : "`placement together` before the restore, or ") +
+      "`placement together -db NAME` and `rebalance` afterwards");
+}
+
 CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelection& selection,
                                                    const RestoreTarget& target,
                                                    RestoreReview* review) {
@@ -157,12 +197,10 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
   // If this run resumes an open restore, the owners of its shards have already been chosen.
   if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
-  const std::vector<SizedDatabase> databases =
-      MeasureDatabasesKeptTogether(saved, selection, [&](const std::string& name) {
-        const model::PlacementRule own = PlannedRule(target.rules, name);
-        return (own == model::PlacementRule::kUnset ? PlannedRule(target.rules, "") : own) ==
-               model::PlacementRule::kTogether;
-      });
+  WarnOfNewSplits(saved, selection, target, review);
+  const std::vector<SizedDatabase> databases = MeasureDatabasesKeptTogether(
+      saved, selection,
+      [&](const std::string& name) { return WillBeTogether(target.rules, name); });
   if (databases.empty()) return {};
   const JsonReply reply = JobClient(invocation_).Get("/placement");
   if (!reply) return tl::unexpected(reply.error());

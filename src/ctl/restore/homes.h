@@ -24,7 +24,7 @@ class RestorePlacementPlanner {
   explicit RestorePlacementPlanner(Invocation& invocation) : invocation_(invocation) {}
 
   /// Chooses the rules and homes without storing them. Adds a warning to `review` for each database
-  /// that a stored rule splits, or for which too few nodes have room.
+  /// that the rules split, or for which too few nodes have room.
   [[nodiscard]] CommandResult Choose(const backup::SavedBackup& saved,
                                      const backup::RestoreSelection& selection,
                                      const RestoreTarget& target, RestoreReview* review);
@@ -49,6 +49,12 @@ class RestorePlacementPlanner {
 
   [[nodiscard]] CommandResult ChooseRules(const backup::RestoreSelection& selection,
                                           const RestoreTarget& target, RestoreReview* review);
+  /// Warns of databases that had no rule `together`, and were whole only because every node held
+  /// them.
+  void WarnOfNewSplits(const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
+                       const RestoreTarget& target, RestoreReview* review) const;
+  [[nodiscard]] bool WillBeTogether(const model::PlacementRules& stored,
+                                    const std::string& database) const;
   /// Returns the rule that is set for `database` once `changes_` are stored, or kUnset. An empty
   /// name selects the cluster's default rule.
   [[nodiscard]] model::PlacementRule PlannedRule(const model::PlacementRules& stored,

@@ -22,6 +22,7 @@
 #include "ctl/restore/merge.h"
 #include "ctl/restore/restore_client.h"
 #include "ctl/restore/review.h"
+#include "ctl/restore/shard_ids.h"
 #include "ctl/restore/skipped_copies.h"
 #include "ctl/restore/unrestored_text.h"
 #include "model/backups/restores.h"
@@ -130,6 +131,7 @@ class PointsRestoreRun {
     left_out_ = DescribeUnrestoredItems(invocation_, review_.unrestored);
     for (const std::string& text : left_out_) review_.would.push_back("leave out " + text);
     if (cluster_ && cluster_->has_databases()) return {};
+    ReviewShardIds(saved_, target_, clock_.WallNow(), &review_);
     return homes_.Choose(saved_, selection_, target_, &review_);
   }
 
@@ -192,7 +194,8 @@ class PointsRestoreRun {
   CommandResult Begin() {
     model::BeginRestore command{.source = review_.source,
                                 .backup = saved_.manifest.name,
-                                .databases = selection_.databases};
+                                .databases = selection_.databases,
+                                .ids_above = review_.ids_above};
     for (const auto& [id, node] : target_.nodes) {
       if (!node.shards) command.absent.push_back(id);
     }
@@ -200,7 +203,16 @@ class PointsRestoreRun {
     if (begun) begun = meta_.Begin(std::move(command));
     homes_.Release(begun.has_value());
     if (!begun && begun.error().status / 100 == 4) return NothingRestored(begun.error());
+    if (begun && review_.ids_above != ShardId()) WarnIfIdsStayLow();
     return begun;
+  }
+
+  void WarnIfIdsStayLow() {
+    const auto live = meta_.ReadMetadata();
+    if (!live || live->max_shard_id >= review_.ids_above) return;
+    invocation_.Warn(
+        "a meta server is older than 0.6.0, so shard ids of the backup's cluster are used again; "
+        "keep its data nodes off, or their queued writes can land in other databases");
   }
 
   /// Every shard with an archive, with all of its owners.

@@ -35,6 +35,7 @@ struct RestoreReview {
   std::string source;  ///< Equal for a repetition of the same restore.
   std::vector<const backup::ShardArchives*> archives;
   std::uint64_t bytes = 0;  ///< Of the archives' tars.
+  ShardId ids_above{};      ///< As in BeginRestore.
   std::vector<std::string> would;
   std::vector<std::string> kept_users;
   std::vector<std::string> kept_roles;

@@ -15,6 +15,7 @@
 #include "model/apply/derived_grants.h"
 #include "model/apply/restore_rules.h"
 #include "model/backups/restores.h"
+#include "model/events/event.h"
 
 namespace almanac::model {
 namespace {
@@ -79,6 +80,10 @@ Outcome OpenNewRestore(Draft& draft, const BeginRestore& command, const EntryCon
   if (restores.open.size() >= kOpenRestoresMax) {
     return RestoreRejected(RestoreRejection::kConflict, "too many open restores: the limit is " +
                                                             std::to_string(kOpenRestoresMax));
+  }
+  if (draft.internal.feature_level >= FeatureLevel::kEvidence) {
+    if (command.ids_above > kRestoreIdFloorMax) return Rejected("the shard ids are too high");
+    draft.state.max_shard_id = std::max(draft.state.max_shard_id, command.ids_above);
   }
   restore.id = restores.last_id + 1;
   restore.source = command.source;
@@ -173,6 +178,19 @@ bool CollidesWithRestore(const Draft& draft, const OpenRestore& restore) {
   return collides;
 }
 
+void RecordDoubts(Restores& restores, const RecordBackup& command) {
+  const std::string selection = EventText(command.selection);
+  const std::optional<DoubtfulBackup>& earlier = restores.doubtful;
+  if (earlier && !selection.empty() && selection != earlier->selection) {
+    // This backup does not cover the earlier one. Doubts about the whole cluster take precedence.
+    if (command.doubts == 0 || earlier->selection.empty()) return;
+  }
+  restores.doubtful.reset();
+  if (command.doubts > 0) {
+    restores.doubtful = DoubtfulBackup{EventText(command.name), selection, command.doubts};
+  }
+}
+
 }  // namespace
 
 Outcome CheckNotBeingRestored(const Draft& draft, const std::string& database) {
@@ -259,9 +277,13 @@ Outcome ApplyTo(Draft& draft, const AbortRestore& command, const EntryContext& e
 
 Outcome ApplyTo(Draft& draft, const RecordBackup& command, const EntryContext& entry) {
   if (command.name.empty()) return Rejected("a backup needs a name");
+  const bool keeps_details = draft.internal.feature_level >= FeatureLevel::kEvidence;
+  if (keeps_details) EditRestores(draft, [&](Restores& all) { RecordDoubts(all, command); });
   if (command.doubts > 0 || !command.selection.empty()) return {};
   EditRestores(draft, [&](Restores& restores) {
     restores.last_complete_backup = entry.wall_now.unix_nanos;
+    if (!keeps_details) return;
+    restores.last_complete_cluster_time = std::max(draft.internal.cluster_time, entry.cluster_time);
   });
   return {};
 }

@@ -77,6 +77,9 @@ struct BeginRestore {
   std::int64_t hold = 0;     ///< Nanoseconds.
   std::vector<RestoredDatabase> databases{};
   std::vector<NodeId> absent{};  ///< Avoided as owners if the other nodes suffice.
+  /// The restored shards, and all later ones, get higher ids than this. It is ignored below
+  /// FeatureLevel::kEvidence, and if the restore is already open.
+  ShardId ids_above{};
 };
 
 /// Takes, renews or (with a `hold` of 0) releases the exclusive right to change the copies of a

@@ -39,9 +39,23 @@ Digest StateDigest(const RestorePlan& plan) {
   return builder.Finish();
 }
 
+std::int64_t Restores::LastCompleteBackupAt(std::int64_t wall_now, std::int64_t cluster_now) const {
+  // Smaller differences are ordinary drift, which should not make the reported time vary.
+  constexpr std::int64_t kDriftMax = 60'000'000'000;
+  const std::int64_t passed = cluster_now - last_complete_cluster_time.value_or(cluster_now);
+  const std::int64_t latest = wall_now - std::max<std::int64_t>(passed, 0);
+  return last_complete_backup != 0 && last_complete_backup - kDriftMax > latest
+             ? latest
+             : last_complete_backup;
+}
+
 Digest StateDigest(const Restores& restores) {
   DigestBuilder builder;
   builder.Add(restores.last_id).Add(AsWord(restores.last_complete_backup));
+  if (const auto time = restores.last_complete_cluster_time) builder.Add(AsWord(*time));
+  if (const auto& doubtful = restores.doubtful) {
+    builder.Add(doubtful->name).Add(doubtful->selection).Add(doubtful->shards);
+  }
   for (const OpenRestore& open : restores.open) {
     builder.Add(open.id).Add(open.source).Add(open.backup).Add(open.runner);
     builder.Add(AsWord(open.held_until)).Add(AsWord(open.held_until_wall));

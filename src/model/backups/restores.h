@@ -1,13 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Restores that have begun and not ended, and the time of the last complete backup.
+// Restores that have begun and not ended, and the results of the last backups.
 //
 // Layer: model. Immutable values.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,8 @@ inline constexpr std::size_t kOpenRestoresMax = 16;
 /// Of one restore.
 inline constexpr std::size_t kRestoredCopiesMax = 1'000'000;
 inline constexpr std::int64_t kRestoreHoldMax = 600'000'000'000;
+/// The limit of BeginRestore::ids_above. It keeps the ids far below those of the disks' markers.
+inline constexpr ShardId kRestoreIdFloorMax{std::uint64_t{1} << 61U};
 
 struct RestorePlan {
   std::vector<RestoredDatabase> databases{};
@@ -59,10 +62,25 @@ struct OpenRestore {
   Ref<RestorePlan> plan{};
 };
 
+/// The texts have passed EventText().
+struct DoubtfulBackup {
+  std::string name{};
+  std::string selection{};   ///< Empty for the whole cluster.
+  std::uint64_t shards = 0;  ///< The number of shards with doubts.
+};
+
 struct Restores {
   std::uint64_t last_id = 0;
   std::int64_t last_complete_backup = 0;  ///< Unix nanoseconds; 0 if there was none.
   std::vector<OpenRestore> open{};        ///< By id.
+  // The next two are recorded from FeatureLevel::kEvidence on.
+  std::optional<std::int64_t> last_complete_cluster_time{};
+  std::optional<DoubtfulBackup> doubtful{};  ///< Kept until a later backup covers its points.
+
+  /// Returns `last_complete_backup`, or an earlier time if the cluster time that has passed since
+  /// proves that the backup was recorded by a clock that was ahead.
+  [[nodiscard]] std::int64_t LastCompleteBackupAt(std::int64_t wall_now,
+                                                  std::int64_t cluster_now) const;
 
   /// Null if there is none.
   [[nodiscard]] const OpenRestore* Find(std::uint64_t id) const;

@@ -11,7 +11,9 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/text/lists.h"
+#include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "model/backups/restores.h"
 #include "model/conditions/maintenance.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -90,6 +92,16 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
   note.commands.emplace_back("influxd-ctl rebalance");
 }
 
+void AddBackupDoubts(const model::Cluster& cluster, std::vector<HealthReason>* out) {
+  const std::optional<model::DoubtfulBackup>& backup = model::RestoresOf(cluster).doubtful;
+  if (!backup) return;
+  out->push_back(
+      {.code = "backup-doubts",
+       .text = "the newest backup" + (backup->selection.empty() ? "" : " of " + backup->selection) +
+               ", " + backup->name + ", may lack points of " + FormatCount(backup->shards, "shard"),
+       .advice = "fix the causes that its output and its manifest name, and back up again"});
+}
+
 void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   std::set<std::string> databases;
   for (const auto& job : model::JobsOf(cluster).jobs) {
@@ -165,6 +177,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
   AddLongDeletes(facts, &notes);
   AddUploads(*facts.cluster, &notes);
   AddSplitDatabases(facts, &notes);
+  AddBackupDoubts(*facts.cluster, &notes);
   return notes;
 }
 

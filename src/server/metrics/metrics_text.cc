@@ -139,7 +139,9 @@ void AddState(const MetricsSources& from, const store::View& view, Families& to)
   to.Gauge(
       "last_complete_backup_timestamp_seconds",
       "End of the last backup of all points without doubts, in Unix seconds; 0 before the first.",
-      static_cast<double>(model::RestoresOf(cluster).last_complete_backup) / 1e9);
+      static_cast<double>(
+          model::RestoresOf(cluster).LastCompleteBackupAt(from.now().unix_nanos, now)) /
+          1e9);
   const auto under_way = std::ranges::count_if(RemovalsOf(cluster), IsUnderWay);
   to.Gauge("removals", "Meta node removals in progress.", static_cast<double>(under_way));
   to.Gauge("leases_held", "Leases that have not expired.", static_cast<double>(held));

@@ -69,7 +69,8 @@ struct Layout<model::BeginRestore> {
   static constexpr auto kRows =
       std::tuple{Required(1, "source", &T::source),       Required(2, "backup", &T::backup),
                  Required(3, "runner", &T::runner),       Required(4, "hold", &T::hold),
-                 Repeated(5, "databases", &T::databases), Repeated(6, "absent", &T::absent)};
+                 Repeated(5, "databases", &T::databases), Repeated(6, "absent", &T::absent),
+                 Defaulted(7, "ids_above", &T::ids_above)};
 };
 
 template <>

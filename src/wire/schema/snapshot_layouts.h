@@ -138,11 +138,21 @@ struct Layout<model::ClientSession> {
 };
 
 template <>
+struct Layout<model::DoubtfulBackup> {
+  using T = model::DoubtfulBackup;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "name", &T::name), Required(2, "selection", &T::selection),
+                 Required(3, "shards", &T::shards)};
+};
+
+template <>
 struct Layout<model::Restores> {
   using T = model::Restores;
   static constexpr auto kRows =
       std::tuple{Required(1, "last_id", &T::last_id),
-                 Required(2, "last_complete_backup", &T::last_complete_backup)};
+                 Required(2, "last_complete_backup", &T::last_complete_backup),
+                 Optional(3, "last_complete_cluster_time", &T::last_complete_cluster_time),
+                 Optional(4, "doubtful", &T::doubtful)};
 };
 
 template <>

@@ -180,7 +180,9 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   out["unchecked"] = facts.watches_activity
                          ? boost::json::array()
                          : boost::json::array{"failed writes", "hinted handoff", "clocks"};
-  if (const std::int64_t backup = model::RestoresOf(*facts.cluster).last_complete_backup) {
+  if (const std::int64_t backup =
+          model::RestoresOf(*facts.cluster)
+              .LastCompleteBackupAt(facts.now.unix_nanos, call->context().store.ClusterTimeNow())) {
     const std::int64_t age = std::max<std::int64_t>(facts.now.unix_nanos - backup, 0);
     out["last_backup"] = boost::json::object{{"finished_at", FormatGoTime(WallTime{backup})},
                                              {"age_seconds", age / 1'000'000'000}};
