@@ -7,8 +7,6 @@
 
 #include "base/numbers.h"
 #include "model/conditions/observations.h"
-#include "model/lookups.h"
-#include "server/census/job_history.h"
 
 namespace almanac::server {
 namespace {
@@ -46,40 +44,10 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
   return stored;
 }
 
-/// Forgets that a shard has missed writes if a repair or comparison that began afterwards has ended
-/// with equal replicas.
-void ForgetVerified(const model::Cluster& cluster, std::map<ShardId, WallTime>* dropped) {
-  std::erase_if(*dropped, [&](const auto& drop) {
-    const model::ShardView shard = model::FindShard(cluster, drop.first);
-    if (!shard || !shard.is_live || shard.owners->size() < 2) return true;
-    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(drop.first);
-    return verdict != nullptr && verdict->is_clean() &&
-           verdict->compared_at > drop.second.unix_nanos;
-  });
-  if (dropped->empty()) return;
-  for (const auto& [shard, started_at] : LastRepairTimes(cluster)) {
-    const auto drop = dropped->find(shard);
-    if (drop != dropped->end() && started_at > drop->second.unix_nanos) dropped->erase(drop);
-  }
-}
-
-/// The shards of `owner` that have probably taken writes lately: a node lists them as hot.
-std::set<ShardId> HotShardsOf(const CensusReport& report, NodeId owner) {
-  std::set<ShardId> hot;
-  for (const DataNodeReport& node : report.nodes) {
-    if (!node.listing) continue;
-    for (const ListedCopy& copy : node.listing->copies) {
-      if (!copy.is_hot) continue;
-      const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
-      if (shard && shard.owners->Contains(owner)) hot.insert(copy.shard);
-    }
-  }
-  return hot;
-}
-
 }  // namespace
 
-void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* next) {
+void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* next,
+                                       SuspectShards* missed) {
   const datanode::NodeStatistics none;
   const datanode::NodeStatistics& now = next->statistics;
   const bool has_restarted = activity && HasRestarted(activity->statistics, now);
@@ -95,7 +63,7 @@ void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* n
   next->is_suspect = writes.is_suspect();
   if (const std::optional<WriteFault>& fault = next->write_fault) {
     for (const ShardId shard : fault->shards) {
-      if (failed > 0 || !missed_writes.contains(shard)) missed_writes[shard] = timing.received;
+      if (failed > 0 || !missed->Contains(shard)) missed->Add(shard, timing.received);
     }
   }
   if (!has_baseline) {
@@ -156,21 +124,22 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   }
   // A hung node acknowledges a write once another owner has stored it. Its own part of the write
   // is in no queue, and is lost in the restart.
-  if (watched.was_hung && watched.activity &&
-      HasRestarted(watched.activity->statistics, next.statistics)) {
-    for (const ShardId shard : HotShardsOf(report, node)) {
-      watched.missed_writes[shard] = timing.received;
-    }
+  // A leader that was elected during the hang has no earlier statistics.
+  const bool has_restarted = watched.activity
+                                 ? HasRestarted(watched.activity->statistics, next.statistics)
+                                 : seen != nullptr && seen->returned_at >= watched.hung_at;
+  SuspectShards& missed = missed_.Of(node);
+  if (std::exchange(watched.hung_at, std::nullopt) && has_restarted) {
+    for (const ShardId shard : HotShardsOf(report, node)) missed.Add(shard, timing.received);
   }
-  watched.was_hung = false;
-  watched.Count(timing, &next);
+  watched.Count(timing, &next, &missed);
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
     // A drop that an earlier leader has noted may have been meant for any owner.
     const model::ShardNote* note = model::ObservationsOf(*report.cluster).notes.Find(shard);
     const bool is_first =
-        !dropped_.contains(shard) && (note == nullptr || !note->has_dropped_handoff);
+        !dropped_.Contains(shard) && (note == nullptr || !note->has_dropped_handoff);
     if (is_first || dropped_for_.contains(shard)) dropped_for_[shard].insert(target);
-    dropped_[shard] = timing.received;
+    dropped_.Add(shard, timing.received);
   }
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
                    next.pending.size()};
@@ -196,18 +165,16 @@ void ActivityWatch::Fill(CensusReport* report) {
   std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
     WatchedNode& watched = nodes_[node.node.id];
-    watched.was_hung = watched.was_hung || node.is_hung;
-    ForgetVerified(*report->cluster, &watched.missed_writes);
-    node.missed_writes = watched.missed_writes;
+    if (node.is_hung) watched.hung_at = report->taken_at;
     node.activity = watched.activity;
     node.activity_problem = watched.problem;
     node.hides_statistics = watched.is_hidden;
     node.has_too_many_statistics = watched.is_too_large;
   }
-  ForgetVerified(*report->cluster, &dropped_);
+  missed_.Fill(report);
+  report->dropped_handoff = dropped_.Update(*report->cluster);
   std::erase_if(dropped_for_,
-                [this](const auto& entry) { return !dropped_.contains(entry.first); });
-  report->dropped_handoff = dropped_;
+                [this](const auto& entry) { return !dropped_.Contains(entry.first); });
   report->dropped_for = dropped_for_;
 }
 

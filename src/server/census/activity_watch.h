@@ -10,10 +10,12 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "server/census/census_report.h"
+#include "server/census/missed_writes.h"
 #include "server/census/queue_watch.h"
 #include "server/census/write_watch.h"
 
@@ -53,19 +55,19 @@ class ActivityWatch {
     std::string problem;
     bool is_hidden = false;
     bool is_too_large = false;
-    std::map<ShardId, WallTime> missed_writes;
-    bool was_hung = false;  ///< At some time since its last response.
+    std::optional<Instant> hung_at;  ///< When it was last seen hung, if after its last response.
     WriteWatch writes;
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
 
-    void Count(const CallTiming& timing, NodeActivity* next);
+    void Count(const CallTiming& timing, NodeActivity* next, SuspectShards* missed);
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
 
   std::map<NodeId, WatchedNode> nodes_;
-  std::map<ShardId, WallTime> dropped_;
+  MissedWrites missed_;
+  SuspectShards dropped_;
   std::map<ShardId, std::set<NodeId>> dropped_for_;
 };
 

@@ -28,7 +28,8 @@ class ActivityWatchTest : public ::testing::Test {
     Restart();
   }
 
-  static std::shared_ptr<const model::Cluster> ClusterWithVerdictAt(std::int64_t compared_at) {
+  static std::shared_ptr<const model::Cluster> ClusterWithVerdictAt(
+      std::int64_t compared_at, std::vector<NodeId> missed_by = {}) {
     model::ShardGroup group;
     group.shards = {{kShard, std::vector<model::ShardOwner>{{kWatched, {}}, {kTarget, {}}}, {}}};
     model::RetentionPolicy policy;
@@ -39,6 +40,7 @@ class ActivityWatchTest : public ::testing::Test {
     state.databases = model::NamedList<model::Database>::FromVector({database});
     model::Observations observations;
     observations.verdicts.Set(kShard, {kShard, 0, compared_at});
+    observations.notes.Set(kShard, {.shard = kShard, .missed_by = std::move(missed_by)});
     model::PrivateState notes = model::EmptyCluster()->private_state();
     notes.observations = std::make_shared<const model::Observations>(std::move(observations));
     return std::make_shared<const model::Cluster>(state, notes);
@@ -274,6 +276,61 @@ TEST_F(ActivityWatchTest, ARestartThatEndsAHangMayLoseWritesToHotShards) {
   EXPECT_TRUE(has_missed(true, true, true));
   report_.cluster = ClusterWithVerdictAt(wall().unix_nanos + 1);
   EXPECT_FALSE(has_missed(false, false, true));
+}
+
+TEST_F(ActivityWatchTest, ALeaderThatWasElectedDuringAHangNoticesTheRestart) {
+  target().listing = std::make_shared<const ShardListing>(
+      ShardListing{.copies = {{.shard = kShard, .seen_since = now_, .is_hot = true}},
+                   .asked_at = now_,
+                   .cluster = report_.cluster});
+  report_.taken_at = now_;
+  report_.nodes[0].is_hung = true;
+  watch_.Fill(&report_);
+  report_.nodes[0].is_hung = false;
+  report_.nodes[0].returned_at = now_ + 1s;
+  After(1);
+  EXPECT_TRUE(report_.nodes[0].missed_writes.contains(kShard));
+}
+
+TEST_F(ActivityWatchTest, ARecordedMissLastsUntilAComparisonByThisLeader) {
+  const std::int64_t on_a_fast_clock = wall().unix_nanos + Duration(1h).count();
+  report_.taken_at_wall = wall();
+  report_.cluster = ClusterWithVerdictAt(on_a_fast_clock, {kTarget});
+  After(1);
+  EXPECT_TRUE(report_.nodes[0].missed_writes.empty());
+  EXPECT_GE(target().missed_writes.at(kShard).unix_nanos, on_a_fast_clock);
+  EXPECT_TRUE(target().recovered_writes.empty());
+  for (int round = 0; round < 2; ++round) {
+    report_.cluster = ClusterWithVerdictAt(wall().unix_nanos, {kTarget});
+    After(1);
+    EXPECT_TRUE(target().missed_writes.empty());
+    EXPECT_TRUE(target().recovered_writes.contains(kShard));
+  }
+}
+
+TEST_F(ActivityWatchTest, ACopyThatIsCreatedAgainAfterARestartHasLostItsPoints) {
+  const auto is_marked = [this](bool restarts, std::uint64_t bytes, datanode::ShardCounters after) {
+    for (DataNodeReport& node : report_.nodes) {
+      node.listing = std::make_shared<const ShardListing>(
+          ShardListing{.copies = {{.shard = kShard,
+                                   .bytes = node.node.id == kWatched ? bytes : 100,
+                                   .seen_since = now_,
+                                   .modified_at = wall().unix_nanos + 1}},
+                       .asked_at = now_,
+                       .cluster = report_.cluster});
+    }
+    After(1);
+    if (restarts) Restart();
+    report_.nodes[0].returned_at = now_;
+    shard() = after;
+    After(1);
+    return report_.nodes[0].missed_writes.contains(kShard);
+  };
+  EXPECT_FALSE(is_marked(false, 100, {.fields_created = 1})) << "it has only paused";
+  EXPECT_FALSE(is_marked(true, 6, {.fields_created = 1})) << "it had no points";
+  EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .files = 1}));
+  EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .cache_writes = 1}));
+  EXPECT_TRUE(is_marked(true, 100, {.fields_created = 1}));
 }
 
 TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {

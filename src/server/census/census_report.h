@@ -118,12 +118,14 @@ struct DataNodeReport {
   std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
   bool hides_statistics = false;         ///< `activity_problem` lasts until a setting is changed.
   bool has_too_many_statistics = false;  ///< Or until it has fewer shards.
-  /// On the leader: the shards for which it has failed to store a write, and when that was last
-  /// seen. An entry ends when the replicas are found equal afterwards.
+  /// On the leader: the shards of which it may lack writes (missed_writes.h), and when that was
+  /// last seen. An entry ends when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> missed_writes{};
   ProcessStart start{};
   /// On the leader: a restart since `add-data` is ruled out or has set `returned_at`.
   bool is_start_checked = false;
+  /// On the leader: the entries that have ended, but are still in the replicated state.
+  std::set<ShardId> recovered_writes{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {

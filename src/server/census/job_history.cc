@@ -42,10 +42,10 @@ std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
   return counts;
 }
 
-std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster) {
+std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster) {
   using model::JobKind;
   using model::TaskKind;
-  std::map<ShardId, std::int64_t> started;
+  std::map<ShardId, const model::ShardJob*> last;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     const JobKind kind = job->kind;
     if (kind != JobKind::kRepair && kind != JobKind::kCompare && kind != JobKind::kHeal) continue;
@@ -57,10 +57,15 @@ std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster) {
       }
       const model::ShardView shard = model::FindShard(cluster, task->shard);
       const auto is_owner = [&](NodeId node) { return shard.owners->Contains(node); };
-      if (shard && std::ranges::none_of(job->absent, is_owner))
-        started[task->shard] = job->started_at;
+      if (shard && std::ranges::none_of(job->absent, is_owner)) last[task->shard] = job.get();
     });
   }
+  return last;
+}
+
+std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster) {
+  std::map<ShardId, std::int64_t> started;
+  for (const auto& [shard, job] : LastRepairs(cluster)) started[shard] = job->started_at;
   return started;
 }
 

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "model/cluster.h"
-#include "model/jobs/shard_task.h"
+#include "model/jobs/shard_jobs.h"
 
 namespace almanac::server {
 
@@ -25,8 +25,10 @@ namespace almanac::server {
 /// Counts, for each node, the refills that have not ended or that will be retried.
 [[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
 
-/// Maps each shard to the start time, in Unix nanoseconds, of the newest job that made its replicas
-/// equal or found them equal.
+/// Maps each shard to the newest job that made its replicas equal or found them equal. The jobs
+/// live as long as `cluster`.
+[[nodiscard]] std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster);
+/// The same, with each job's start time in Unix nanoseconds.
 [[nodiscard]] std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster);
 
 }  // namespace almanac::server

@@ -121,12 +121,14 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
 }
 
 /// Whether TallyShards() would return the same tally for both reports.
+/// A new tally also makes the verifier update the notes, so it follows a change of missed writes.
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
            x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
            x.unowned == y.unowned && x.is_starting == y.is_starting &&
            x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
+           x.missed_writes.size() == y.missed_writes.size() &&
            x.is_in_maintenance == y.is_in_maintenance && x.is_detached == y.is_detached;
   };
   return a.cluster->public_digest() == b.cluster->public_digest() &&

@@ -185,14 +185,15 @@ void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, No
     if (verdict != nullptr && !verdict->is_clean()) continue;
     const fitness::JudgedShard judged = judge.OfShard(shard);
     const fitness::JudgedCopy* copy = judged.Find(node.node.id);
-    if (judged.is_written && copy != nullptr && copy->conditions.Has(kWritesMissed)) {
+    if (judged.is_written && copy != nullptr && copy->conditions.Has(kWritesMissed) &&
+        !copy->conditions.Has(kMissing)) {
       shards.push_back(shard);
     }
   }
   if (shards.empty()) return;
   out->Add(node.node.id,
            {.code = "data-node-writes-missed",
-            .text = DataNodeName(node) + " has failed writes or has hung, and may lack points of " +
+            .text = DataNodeName(node) + " has missed or lost writes, and may lack points of " +
                     NameShards(shards),
             .advice = "wait until verification has compared the replicas, or merge them now; first "
                       "repeat any DELETE that has failed, or its points come back",

@@ -14,10 +14,7 @@ class Known:
     reason: str
 
 
-KNOWN: list[Known] = [
-    Known(("rebalance/missing/source",), "points",
-          "a write has created a deleted copy again, and the status is OK until verification compares that shard"),
-]
+KNOWN: list[Known] = []
 
 
 def reason_for(cell: str, rule: str) -> str:

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
@@ -152,6 +153,22 @@ bool KeepsDroppedHandoff(const fitness::Judge& judge, ShardId shard) {
   return verdict == nullptr || !verdict->is_clean();
 }
 
+/// A recorded owner stays until the report says that it has recovered. The report can predate this
+/// server's election, and then has no marks at all.
+std::vector<NodeId> OwnersThatMissedWrites(const CensusReport& report, const model::Shard& shard,
+                                           const model::ShardNote& note) {
+  std::set<NodeId> nodes;
+  for (const model::ShardOwner& owner : shard.owners) {
+    const DataNodeReport* node = report.Find(owner.node_id);
+    const bool stays = std::ranges::count(note.missed_by, owner.node_id) > 0 &&
+                       (node == nullptr || !node->recovered_writes.contains(shard.id));
+    if (stays || (node != nullptr && node->missed_writes.contains(shard.id))) {
+      nodes.insert(owner.node_id);
+    }
+  }
+  return {nodes.begin(), nodes.end()};
+}
+
 }  // namespace
 
 LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusReport& report,
@@ -191,6 +208,9 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
     model::ShardNote note = busy.contains(shard.id) ? before : review(shard, before);
     note.has_dropped_handoff =
         verifies_ && shard.owners.size() > 1 && KeepsDroppedHandoff(judge, shard.id);
+    if (cluster.feature_level() >= model::FeatureLevel::kEvidence) {
+      note.missed_by = OwnersThatMissedWrites(report, shard, before);
+    }
     if (note != before) changes.command.notes.push_back(note);
   });
   notes.ForEach([&](ShardId id, const model::ShardNote&) {
