@@ -152,14 +152,17 @@ QueueDoubts Nodes::AwaitQueues(std::set<ShardId> shards, Duration patience,
       if (found.state != State::kListed) continue;
       const auto& present = found.queues;
       std::erase_if(pending[id], [&](const auto& queue) { return !present.contains(queue.first); });
+      for (auto& [key, queue] : pending[id]) queue = present.at(key);
     }
   }
   for (const auto& [id, queues] : pending) {
-    for (const auto& [target, shard] : std::views::keys(queues)) {
+    for (const auto& [key, queue] : queues) {
+      const auto& [target, shard] = key;
       result.doubts[shard].push_back(
           AddressOf(id) + " has a handoff queue for data node " + std::to_string(target.value()) +
           (nodes_.contains(target) ? " (" + AddressOf(target) + ")" : "") +
-          "; if that lasts while both run, write a point of this shard through " + AddressOf(id));
+          "; if that lasts while both run, write a point of this shard through " + AddressOf(id) +
+          (queue.is_position_hidden ? ", or add -data-user and -data-pwd-file" : ""));
     }
   }
   return result;

@@ -2,21 +2,37 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "datanode/handoff.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <mutex>
 #include <optional>
 
+#include "base/numbers.h"
 #include "base/os/waiting.h"
 #include "base/text/base64.h"
 #include "datanode/diagnosis.h"
 #include "datanode/node_statistics.h"
+#include "datanode/queue_positions.h"
 
 namespace almanac::datanode {
 namespace {
 
 /// The status with which a TLS port answers plain HTTP.
 constexpr int kPlainHttpRefused = 400;
+constexpr std::chrono::seconds kQueuePositionsPatience{3};
+
+std::string UrlOnNode(const std::string& address, bool use_tls, std::string_view target) {
+  return std::string(use_tls ? "https://" : "http://") +
+         (address.starts_with(':') ? "localhost" : "") + address + std::string(target);
+}
+
+/// Whether the node has run for long enough to have tried each queue that holds points.
+bool HasHadTimeToDeliver(const NodeStatistics& statistics) {
+  return statistics.clock && statistics.started &&
+         statistics.clock->unix_nanos >=
+             ClampedSum(StartOf(statistics), Duration(kNextAttemptWithin).count());
+}
 
 /// As http::Fetch(), but returns kClosed as soon as `stop` is triggered.
 Result<http::ClientResponse> FetchUnlessStopped(http::Sender& sender, http::ClientRequest request,
@@ -90,11 +106,13 @@ NodeStatistics HandoffProbe::ReadStatistics(const std::string& http_address,
   const Page first = GetDebugVars(http_address, use_tls, patience, stop);
   const bool may_be_wrong_scheme =
       use_tls ? first.is_unreachable() : first.HasStatus(kPlainHttpRefused);
-  if (!may_be_wrong_scheme) return first.Statistics(http_address);
+  if (!may_be_wrong_scheme) {
+    return WithoutEmptyQueues(first.Statistics(http_address), http_address, use_tls, stop);
+  }
 
   const Page second = GetDebugVars(http_address, !use_tls, patience, stop);
   if ((second.response && !second.HasStatus(kPlainHttpRefused)) || second.parser->is_too_large()) {
-    return second.Statistics(http_address);
+    return WithoutEmptyQueues(second.Statistics(http_address), http_address, !use_tls, stop);
   }
   const Page& with_tls = use_tls ? first : second;
   const Page& without_tls = use_tls ? second : first;
@@ -110,18 +128,59 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
                                               const std::stop_token& stop) const {
   const auto parser = std::make_shared<StatisticsParser>();
   http::ClientRequest request;
-  request.url = std::string(use_tls ? "https://" : "http://") +
-                (address.starts_with(':') ? "localhost" : "") + address + "/debug/vars";
+  request.url = UrlOnNode(address, use_tls, "/debug/vars");
   request.deadline = clock_.Now() + patience;
   request.on_body = [parser](std::string_view piece) { return parser->Add(piece); };
+  return {Get(std::move(request), use_tls, stop), parser};
+}
+
+Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,
+                                               const std::stop_token& stop) const {
   auto response = FetchUnlessStopped(sender_, request, stop);
   const bool may_send_password = !access_.user.empty() && (use_tls || !access_.use_tls);
-  if (!response || response->status != 401 || !may_send_password) return {response, parser};
+  if (!response || response->status != 401 || !may_send_password) return response;
 
   request.headers.Set(
       "Authorization",
       "Basic " + Base64Encode(access_.user + ":" + access_.password, Base64::kStandard));
-  return {FetchUnlessStopped(sender_, std::move(request), stop), parser};
+  return FetchUnlessStopped(sender_, std::move(request), stop);
+}
+
+NodeStatistics HandoffProbe::WithoutEmptyQueues(NodeStatistics statistics,
+                                                const std::string& address, bool use_tls,
+                                                const std::stop_token& stop) const {
+  if (!statistics.is_listed()) return statistics;
+  QueueList& queues = statistics.handoff.queues;
+  EmptyQueues known{StartOf(statistics)};
+  std::unique_lock lock(mutex_);
+  if (auto last = empty_.extract(address); last && last.mapped().started == known.started) {
+    known = std::move(last.mapped());
+  }
+  lock.unlock();
+  const auto is_empty = [&](const auto& queue) {
+    const auto size = known.sizes.find(queue.first);
+    return queue.second.is_unused() && size != known.sizes.end() &&
+           size->second == queue.second.disk_bytes;
+  };
+  const auto is_unclear = [&](const auto& queue) {
+    return queue.second.is_unused() && !is_empty(queue);
+  };
+  if (std::ranges::any_of(queues, is_unclear)) {
+    http::ClientRequest request;
+    request.url = UrlOnNode(address, use_tls, kQueuePositionsTarget);
+    request.deadline = clock_.Now() + kQueuePositionsPatience;
+    const auto response = Get(std::move(request), use_tls, stop);
+    const int status = response ? response->status : 0;
+    if (status == 200) known.sizes = ParseSizesOfEmptyQueues(response->body);
+    if ((status == 401 || status == 403) && HasHadTimeToDeliver(statistics)) {
+      for (auto& [key, queue] : queues) queue.is_position_hidden = queue.is_unused();
+    }
+  }
+  statistics.handoff.omits_empty_queues = std::erase_if(queues, is_empty) > 0;
+  lock.lock();
+  if (statistics.handoff.omits_empty_queues && known.started != 0)
+    empty_[address] = std::move(known);
+  return statistics;
 }
 
 }  // namespace almanac::datanode

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -30,13 +31,25 @@ struct Deliveries {
   std::uint64_t bytes_written = 0;
   std::uint64_t bytes_read = 0;
   std::uint64_t disk_bytes = 0;  ///< Includes delivered points, until their segment is deleted.
+  /// It is unused long after the node's start, so it is probably empty. But the node shows that
+  /// only to an admin.
+  bool is_position_hidden = false;
+
+  [[nodiscard]] bool is_unused() const { return succeeded + failed + bytes_written == 0; }
 };
 
 /// By (target node, shard).
 using QueueList = std::map<std::pair<NodeId, ShardId>, Deliveries>;
+using QueueSizes = std::map<std::pair<NodeId, ShardId>, std::uint64_t>;
+
+/// After a success or a restart, a queue that holds points tries again within this time.
+inline constexpr std::chrono::seconds kNextAttemptWithin{15};
+/// The size of the length before each write in a queue's file, and also of the file's footer.
+inline constexpr std::uint64_t kQueueFrameBytes = 8;
 
 /// The hinted handoff queues on one data node. An empty queue remains listed until the node purges
-/// it (`purge-interval`).
+/// it (`purge-interval`). A node never purges one that was already empty when it started, so
+/// HandoffProbe omits such a queue if it can prove that.
 struct HandoffQueues {
   enum class State : std::uint8_t {
     kListed,       ///< `queues` is complete.
@@ -48,6 +61,7 @@ struct HandoffQueues {
   /// Why the state is not kListed.
   std::string reason;
   bool is_too_large = false;  ///< kHidden: the statistics exceed a limit, and no setting helps.
+  bool omits_empty_queues = false;
 
   /// Whether the node may hold points for that copy. Only the end of a queue proves its delivery.
   [[nodiscard]] bool HasQueueFor(NodeId target, ShardId shard) const {
@@ -109,7 +123,7 @@ inline constexpr std::chrono::seconds kStatisticsPatience{10};
 
 struct HandoffAccess {
   bool use_tls = false;  ///< Of the TCP port.
-  /// An admin, for nodes with `pprof-auth-enabled`. Empty: none.
+  /// An admin, for nodes that require one. Empty: none.
   std::string user{};
   std::string password{};
 };
@@ -130,12 +144,27 @@ class HandoffProbe {
  private:
   struct Page;
 
+  /// The queues that one process of a node has shown to be empty. That holds while they are unused.
+  struct EmptyQueues {
+    std::int64_t started = 0;
+    QueueSizes sizes{};
+  };
+
   [[nodiscard]] Page GetDebugVars(const std::string& address, bool use_tls, Duration patience,
                                   const std::stop_token& stop) const;
+  /// Repeats the request with the password if the node asks for one.
+  [[nodiscard]] Result<http::ClientResponse> Get(http::ClientRequest request, bool use_tls,
+                                                 const std::stop_token& stop) const;
+  [[nodiscard]] NodeStatistics WithoutEmptyQueues(NodeStatistics statistics,
+                                                  const std::string& address, bool use_tls,
+                                                  const std::stop_token& stop) const;
 
   const Clock& clock_;
   http::Sender& sender_;
   const HandoffAccess access_;
+
+  mutable std::mutex mutex_;
+  mutable std::map<std::string, EmptyQueues> empty_;  ///< By HTTP address. Guarded by mutex_.
 };
 
 }  // namespace almanac::datanode

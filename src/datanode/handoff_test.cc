@@ -12,6 +12,7 @@
 #include "base/os/waiting.h"
 #include "datanode/fan_out.h"
 #include "datanode/node_statistics.h"
+#include "datanode/queue_positions.h"
 #include "datanode/throttle.h"
 
 namespace almanac::datanode {
@@ -46,6 +47,11 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
     if (is_down_ || (is_tls && !(has_tls_ && is_trusted_))) {
       return done(Fail(ErrorCode::kUnavailable, "no connection"));
     }
+    if (request.url.ends_with(kQueuePositionsTarget)) {
+      ++position_requests_;
+      return done(
+          http::ClientResponse{hides_positions_ && !credentials ? 401 : 200, {}, positions_});
+    }
     const bool is_let_in = !needs_admin_ || credentials == "Basic YWRtaW46cHc=";
     const int status = is_let_in ? 200 : 401;
     const std::string_view body = status == 200 && is_tls == has_tls_ ? body_ : std::string_view();
@@ -75,7 +81,67 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
   bool is_trusted_ = true;
   bool needs_admin_ = false;
   bool has_seen_password_ = false;
+  std::string positions_;
+  bool hides_positions_ = false;
+  int position_requests_ = 0;
 };
+
+/// A node that started at `started` seconds past the minute, and shows one queue at 30 seconds.
+std::string StatisticsWithQueue(const std::string& values, const std::string& started = "00") {
+  return R"({
+"system": {"currentTime":"2024-01-01T00:00:30Z","started":"2024-01-01T00:00:)" +
+         started + R"(Z"},
+"hh": {"name":"hh"},
+"hh_processor": {"name":"hh_processor","tags":{"node":"5","shardID":"9"},"values":{)" +
+         values + "}}\n}";
+}
+
+std::string PositionsWithRow(const std::string& row) {
+  return R"({"results":[{"series":[{"columns":["node","head","tail"],"values":[)" + row + "]}]}]}";
+}
+
+constexpr const char* kRowAtItsEnd = R"([5,"/a:b/hh/5/9/1:100","/a:b/hh/5/9/1:100"])";
+
+TEST_F(ListQueuesTest, OmitsAnUnusedQueueOnlyIfItsPositionIsAtItsEnd) {
+  body_ = StatisticsWithQueue(R"("queueBytes":108)");
+  for (const char* row :
+       {R"([5,"/hh/5/9/1:50","/hh/5/9/1:50"])", R"([5,"/hh/5/9/1:100","/hh/5/9/2:100"])",
+        R"([5,"/hh/5/8/1:100","/hh/5/8/1:100"])", R"([5,":100",":100"])", "[5,1,1]", "[]", "5",
+        "{"}) {
+    positions_ = PositionsWithRow(row);
+    EXPECT_EQ(List().queues.size(), 1U) << row;
+  }
+  positions_ = PositionsWithRow(kRowAtItsEnd);
+  EXPECT_EQ(List().state, State::kListed);
+  EXPECT_TRUE(List().queues.empty());
+}
+
+TEST_F(ListQueuesTest, RemembersAnEmptyQueueUntilItIsUsedOrTheNodeRestarts) {
+  const HandoffProbe probe(clock_, *this, {});
+  const auto count = [&](const std::string& values, const std::string& started) {
+    body_ = StatisticsWithQueue(R"("queueBytes":108)" + values, started);
+    return probe.ReadStatistics("d:8086", {}).handoff.queues.size();
+  };
+  positions_ = PositionsWithRow(kRowAtItsEnd);
+  EXPECT_EQ(count("", "00") + count("", "00"), 0U);
+  EXPECT_EQ(count(R"(,"bytesWritten":1)", "00"), 1U);
+  EXPECT_EQ(position_requests_, 1);
+  EXPECT_EQ(count("", "01"), 0U);
+  positions_.clear();
+  EXPECT_EQ(count("", "02"), 1U);
+}
+
+TEST_F(ListQueuesTest, KeepsAnUnusedQueueWhosePositionIsHidden) {
+  positions_ = PositionsWithRow(kRowAtItsEnd);
+  hides_positions_ = true;
+  body_ = StatisticsWithQueue(R"("queueBytes":108)", "29");
+  EXPECT_FALSE(List().queues.at({NodeId(5), ShardId(9)}).is_position_hidden)
+      << "it may yet be tried";
+  body_ = StatisticsWithQueue(R"("queueBytes":108)");
+  EXPECT_TRUE(List().queues.at({NodeId(5), ShardId(9)}).is_position_hidden);
+  options_ = {false, "admin", "pw"};
+  EXPECT_TRUE(List().queues.empty());
+}
 
 TEST_F(ListQueuesTest, FindsTheQueuesOfEachCopy) {
   const HandoffQueues queues = List();

@@ -42,8 +42,9 @@ Duration PauseAfter(const HeldShards& /*listing*/, Duration cost) {
   return std::min<Duration>(cost * kPauseToCallRatio, kListingPauseMax);
 }
 Duration PauseAfter(const NodeStatistics& statistics, Duration cost) {
-  return std::max<Duration>(cost * kPauseToCallRatio,
-                            statistics.handoff.queues.empty() ? Duration() : kPauseWithQueues);
+  const bool has_queues =
+      !statistics.handoff.queues.empty() || statistics.handoff.omits_empty_queues;
+  return std::max<Duration>(cost * kPauseToCallRatio, has_queues ? kPauseWithQueues : Duration());
 }
 
 }  // namespace

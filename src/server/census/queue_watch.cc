@@ -7,14 +7,13 @@
 namespace almanac::server {
 namespace {
 
+using datanode::kNextAttemptWithin;
+using datanode::kQueueFrameBytes;
+
 /// This allows two retries at a data node's default retry-max-interval.
 constexpr std::chrono::seconds kOverdueAfter{20};
-/// After a success or a restart, a queue that holds points tries again within this time.
-constexpr std::chrono::seconds kNextAttemptWithin{15};
 /// With a data node's back-off, a queue that has failed this often is older than kOverdueAfter.
 constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
-/// The size of the length before each write in a queue's file, and also of the file's footer.
-constexpr std::uint64_t kFrameBytes = 8;
 
 /// Whether a restarted sender has not tried the queue, although the target would have responded.
 /// The counters include an attempt only once it has ended, and a frozen target delays that end.
@@ -42,7 +41,7 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
                           (!delivered_at && listed.failed > 0);
   const bool is_read_to_its_end =
       listed.bytes_read == listed.bytes_written ||
-      listed.bytes_read + kFrameBytes * (listed.succeeded + 1) == listed.disk_bytes;
+      listed.bytes_read + kQueueFrameBytes * (listed.succeeded + 1) == listed.disk_bytes;
   const bool is_drained = (listed.bytes_read > 0 && is_read_to_its_end) ||
                           now - delivered_at.value_or(now) >= kNextAttemptWithin;
   if (is_holding) {
@@ -78,7 +77,7 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     const bool is_holding = queue.Update(listed, now);
     // The size of a queue includes delivered points, and a node never tries a queue without others.
     if (!queue.first_seen) queue.first_seen = is_first ? activity->restarted_at.value_or(now) : now;
-    if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kFrameBytes &&
+    if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kQueueFrameBytes &&
         now - std::max(*queue.first_seen, target->returned_at.value_or(Instant::min())) <
             kNextAttemptWithin) {
       activity->untried.insert(key);

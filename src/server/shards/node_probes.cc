@@ -190,15 +190,18 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     newest = std::max(newest, read->asked_at);
     idle_from = std::max(idle_from, IdleFrom(node.id, *found, read->asked_at, freshness.since));
     if (found->HasQueueFor(operation.node, at.task().shard)) {
-      // A node never removes a queue that was already delivered when it started, until it is used.
       const datanode::Deliveries& queue = found->queues.at({operation.node, at.task().shard});
-      const bool is_unused = queue.succeeded + queue.failed + queue.bytes_written == 0;
-      return Probed(ProbeCode::kQueued,
-                    node.tcp_address + " has a handoff queue for this shard on " +
-                        DataNodeWithId(at.cluster, operation.node)->tcp_address +
-                        "; if it lasts for over a minute, " +
-                        (is_unused ? "write a point of this shard through " + node.tcp_address
-                                   : "check that node's disk and log"));
+      std::string reason = node.tcp_address + " has a handoff queue for this shard on " +
+                           DataNodeWithId(at.cluster, operation.node)->tcp_address;
+      const std::string write = "write a point of this shard through " + node.tcp_address;
+      if (!queue.is_position_hidden) {
+        reason += "; if it lasts for over a minute, ";
+        reason += queue.is_unused() ? write : "check that node's disk and log";
+        return Probed(ProbeCode::kQueued, std::move(reason));
+      }
+      // The node will never remove an empty queue that it has not used, so waiting cannot help.
+      reason += "; set [shards] debug-user and debug-password, or " + write;
+      result = Probed(ProbeCode::kHidden, std::move(reason));
     }
     if (found->state != State::kListed) {
       const std::string reason =

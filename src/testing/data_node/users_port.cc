@@ -177,6 +177,9 @@ void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exc
   if (const std::string why = Refusal(node, user, statement, database); !why.empty()) {
     return RespondError(*exchange, 403, "error authorizing query: " + why);
   }
+  if (statement == "SHOW DIAGNOSTICS FOR 'hh'") {
+    return RespondResult(*exchange, QueuePositionsOf(node));
+  }
   if (const auto series = AnswerListing(statement, node.view().state(), user)) {
     return RespondResult(*exchange, *series);
   }

@@ -13,6 +13,8 @@
 namespace almanac::testing {
 namespace {
 
+constexpr std::uint64_t kQueueFooterBytes = 8;
+
 /// Returns one line of the document, preceded by the comma that ends the previous line.
 std::string StatisticLine(std::string_view name, const std::string& key,
                           const boost::json::object& tags, const boost::json::object& values) {
@@ -85,9 +87,28 @@ std::string DebugVarsOf(DataNode& node) {
                            {"writeDropped", deliveries.dropped},
                            {"bytesWritten", deliveries.bytes_written},
                            {"bytesRead", deliveries.bytes_read},
-                           {"queueBytes", QueuedBytes(lines)}});
+                           {"queueBytes", lines.empty() ? kQueueFooterBytes : QueuedBytes(lines)}});
   }
   return body + ShardStatisticLines(node.store()) + "\n}\n";
+}
+
+boost::json::array QueuePositionsOf(DataNode& node) {
+  boost::json::array rows;
+  for (const auto& [key, lines] : node.writer().queues()) {
+    const std::string file =
+        "/hh/" + std::to_string(key.node.value()) + "/" + std::to_string(key.shard.value()) + "/1:";
+    // A real node reads 8 bytes ahead, unless the queue was empty when the node opened it.
+    const bool is_unread = lines.empty() && node.writer().DeliveriesOf(key).succeeded == 0;
+    rows.emplace_back(
+        boost::json::array{key.node.value(), file + "0", file + (is_unread ? "0" : "8")});
+  }
+  boost::json::object one;
+  one["name"] = "hh";
+  one["columns"] = boost::json::array{"node", "head", "tail"};
+  one["values"] = std::move(rows);
+  boost::json::array series;
+  series.emplace_back(std::move(one));
+  return series;
 }
 
 }  // namespace almanac::testing

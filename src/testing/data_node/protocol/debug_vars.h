@@ -8,11 +8,15 @@
 
 #include <string>
 
+#include <boost/json/array.hpp>
+
 #include "testing/data_node/data_node.h"
 
 namespace almanac::testing {
 
 /// Returns the body of GET /debug/vars. Call it on the node's event loop.
 [[nodiscard]] std::string DebugVarsOf(DataNode& node);
+/// Returns the series of SHOW DIAGNOSTICS FOR 'hh'.
+[[nodiscard]] boost::json::array QueuePositionsOf(DataNode& node);
 
 }  // namespace almanac::testing
