@@ -19,6 +19,7 @@
 #include "server/census/census_report.h"
 #include "server/health/health.h"
 #include "server/leases/querier_rule.h"
+#include "server/shards/delayed_deletion.h"
 #include "server/shards/verify/delete_watch.h"
 
 namespace almanac::server {
@@ -43,6 +44,7 @@ struct ClusterFacts {
   bool verifies = false;  ///< Whether the leader compares replicas by itself.
   RunningDeletes deletes{};
   UnsafeQueriers unsafe_queriers{};
+  std::vector<DelayedDeletion> delayed_deletions{};
 };
 
 struct ServerStatus {

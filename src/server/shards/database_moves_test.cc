@@ -316,6 +316,130 @@ TEST(Refills, JoinFromTheNewestGroupAndOverlapTheirWaits) {
   });
 }
 
+/// B returns with an empty disk shortly before a group starts, and takes a write to the newest of
+/// its shards. The deletion of that copy must wait for `kDelay`.
+class DelayedRefill {
+ public:
+  static constexpr std::size_t kOldShards = 8;
+  static constexpr Duration kMargin = LongGrace(World::kGrace);
+  static constexpr Duration kDelay = kMargin * 19 / 10;
+
+  explicit DelayedRefill(World& world)
+      : world_(world), database_(world, "d", {kA, kB}, kOldShards + 1) {
+    const std::int64_t next = (world.wall_now().unix_nanos / kGroupNanos + 1) * kGroupNanos;
+    world.Commit(model::CreateShardGroup{"d", "rp", next});
+    world.RunFor(Duration(next - world.wall_now().unix_nanos) + kMargin - kDelay);
+    world.node(kB).copies.clear();
+    world.node(kB).copies[newest()].points = {1, 2, 3};
+    model::StartJob start{.kind = model::JobKind::kHeal};
+    for (std::size_t i = kOldShards + 1; i-- > 0;) {
+      world.Commit(model::ChangeShardOwners{.shard = database_.shards()[i], .remove = kB});
+      start.tasks.push_back({database_.shards()[i], TaskKind::kRefill, kA, kB, kB});
+    }
+    job_ = JobId(world.Commit(start).value);
+    began_ = world.now();
+  }
+
+  void RunUntil(Duration age) { world_.RunFor(began_ + age - world_.now()); }
+  void ExpectSuccess() {
+    RunToTheEnd(world_, job_);
+    EXPECT_EQ(JobOf(world_, job_).state, JobState::kDone);
+    EXPECT_EQ(CountOwned(), kOldShards + 1);
+    for (const ShardId shard : database_.shards()) {
+      EXPECT_EQ(world_.node(kB).copies[shard].points, world_.node(kA).copies[shard].points);
+    }
+    EXPECT_TRUE(world_.node(kA).copies[newest()].points.contains(3));
+    EXPECT_TRUE(world_.driver().DelayedDeletions().empty());
+  }
+  [[nodiscard]] std::size_t CountOwned() const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        database_.shards(), [this](ShardId shard) { return world_.Owners(shard).size() == 2; }));
+  }
+  [[nodiscard]] bool HasDeleted() const { return TaskOf(world_, job_).step != TaskStep::kClear; }
+  [[nodiscard]] ShardId newest() const { return database_.shards().back(); }
+  [[nodiscard]] const WholeDatabase& database() const { return database_; }
+  [[nodiscard]] JobId job() const { return job_; }
+
+ private:
+  World& world_;
+  WholeDatabase database_;
+  JobId job_;
+  Instant began_;
+};
+
+TEST(Refills, PassADelayedDeletionAtOnceIfEveryNodeOwnsTheDatabase) {
+  InFourNodes([](World& world) {
+    for (const NodeId node : {kC, kD}) world.Commit(model::DeleteDataNode{node});
+    DelayedRefill refill(world);
+    refill.RunUntil(DelayedRefill::kMargin - seconds(1));
+    EXPECT_EQ(refill.CountOwned(), DelayedRefill::kOldShards);
+    refill.RunUntil(DelayedRefill::kDelay - seconds(1));
+    EXPECT_FALSE(refill.HasDeleted());
+    const auto delayed = world.driver().DelayedDeletions();
+    ASSERT_EQ(delayed.size(), 1U);
+    EXPECT_EQ(delayed[0].shard, refill.newest());
+    EXPECT_LE(Duration(delayed[0].until.unix_nanos - world.wall_now().unix_nanos), seconds(2));
+    refill.ExpectSuccess();
+  });
+}
+
+TEST(Refills, AreCopiedDuringADelayedDeletionAndJoinWhenOverdue) {
+  for (const bool changes_leader : {false, true}) {
+    InFourNodes([changes_leader](World& world) {
+      DelayedRefill refill(world);
+      refill.RunUntil(DelayedRefill::kMargin - seconds(1));
+      EXPECT_EQ(refill.database().CopiesOn(kB), DelayedRefill::kOldShards + 1);
+      EXPECT_EQ(refill.CountOwned(), 0U);
+      world.node(kA).copies[refill.database().shards()[0]].points.insert(7);
+      if (changes_leader) world.ChangeLeader();
+      refill.RunUntil(DelayedRefill::kDelay - seconds(1));
+      EXPECT_EQ(refill.CountOwned(), DelayedRefill::kOldShards);
+      EXPECT_FALSE(refill.HasDeleted());
+      refill.ExpectSuccess();
+      EXPECT_EQ(world.uploads, DelayedRefill::kOldShards + 1);
+    });
+  }
+}
+
+TEST(Refills, ACopyThatHasMissedADeleteWhileItWaitedHoldsUpNoOther) {
+  InFourNodes([](World& world) {
+    DelayedRefill refill(world);
+    refill.RunUntil(DelayedRefill::kMargin - seconds(1));
+    const ShardId shard = refill.database().shards()[5];
+    world.node(kA).copies[shard].points = {7};
+    refill.RunUntil(DelayedRefill::kDelay - seconds(1));
+    EXPECT_EQ(refill.CountOwned(), DelayedRefill::kOldShards - 1);
+    refill.ExpectSuccess();
+    EXPECT_THAT(world.node(kB).copies[shard].points, ElementsAre(7U));
+  });
+}
+
+TEST(Refills, ADelayedDeletionGoesFirstOnceItMay) {
+  InFourNodes([](World& world) {
+    world.upload_time_max = seconds(25);
+    DelayedRefill refill(world);
+    refill.RunUntil(DelayedRefill::kDelay + seconds(1));
+    const std::size_t owned = refill.CountOwned();
+    ASSERT_LT(owned + 1, DelayedRefill::kOldShards);
+    for (int tick = 0; tick < 20'000 && !refill.HasDeleted(); ++tick) world.RunFor(kMoveTick);
+    EXPECT_LE(refill.CountOwned(), owned + 1) << "only the running upload may join";
+    refill.ExpectSuccess();
+  });
+}
+
+TEST(Refills, CanBeCancelledWhileTheirCopiesWait) {
+  InFourNodes([](World& world) {
+    DelayedRefill refill(world);
+    refill.RunUntil(DelayedRefill::kMargin - seconds(1));
+    world.Commit(model::SetJobState{refill.job(), JobState::kCancelling});
+    RunToTheEnd(world, refill.job());
+    EXPECT_EQ(JobOf(world, refill.job()).state, JobState::kCancelled);
+    EXPECT_EQ(refill.CountOwned(), 0U);
+    world.RunFor(seconds(300));
+    EXPECT_EQ(refill.database().CopiesOn(kB), 0U);
+  });
+}
+
 void CauseRandomFault(World& world, JobId job) {
   Random& random = world.random();
   const std::uint64_t fault = random.Below(8);

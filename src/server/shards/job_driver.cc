@@ -7,12 +7,15 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/numbers.h"
 #include "base/text/quantities.h"
 #include "model/jobs/barrier_database.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
+#include "server/census/census_report.h"
+#include "server/shards/removal_window.h"
 #include "server/shards/sweep.h"
 
 namespace almanac::server {
@@ -85,9 +88,11 @@ void JobDriver::Tick() {
     const model::ShardJob* job = model::FindJob(*cluster, entry.first.first);
     return job == nullptr || job->tasks.at(entry.first.second)->step == model::TaskStep::kFinished;
   });
-  std::erase_if(first_seen_, [&](const auto& entry) {
+  const auto is_of_forgotten_job = [&](const auto& entry) {
     return model::FindJob(*cluster, entry.first) == nullptr;
-  });
+  };
+  std::erase_if(first_seen_, is_of_forgotten_job);
+  std::erase_if(split_by_refills_, is_of_forgotten_job);
   std::erase_if(phase_starts_, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, std::get<0>(entry.first));
     return job == nullptr || model::HasEnded(job->state);
@@ -127,7 +132,7 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
   };
   const TaskWindow window = WindowOf(job, kTaskLookahead, is_postponed);
   const WallTime now = env_.clock.WallNow();
-  const TaskGates gates(cluster, job, window, now);
+  const TaskGates gates(cluster, job, window, FindDelayedDeletions(cluster, job), now);
   std::map<ShardId, const model::ShardTask*> firsts;
   std::map<NodeId, unsigned> filling;
   for (const PlacedTask& placed : window.tasks) {
@@ -164,18 +169,72 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
   }
 }
 
+// A task meets the closed window only after its waits for handoff and for a grace. The listing of
+// the census shows sooner that the task will have to delete a copy.
+std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& cluster,
+                                                      const model::ShardJob& job) {
+  const WallTime now = env_.clock.WallNow();
+  std::shared_ptr<const CensusReport> census;
+  const auto find = [&](const model::ShardTask& task,
+                        const TaskRun& run) -> std::optional<DelayedDeletion> {
+    if (task.kind != model::TaskKind::kRefill || !run.is_waiting || !model::IsAwaitedByMove(task)) {
+      return std::nullopt;
+    }
+    const NodeId node = task.destination;
+    const auto next_after = [&](WallTime time) {
+      return NextRemovalTime(cluster, task.shard, node, time, LongGrace(config_.move_grace));
+    };
+    const bool has_waited = run.memory.waited.contains(WaitCause::kWindow);
+    if (!has_waited && (task.step != model::TaskStep::kClear || !next_after(now))) {
+      return std::nullopt;
+    }
+    if (!census) census = env_.census();
+    const bool deletes =
+        has_waited || census->BytesOf(node, task.shard) > datanode::kBytesWithoutAPointMax;
+    const std::optional<WallTime> until = next_after(census->TimeOn(node, now));
+    if (!deletes || !until) return std::nullopt;
+    return DelayedDeletion{node, task.shard, *until};
+  };
+  std::set<std::size_t> delayed;
+  const auto end = runs_.lower_bound({job.id.Next(), 0});
+  for (auto entry = runs_.lower_bound({job.id, 0}); entry != end; ++entry) {
+    const std::size_t position = entry->first.second;
+    TaskRun& run = *entry->second;
+    if (!run.is_working) run.delayed_deletion = find(*job.tasks.at(position), run);
+    if (run.delayed_deletion) delayed.insert(position);
+  }
+  return delayed;
+}
+
 void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run) {
   const Gate gate = gates.Of({at.position, &at.task()}, IsOverdue(at));
   run.is_gated = !IsOpen(gate);
   run.memory.joins_alone = gate == Gate::kJoinsAlone;
+  run.memory.copies_ahead = gate == Gate::kCopiesAhead;
+  if (gate == Gate::kJoinsAlone && at.task().kind == model::TaskKind::kRefill) {
+    const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
+    if (shard && split_by_refills_.emplace(at.job.id, shard.database->name).second) {
+      log::Warn(
+          "A refill has waited long for a deletion, so the other shards get their replicas out of "
+          "order; until the job ends, queries through nodes that do not own the database can "
+          "return nothing",
+          {{"job", at.job.id.value()}, {"database", shard.database->name}});
+    }
+  }
   if (!run.is_gated) return;
   // The task may have been retrying when its gate closed.
   run.is_blocked = false;
   run.awaited_turn = NodeId();
-  if (!IsPaused(at)) run.activity = Describe(gate);
+  if (!IsPaused(at) && !run.delayed_deletion) run.activity = Describe(gate);
 }
 
 bool JobDriver::IsOverdue(const TaskInCluster& at) {
+  if (at.task().kind == model::TaskKind::kRefill) {
+    // The wall clock covers earlier terms, and the monotonic one a clock that was set back.
+    const Duration age(ClampedSum(env_.clock.WallNow().unix_nanos, -at.job.started_at));
+    return std::max<Duration>(age, env_.clock.Now() - first_seen_[at.job.id]) >=
+           LongGrace(config_.move_grace);
+  }
   const model::DatabaseMove* move = model::ActiveMoveOf(at.job, at.task());
   if (move == nullptr || move->phase != model::MovePhase::kCopying || at.task().is_late ||
       (at.job.kind != model::JobKind::kHeal && at.job.absent.empty())) {
@@ -349,6 +408,16 @@ bool JobDriver::IsBlocked(model::JobId id) const {
   const auto end = runs_.lower_bound({id.Next(), 0});
   return first == end ||
          std::any_of(first, end, [](const auto& entry) { return entry.second->IsBlocked(); });
+}
+
+std::vector<DelayedDeletion> JobDriver::DelayedDeletions() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<DelayedDeletion> all;
+  for (const auto& entry : runs_) {
+    const std::optional<DelayedDeletion>& delayed = entry.second->delayed_deletion;
+    if (delayed) all.push_back(*delayed);
+  }
+  return all;
 }
 
 JobMeasurements JobDriver::measurements() const {

@@ -23,6 +23,7 @@
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "model/jobs/shard_jobs.h"
+#include "server/shards/delayed_deletion.h"
 #include "server/shards/job_measurements.h"
 #include "server/shards/shard_io.h"
 #include "server/shards/task_gates.h"
@@ -44,6 +45,7 @@ class JobDriver {
   [[nodiscard]] std::map<std::size_t, std::string> Activity(model::JobId id) const;
   /// Whether the job makes no progress: a task keeps failing, or no task can begin.
   [[nodiscard]] bool IsBlocked(model::JobId id) const;
+  [[nodiscard]] std::vector<DelayedDeletion> DelayedDeletions() const;
   [[nodiscard]] JobMeasurements measurements() const;
   /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
   [[nodiscard]] bool IsUploadingTo(NodeId node) const;
@@ -77,6 +79,7 @@ class JobDriver {
     NodeId awaited_turn;  ///< Since `awaited_since`.
     Instant awaited_since;
     std::stop_source stop;
+    std::optional<DelayedDeletion> delayed_deletion;
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
 
@@ -110,8 +113,12 @@ class JobDriver {
   void BeginTerm(std::optional<std::pair<model::GroupId, Term>> term);
   void Schedule(const model::Cluster& cluster, const model::ShardJob& job,
                 std::vector<DueTask>& due);
+  /// Updates TaskRun::delayed_deletion, and returns the positions of the tasks that have one.
+  [[nodiscard]] std::set<std::size_t> FindDelayedDeletions(const model::Cluster& cluster,
+                                                           const model::ShardJob& job);
   void PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run);
-  /// Whether a move that restores replicas has copied for so long that its shards join one by one.
+  /// Whether a move or a refill has left shards without a replica for so long that they join
+  /// without waiting for each other.
   [[nodiscard]] bool IsOverdue(const TaskInCluster& at);
   [[nodiscard]] PhaseStart& PhaseStartOf(const TaskInCluster& at);
   /// The metadata that the barrier of the task's step must cover.
@@ -154,6 +161,8 @@ class JobDriver {
   std::map<TaskKey, RunPtr> runs_;
   std::map<model::JobId, Instant> first_seen_;  ///< In this term.
   std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts_;
+  /// The databases whose refills have joined out of order, so that each is logged once.
+  std::set<std::pair<model::JobId, std::string>> split_by_refills_;
   std::set<NodeId> turns_;  ///< Nodes that a worker lists, uploads to or deletes on.
   unsigned working_ = 0;
   Chore upkeep_;

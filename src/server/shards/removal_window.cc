@@ -27,9 +27,41 @@ void ForEachOwnedShard(const model::Database& database, NodeId node, model::Unix
   });
 }
 
-std::string NextSecondText(model::UnixNanos time) {
+/// A copy that the metadata does not list may belong to any database.
+bool IsAtRisk(const model::Database& database, const model::ShardView& removed) {
+  return database.name != kMonitorDatabaseName &&
+         (!removed || database.name == removed.database->name);
+}
+
+struct StartingShard {
+  ShardId id;
+  WallTime risk_ends;  ///< Rounded up to a whole second.
+};
+
+/// Of the node's shards that are at risk and start within `margin` of `now`, the last to start.
+std::optional<StartingShard> FindStartingShard(const model::Cluster& cluster,
+                                               const model::ShardView& removed, NodeId node,
+                                               WallTime now, Duration margin) {
   constexpr model::UnixNanos kSecond = 1'000'000'000;
-  return FormatGoTime(WallTime{ClampedSum(time, kSecond) / kSecond * kSecond});
+  const model::UnixNanos first = ClampedSum(now.unix_nanos, -margin.count());
+  const model::UnixNanos last = ClampedSum(now.unix_nanos, margin.count());
+  std::optional<StartingShard> found;
+  model::UnixNanos latest = first;
+  const auto see = [&](const auto&, const model::ShardGroup& group, const model::Shard& next) {
+    if (group.start_time < latest) return;
+    latest = group.start_time;
+    const model::UnixNanos end = ClampedSum(ClampedSum(latest, margin.count()), kSecond);
+    found = StartingShard{next.id, WallTime{end / kSecond * kSecond}};
+  };
+  const auto search = [&](const model::Database& database) {
+    if (IsAtRisk(database, removed)) ForEachOwnedShard(database, node, first, last, see);
+  };
+  if (removed) {
+    search(*removed.database);
+  } else {
+    cluster.public_state().databases.ForEach(search);
+  }
+  return found;
 }
 
 }  // namespace
@@ -42,26 +74,11 @@ copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard) {
 std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId node, WallTime now,
                             Duration margin) {
   const model::ShardView removed = model::FindShard(cluster, shard);
-  // A copy that the metadata does not list may belong to any database.
-  const auto is_at_risk = [&](const model::Database& database) {
-    return database.name != kMonitorDatabaseName &&
-           (!removed || database.name == removed.database->name);
-  };
-  const model::UnixNanos first = ClampedSum(now.unix_nanos, -margin.count());
-  const model::UnixNanos last = ClampedSum(now.unix_nanos, margin.count());
   std::string why;
-  model::UnixNanos latest = first;
-  cluster.public_state().databases.ForEach([&](const model::Database& database) {
-    if (!is_at_risk(database)) return;
-    ForEachOwnedShard(database, node, first, last,
-                      [&](const auto&, const model::ShardGroup& group, const model::Shard& next) {
-                        if (group.start_time < latest) return;
-                        latest = group.start_time;
-                        why = "shard " + std::to_string(next.id.value()) +
-                              " starts around now; that risk ends at " +
-                              NextSecondText(ClampedSum(latest, margin.count()));
-                      });
-  });
+  if (const auto starting = FindStartingShard(cluster, removed, node, now, margin)) {
+    why = "shard " + std::to_string(starting->id.value()) +
+          " starts around now; that risk ends at " + FormatGoTime(starting->risk_ends);
+  }
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
       if (task.destination != node || !model::HasJoined(task) ||
@@ -69,12 +86,19 @@ std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId
         return false;
       }
       const model::ShardView arriving = model::FindShard(cluster, task.shard);
-      if (!arriving || !is_at_risk(*arriving.database)) return false;
+      if (!arriving || !IsAtRisk(*arriving.database, removed)) return false;
       why = "shard " + std::to_string(task.shard.value()) + " is moving there";
       return true;
     });
   }
   return why;
+}
+
+std::optional<WallTime> NextRemovalTime(const model::Cluster& cluster, ShardId shard, NodeId node,
+                                        WallTime now, Duration margin) {
+  const auto starting =
+      FindStartingShard(cluster, model::FindShard(cluster, shard), node, now, margin);
+  return starting ? std::optional(starting->risk_ends) : std::nullopt;
 }
 
 std::vector<copies::ShardIdentity> UpcomingShards(const model::Cluster& cluster, NodeId node,

@@ -6,6 +6,7 @@
 // Layer: server/shards. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,10 @@ namespace almanac::server {
 /// Returns why `node` should not delete `shard` now, or nothing.
 [[nodiscard]] std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId node,
                                           WallTime now, Duration margin);
+
+/// If the start of a group is among those reasons, returns the time at which that reason ends.
+[[nodiscard]] std::optional<WallTime> NextRemovalTime(const model::Cluster& cluster, ShardId shard,
+                                                      NodeId node, WallTime now, Duration margin);
 
 /// The shards that `node` owns in current and future groups.
 [[nodiscard]] std::vector<copies::ShardIdentity> UpcomingShards(const model::Cluster& cluster,

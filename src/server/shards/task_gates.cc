@@ -19,6 +19,7 @@ std::string_view Describe(Gate gate) {
     case Gate::kAwaitsNewer:
       return "waiting for the newer shards of its database to join";
     case Gate::kOpen:
+    case Gate::kCopiesAhead:
     case Gate::kJoinsAlone:
       break;
   }
@@ -66,7 +67,7 @@ TaskWindow WindowOf(const model::ShardJob& job, std::size_t queued_max,
 }
 
 TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
-                     const TaskWindow& window, WallTime now)
+                     const TaskWindow& window, const std::set<std::size_t>& delayed, WallTime now)
     : cluster_(cluster), job_(job), now_(now), is_complete_(window.is_complete) {
   // The tasks of a move are consecutive, so the window covers every move up to `last_move`.
   std::uint32_t last_move = 0;
@@ -80,13 +81,35 @@ TaskGates::TaskGates(const model::Cluster& cluster, const model::ShardJob& job,
       AddToTally(placed, tally);
     } else if (task.kind == model::TaskKind::kRefill && task.step <= model::TaskStep::kCopy) {
       RefillTally& tally = refills_[RefillKeyOf(task)];
-      if (task.step != model::TaskStep::kCopy) {
-        tally.has_clearing = true;
-      } else if (!tally.copying) {
-        tally.copying = placed.position;
+      const std::size_t position = placed.position;
+      if (delayed.contains(position)) tally.has_delayed_deletion = true;
+      if (task.step != model::TaskStep::kCopy || delayed.contains(position)) {
+        tally.clearing = tally.clearing.value_or(position);
+      } else {
+        tally.unjoined = tally.unjoined.value_or(position);
+        if (!model::HasWaitingCopy(task)) tally.uncopied = tally.uncopied.value_or(position);
       }
     }
   }
+  for (auto& [key, tally] : refills_) {
+    tally.is_order_free =
+        tally.has_delayed_deletion && key.second != nullptr && IsOnAllOtherNodes(*key.second);
+  }
+}
+
+bool TaskGates::IsOnAllOtherNodes(const model::Database& database) const {
+  bool is_on_all = true;
+  for (const model::Node& node : cluster_.public_state().data_nodes->nodes) {
+    if (refills_.contains({node.id, &database})) continue;
+    const auto is_owned = [&](const model::Shard& shard) { return shard.owners.Contains(node.id); };
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        if (group->is_live() && !std::ranges::all_of(group->shards, is_owned)) is_on_all = false;
+      });
+    });
+    if (!is_on_all) break;
+  }
+  return is_on_all;
 }
 
 void TaskGates::AddToTally(const PlacedTask& placed, MoveTally& tally) const {
@@ -117,7 +140,7 @@ void TaskGates::AddToTally(const PlacedTask& placed, MoveTally& tally) const {
 Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
   const model::ShardTask& task = *placed.task;
   if (!IsAtGate(task) || !model::IsAwaitedByMove(task)) return Gate::kOpen;
-  if (task.kind == model::TaskKind::kRefill) return GateOfRefill(placed);
+  if (task.kind == model::TaskKind::kRefill) return GateOfRefill(placed, is_overdue);
   const model::DatabaseMove* move = model::ActiveMoveOf(job_, task);
   if (move == nullptr) return Gate::kOpen;
   const MoveTally& tally = moves_.at(task.move);
@@ -145,10 +168,21 @@ Gate TaskGates::Of(const PlacedTask& placed, bool is_overdue) const {
 // (removal_window.h), so all deletions come first. Then the shards join in the order of the tasks:
 // a query through another node returns correct results as long as this node owns an unbroken range
 // of the newest groups.
-Gate TaskGates::GateOfRefill(const PlacedTask& placed) const {
+//
+// While the start of a group delays a deletion, the other shards go ahead. They stop again when the
+// delay ends, because each shard that joins would delay the deletion further.
+Gate TaskGates::GateOfRefill(const PlacedTask& placed, bool is_overdue) const {
   const RefillTally& tally = refills_.at(RefillKeyOf(*placed.task));
-  if (tally.has_clearing) return Gate::kAwaitsDeletions;
-  return tally.copying == placed.position ? Gate::kOpen : Gate::kAwaitsNewer;
+  if (tally.clearing && !tally.has_delayed_deletion) return Gate::kAwaitsDeletions;
+  const bool is_harmless =
+      !tally.clearing || tally.unjoined < tally.clearing || tally.is_order_free;
+  if (is_harmless || is_overdue) {
+    if (tally.unjoined != placed.position) return Gate::kAwaitsNewer;
+    return is_harmless ? Gate::kOpen : Gate::kJoinsAlone;
+  }
+  const bool can_hold = cluster_.feature_level() >= model::FeatureLevel::kEvidence;
+  return can_hold && tally.uncopied == placed.position ? Gate::kCopiesAhead
+                                                       : Gate::kAwaitsDeletions;
 }
 
 TaskGates::RefillKey TaskGates::RefillKeyOf(const model::ShardTask& task) const {

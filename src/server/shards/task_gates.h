@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -24,7 +25,8 @@ namespace almanac::server {
 
 enum class Gate : std::uint8_t {
   kOpen,
-  kJoinsAlone,       ///< Open, and the task joins without waiting for its move.
+  kCopiesAhead,      ///< Open: a refill copies its shard, and then waits to join.
+  kJoinsAlone,       ///< Open, and the task joins although that splits its database.
   kAwaitsCopies,     ///< The other shards of its move are being copied or merged.
   kAwaitsCatchUp,    ///< The other shards of its move are catching up.
   kAwaitsDeletions,  ///< A refill: the node may still have to delete copies of the database.
@@ -62,10 +64,11 @@ struct TaskWindow {
 /// Computes the gate of each task in a window. `cluster` and `job` must outlive this object.
 class TaskGates {
  public:
+  /// `delayed` has the positions of the refills whose deletion waits for the start of a group.
   TaskGates(const model::Cluster& cluster, const model::ShardJob& job, const TaskWindow& window,
-            WallTime now);
+            const std::set<std::size_t>& delayed, WallTime now);
 
-  /// `is_overdue`: the task's move has left shards without a replica for too long.
+  /// `is_overdue`: the task's move or refill has left shards without a replica for too long.
   [[nodiscard]] Gate Of(const PlacedTask& placed, bool is_overdue) const;
 
  private:
@@ -83,14 +86,21 @@ class TaskGates {
     std::optional<std::size_t> ready;
     std::optional<std::size_t> caught_up;
   };
+  /// The same for the refills of one database on one node.
   struct RefillTally {
-    bool has_clearing = false;
-    std::optional<std::size_t> copying;
+    std::optional<std::size_t> clearing;  ///< It may have to delete a copy.
+    std::optional<std::size_t> unjoined;  ///< It has nothing to delete.
+    std::optional<std::size_t> uncopied;  ///< Nor has it a finished copy.
+    bool has_delayed_deletion = false;
+    bool is_order_free = false;  ///< Set only with a delayed deletion; see IsOnAllOtherNodes().
   };
   using RefillKey = std::pair<NodeId, const model::Database*>;
 
   void AddToTally(const PlacedTask& placed, MoveTally& tally) const;
-  [[nodiscard]] Gate GateOfRefill(const PlacedTask& placed) const;
+  [[nodiscard]] Gate GateOfRefill(const PlacedTask& placed, bool is_overdue) const;
+  /// Whether each node that is not being refilled owns all shards of the database. Its queries then
+  /// read only its own copies.
+  [[nodiscard]] bool IsOnAllOtherNodes(const model::Database& database) const;
   [[nodiscard]] RefillKey RefillKeyOf(const model::ShardTask& task) const;
 
   const model::Cluster& cluster_;
