@@ -62,6 +62,9 @@ class DataNodeParts {
   [[nodiscard]] server::DeleteWatch& deletes() { return deletes_; }
   [[nodiscard]] server::Verifier& verifier() { return verifier_; }
   [[nodiscard]] server::ReturnWatch& losses() { return losses_; }
+  [[nodiscard]] server::ConnectionProbe connection_probe() const {
+    return std::bind_front(&datanode::Client::TestConnection, &rpc_);
+  }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
   [[nodiscard]] server::ShardMoves& shards() { return shards_; }
   [[nodiscard]] server::HeldCopiesQuestion& held() { return held_; }

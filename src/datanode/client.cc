@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <optional>
 
 #include <boost/json.hpp>
@@ -22,6 +23,7 @@ using std::chrono::seconds;
 constexpr seconds kJoinPatience{30};   // 10 s of tries, of which the last may take 11 s more.
 constexpr seconds kLeavePatience{20};  // 10 s until it sees itself gone.
 constexpr seconds kHandoffPatience{30};
+constexpr seconds kConnectionTestPatience{6};  // The default dial-timeout is 1 s.
 constexpr seconds kBarrierPatience{5};
 /// With the inmem index, a removal visits each series of the shard.
 constexpr hours kRemovePatience{1};
@@ -37,12 +39,16 @@ constexpr std::size_t kAnswerChunkBytes = 64 * 1024;
 constexpr std::string_view kDatabaseRequest = "\x03\x03";
 /// No database has this name, because names cannot contain a slash.
 constexpr std::string_view kNoDatabase = "almanac/probe";
+/// With a NUL byte after it, this is a name that no directory can have.
+constexpr std::string_view kNoDirectory = "almanac-connection-test";
+constexpr ShardId kNoSuchShard{std::numeric_limits<std::uint64_t>::max()};
 
 // Nodes report errors only as text.
 constexpr std::string_view kFailedToOpenText = "opening shard previously failed";
 constexpr std::string_view kTypeConflictText = "type conflict";
 constexpr std::string_view kNoSpaceText = "no space left on device";
 constexpr std::string_view kQuotaText = "disk quota exceeded";
+constexpr std::string_view kStoreClosedText = "store is closed";
 constexpr std::string_view kPartialWriteText = "partial write";
 
 Status StatusOf(const std::optional<std::string>& error, const std::string& address) {
@@ -332,6 +338,22 @@ Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall
   const auto message = Ask(address, dn::EncodeRequest(request), kPauseMax, Failures::kPlain, await);
   if (message || looks == kStallLooks) return !message;
   return tl::unexpected(message.error());
+}
+
+// To copy a shard, a node first connects to the source, and then creates the shard's directory. So
+// an error about that directory proves the connection.
+Result<std::string> Client::TestConnection(const std::string& address,
+                                           const std::string& peer) const {
+  const std::string name = std::string(kNoDirectory) + '\0';
+  const Status copied =
+      Command(address, dn::EncodeRequest(dn::CopyShardRequest{peer, name, name, kNoSuchShard, {}}),
+              kConnectionTestPatience, Failures::kPlain);
+  if (copied) return std::string();
+  const Error& error = copied.error();
+  if (error.code != ErrorCode::kRejected) return tl::unexpected(error);
+  const bool has_connected =
+      error.message.find(kNoDirectory) != std::string::npos || error.message == kStoreClosedText;
+  return has_connected ? std::string() : error.message;
 }
 
 }  // namespace almanac::datanode

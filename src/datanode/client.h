@@ -104,6 +104,11 @@ class Client final : public DataNodeRpc {
   /// `stall_max` while the node responds to other requests. A pause of the whole node is not a
   /// stall; it becomes an error after kPauseMax.
   [[nodiscard]] Result<bool> AreWritesStalled(const std::string& address, Duration stall_max) const;
+  /// Makes the node connect to `peer`, with the settings that its queries and writes use. Returns
+  /// the node's error, which is empty if it has connected. Neither node changes. The node takes the
+  /// lock for creating a shard, so it must not be receiving an upload.
+  [[nodiscard]] Result<std::string> TestConnection(const std::string& address,
+                                                   const std::string& peer) const;
 
   /// Connects and sends `request`, which begins with the byte that selects the node's service.
   [[nodiscard]] Result<std::unique_ptr<Connection>> Send(const std::string& address,

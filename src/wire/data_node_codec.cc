@@ -25,6 +25,9 @@ std::string EncodeRequest(const MapTypeRequest& request) {
 std::string EncodeRequest(const BackupShardRequest& request) {
   return EncodeRequestRecord(RecordType::kBackupShard, request);
 }
+std::string EncodeRequest(const CopyShardRequest& request) {
+  return EncodeRequestRecord(RecordType::kCopyShard, request);
+}
 std::string EncodeRequest(const RemoveShardRequest& request) {
   return EncodeRequestRecord(RecordType::kRemoveShard, request);
 }

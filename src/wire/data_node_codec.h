@@ -123,6 +123,18 @@ struct BackupShardRequest {
   friend bool operator==(const BackupShardRequest&, const BackupShardRequest&) = default;
 };
 
+/// Almanac sends this only to test a connection. A node drops tombstones when it copies a shard
+/// this way, and can stall.
+struct CopyShardRequest {
+  std::string host;  ///< TCP address of the node that has the shard.
+  std::string database;
+  std::string policy;
+  ShardId shard;
+  /// Nanoseconds; anything before the epoch means everything.
+  std::optional<std::int64_t> since;
+  friend bool operator==(const CopyShardRequest&, const CopyShardRequest&) = default;
+};
+
 struct RemoveShardRequest {
   ShardId shard;
   friend bool operator==(const RemoveShardRequest&, const RemoveShardRequest&) = default;
@@ -173,6 +185,7 @@ struct PlainAnswer {
 [[nodiscard]] std::string EncodeRequest(const IteratorCostRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MapTypeRequest& request);
 [[nodiscard]] std::string EncodeRequest(const BackupShardRequest& request);
+[[nodiscard]] std::string EncodeRequest(const CopyShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveShardRequest& request);
 [[nodiscard]] std::string EncodeRequest(const RemoveHintedHandoffRequest& request);
 [[nodiscard]] std::string EncodeRequest(const JoinClusterRequest& request);

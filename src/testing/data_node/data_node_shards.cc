@@ -58,6 +58,16 @@ void DataNode::Copy(const std::string& message, const Answered& done) {
   const auto answer = [done](const std::optional<std::string>& error) {
     done(PlainDataNodeAnswer(dn::RecordType::kCopyShard, error));
   };
+  // A real node connects first, and then fails to create a directory with such a name.
+  if (request->database.find('\0') != std::string::npos) {
+    return effects_.Dial(
+        request->host,
+        dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{request->shard, {}}),
+        [answer, database = request->database](const Result<std::string>& heard) {
+          answer(heard ? "mkdir " + database + ": invalid argument"
+                       : "dial tcp: " + heard.error().message);
+        });
+  }
   if (script_.copy_error) return answer(script_.copy_error);
   const ShardPlace place{request->shard, request->database, request->policy};
   const Done report = [answer](const Status& status) { answer(ErrorOf(status)); };

@@ -105,6 +105,15 @@ struct Layout<data_node::BackupShardRequest> {
 };
 
 template <>
+struct Layout<data_node::CopyShardRequest> {
+  using T = data_node::CopyShardRequest;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "Host", &T::host), Required(2, "Database", &T::database),
+                 Required(3, "Policy", &T::policy), Required(4, "ShardID", &T::shard),
+                 Optional(5, "Since", &T::since)};
+};
+
+template <>
 struct Layout<data_node::RemoveShardRequest> {
   using T = data_node::RemoveShardRequest;
   static constexpr auto kRows = std::tuple{Required(1, "ShardID", &T::shard)};

@@ -345,6 +345,13 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   auto planned = earlier == nullptr && order.kind == OrderKind::kHeal
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
+  if (planned && !planned->job) {
+    const bool restores = order.kind == OrderKind::kHeal || !AbsentNodes(order, planned->nodes).empty();
+    const auto warnings = CheckReachability(env_.connection_probe, *env_.store.view()->cluster,
+                                            *env_.census.report(), planned->tasks, restores);
+    if (!warnings) return tl::unexpected(warnings.error());
+    planned->plan.warnings.insert(planned->plan.warnings.end(), warnings->begin(), warnings->end());
+  }
   if (planned && !planned->homes.databases.empty() && !order.is_dry_run) {
     // These databases have no DatabaseMove, so new shard groups go to their new homes at once.
     const auto set = store::ExecuteAndWait(env_.store, env_.clock, planned->homes, order.origin);

@@ -22,6 +22,7 @@
 #include "model/origin.h"
 #include "model/placement/homes.h"
 #include "server/placement/layout.h"
+#include "server/shards/orders/reachability.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -99,6 +100,7 @@ struct JobStarterEnvironment {
   Verifier& verifier;
   const Clock& clock;
   std::uint64_t capacity_percent;
+  ConnectionProbe connection_probe = nullptr;
 };
 
 /// Thread-safe. Plans on one thread of its own, so each plan sees the job of the one before.

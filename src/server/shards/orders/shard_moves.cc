@@ -129,6 +129,11 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
       return Fail(ErrorCode::kPrecondition,
                   "cannot copy " + ShardName(shard) + ": " + checked.refusals.front().reason);
     }
+    const auto reachable =
+        CheckReachability(env_.connection_probe, *view->cluster, **report,
+                          {{shard, model::TaskKind::kAdd, plan.source, plan.destination}},
+                          /*restore_replicas=*/false);
+    if (!reachable) return Annotate(reachable.error(), "cannot copy " + ShardName(shard));
   }
   plan.is_job =
       plan.original && found->is_live && view->cluster->feature_level() >= model::StartJob::kLevel;

@@ -24,6 +24,7 @@
 #include "datanode/node_observer.h"
 #include "model/node.h"
 #include "server/shards/copies/shard_copies.h"
+#include "server/shards/orders/reachability.h"
 #include "store/store.h"
 
 namespace almanac::model {
@@ -54,6 +55,7 @@ struct ShardMovesEnvironment {
   std::uint64_t capacity_percent = 100;
   /// How long remove-data waits for hinted handoff before it refuses.
   Duration handoff_patience = std::chrono::seconds(10);
+  ConnectionProbe connection_probe = nullptr;
 };
 
 struct Completion {

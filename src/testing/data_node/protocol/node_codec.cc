@@ -16,15 +16,6 @@ struct Layout<data_node::MeasurementNamesAnswer> {
       std::tuple{Repeated(1, "Names", &T::names), Optional(2, "Err", &T::error)};
 };
 
-template <>
-struct Layout<data_node::CopyShardRequest> {
-  using T = data_node::CopyShardRequest;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "Host", &T::host), Required(2, "Database", &T::database),
-                 Required(3, "Policy", &T::policy), Required(4, "ShardID", &T::shard),
-                 Optional(5, "Since", &T::since)};
-};
-
 }  // namespace almanac::wire
 
 namespace almanac::wire::data_node {
@@ -52,10 +43,6 @@ bool TakeCountedText(std::string_view* bytes, std::string* text) {
 }
 
 }  // namespace
-
-std::string EncodeRequest(const CopyShardRequest& request) {
-  return EncodeRequestRecord(RecordType::kCopyShard, request);
-}
 
 Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message) {
   return DecodeAs<WriteShardRequest>(message, "write shard request");

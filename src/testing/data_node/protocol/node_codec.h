@@ -26,20 +26,6 @@ struct MeasurementNamesAnswer {
   friend bool operator==(const MeasurementNamesAnswer&, const MeasurementNamesAnswer&) = default;
 };
 
-/// Almanac never sends this request, because a node drops tombstones when it copies a shard this
-/// way, and can stall.
-struct CopyShardRequest {
-  std::string host;  ///< TCP address of the node that has the shard.
-  std::string database;
-  std::string policy;
-  ShardId shard;
-  /// Nanoseconds; anything before the epoch means everything.
-  std::optional<std::int64_t> since;
-  friend bool operator==(const CopyShardRequest&, const CopyShardRequest&) = default;
-};
-
-[[nodiscard]] std::string EncodeRequest(const CopyShardRequest& request);
-
 // These functions take a message without its record header, and fail with kCorrupt if it is
 // malformed.
 [[nodiscard]] Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message);
