@@ -155,7 +155,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
                                env.look_up, config.shards, env.random}),
       job_starter({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock,
-                   config.shards.capacity_percent}),
+                   config.shards.capacity_percent, data_nodes.connection_probe()}),
       healer(config.shards.heal_after,
              {store, membership.member(), data_nodes.census(), job_starter, env.clock}),
       observer(store, data_nodes.census(), env.pools.own, env.clock),
@@ -200,7 +200,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return leases.querier_silence(); },
           [this] { return leases.FindUnsafe(); },
           config.shards.verifies(),
-          [this] { return data_nodes.deletes().running(); }};
+          [this] { return data_nodes.deletes().running(); },
+          [this] { return data_nodes.jobs().DelayedDeletions(); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

@@ -113,6 +113,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   if (sources.querier_silence) facts.querier_silence = sources.querier_silence();
   if (sources.unsafe_queriers) facts.unsafe_queriers = sources.unsafe_queriers();
   if (sources.deletes) facts.deletes = sources.deletes();
+  if (sources.delayed_deletions) facts.delayed_deletions = sources.delayed_deletions();
   facts.instant = sources.clock.Now();
   facts.verifies = sources.verifies;
   facts.watches_activity = sources.census.watches_activity();

@@ -40,6 +40,7 @@ struct HealthSources {
   std::function<UnsafeQueriers()> unsafe_queriers = nullptr;
   bool verifies = false;  ///< As in ClusterFacts.
   std::function<RunningDeletes()> deletes = nullptr;
+  std::function<std::vector<DelayedDeletion>()> delayed_deletions = nullptr;
 };
 
 /// Never blocks.

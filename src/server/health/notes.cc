@@ -121,6 +121,25 @@ void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
                             "time > now() - 1h"});
 }
 
+void AddDelayedDeletions(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  for (const DataNodeReport& node : facts.health.census->nodes) {
+    std::size_t count = 0;
+    WallTime until;
+    for (const DelayedDeletion& each : facts.delayed_deletions) {
+      if (each.node != node.node.id) continue;
+      ++count;
+      until.unix_nanos = std::max(until.unix_nanos, each.until.unix_nanos);
+    }
+    if (count == 0) continue;
+    out->push_back({.code = "refill-waits",
+                    .text = "the refill of " + FormatCount(count, "shard") + " on data node " +
+                            node.node.tcp_address + " waits until " + FormatGoTime(until) +
+                            ", because deleting an outdated copy near the start of a shard group "
+                            "could hide series",
+                    .advice = "wait; the node's other shards are copied meanwhile"});
+  }
+}
+
 std::string AdviceOnLongDelete(const CensusReport& census) {
   std::vector<std::string> hung;
   for (const DataNodeReport& node : census.nodes) {
@@ -175,6 +194,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                    "if they are right, restart one data node, which ends its long back-off"});
   }
   AddLongDeletes(facts, &notes);
+  AddDelayedDeletions(facts, &notes);
   AddUploads(*facts.cluster, &notes);
   AddSplitDatabases(facts, &notes);
   AddBackupDoubts(*facts.cluster, &notes);
