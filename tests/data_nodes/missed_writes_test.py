@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A copy that a write has created again is reported, also by later leaders, until it is compared or repaired."""
+"""A copy that has missed or lost writes is reported, also by later leaders, until it is compared or repaired."""
 import dataclasses
 
 import job_kit
@@ -16,8 +16,8 @@ UNVERIFIED = {"verify-interval": "0s", "node-statistics": "on"}
 
 
 class MissedWrites(tls_kit.TlsCase):
-    def two_owners(self, keys=None, servers=1, index="inmem"):
-        self.form(dataclasses.replace(kit.QUICK, index=index), keys, servers)
+    def two_owners(self, keys=None, servers=1, index="inmem", handoff=True):
+        self.form(dataclasses.replace(kit.QUICK, index=index, handoff=handoff), keys, servers)
         nodes = self.add(), self.add()
         self.cluster.create_database(DATABASE)
         nodes[0].write(DATABASE, lines(range(10)), consistency="all")
@@ -84,6 +84,22 @@ class MissedWrites(tls_kit.TlsCase):
         self.cluster.let_the_leader_see()
         self.cluster.must("transfer-leader")
         self.wait_obstacle(kept, None)
+
+    def test_without_handoff_the_second_owner_of_a_reboot_needs_a_repair_first(self):
+        for keys in (UNVERIFIED, None):
+            with self.subTest(keys):
+                kept, other = self.two_owners(keys, handoff=False)
+                self.cluster.must("maintenance", "start", other.tcp, "-wait", "30s")
+                other.stop()
+                kept.write(DATABASE, lines(range(10, 1000)))
+                other.start()
+                self.cluster.must("maintenance", "end", other.tcp, "-wait", "30s")
+                done = self.cluster.ctl("maintenance", "start", kept.tcp, "-wait", "10s")
+                self.assertEqual(done.returncode, 1, done.stdout)
+                self.assertRegex(done.stderr, "writes-missed|incomplete")
+                self.cluster.must("heal", *kit.TO_THE_END)
+                self.assert_only_on([kept, other])
+                self.wait_obstacle(kept, None)
 
 
 if __name__ == "__main__":

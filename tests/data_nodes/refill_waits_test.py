@@ -84,8 +84,9 @@ class DelayedDeletion(tls_kit.TlsCase):
 class QueueAfterACrash(tls_kit.TlsCase):
     def queue_a_point(self, auth=False):
         """Returns the sender, and the target, which is down."""
+        # With TLS on the TCP port, no password is sent to a plain HTTP port.
         self.form(data_node.Settings(auth=auth, extra={"hinted-handoff": {"purge-interval": "1h"},
-                                                       "fake": {"keeps-delivered-queues": True}}))
+                                                       "fake": {"keeps-delivered-queues": True}}), uses_tls=not auth)
         sender, target = self.add(), self.add()
         if auth:
             sender.query("CREATE USER admin WITH PASSWORD 'secret' WITH ALL PRIVILEGES")

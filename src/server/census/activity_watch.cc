@@ -132,6 +132,7 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   if (std::exchange(watched.hung_at, std::nullopt) && has_restarted) {
     for (const ShardId shard : HotShardsOf(report, node)) missed.Add(shard, timing.received);
   }
+  missed_.ObserveSender(report, node, watched.activity.get(), next, has_restarted);
   watched.Count(timing, &next, &missed);
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
     // A drop that an earlier leader has noted may have been meant for any owner.

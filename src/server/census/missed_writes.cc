@@ -15,6 +15,11 @@
 namespace almanac::server {
 namespace {
 
+/// How long before an election the previous leader may have last read a node's statistics.
+constexpr Duration kUnreadBeforeElection = 4 * kActivityInterval;
+/// A write reaches the running owners at once, but can take this long to fail on another.
+constexpr std::chrono::seconds kFailingWriteMax{15};
+
 /// Whether the copy had points before the node's start, and the node has created it anew since.
 bool WasCreatedAgain(const ListedCopy& before, const datanode::NodeStatistics& statistics) {
   const datanode::ShardCounters* now = statistics.Find(before.shard);
@@ -123,12 +128,59 @@ void MissedWrites::MarkVanishedCopies(const CensusReport& report, const DataNode
   }
 }
 
+// The sender's counter names neither the node nor the shard.
+void MissedWrites::ObserveSender(const CensusReport& report, NodeId sender,
+                                 const NodeActivity* before, const NodeActivity& now,
+                                 bool has_restarted) {
+  const std::uint64_t known =
+      before == nullptr || has_restarted ? 0 : before->statistics.points_undelivered;
+  if (now.statistics.handoff_writes > 0 || now.statistics.points_undelivered <= known) return;
+  const Instant since =
+      before != nullptr ? before->asked_at : report.leads_since - kUnreadBeforeElection;
+  const auto was_away = [&](const DataNodeReport& node) {
+    return node.node.id != sender && (node.state == DataNodeState::kDown || node.is_hung ||
+                                      node.is_starting || node.returned_at >= since);
+  };
+  // Without an earlier count, the failures may be old, and then an earlier leader has seen them.
+  const bool suspects_all = before != nullptr && std::ranges::none_of(report.nodes, was_away);
+  const WallTime from{report.taken_at_wall.unix_nanos -
+                      Duration(report.taken_at - since + kFailingWriteMax).count()};
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.node.id == sender || !(suspects_all || was_away(node))) continue;
+    std::optional<Gap>& gap = nodes_[node.node.id].gap;
+    gap = Gap{gap && gap->from.unix_nanos < from.unix_nanos ? gap->from : from, report.taken_at};
+  }
+}
+
+void MissedWrites::MarkWritesInGap(const CensusReport& report, NodeId node) {
+  MarkedNode& known = nodes_[node];
+  if (!known.gap) return;
+  const Gap gap = *known.gap;
+  bool are_all_listed = true;
+  for (const DataNodeReport& other : report.nodes) {
+    if (other.node.id == node || !other.listing) continue;
+    const bool is_stale = other.listing->asked_at < gap.until;
+    if (is_stale && other.is_listed()) are_all_listed = false;
+    const WallTime from = report.TimeOn(other.node.id, gap.from);
+    for (const ListedCopy& copy : other.listing->copies) {
+      const bool is_time_known = copy.modified_at > 0 && !is_stale;
+      if (copy.modified_at < from.unix_nanos && (is_time_known || !copy.is_hot)) continue;
+      const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
+      if (shard && IsKept(*shard.database, *shard.group) && shard.owners->Contains(node)) {
+        known.marked.Add(copy.shard, report.taken_at_wall);
+      }
+    }
+  }
+  if (are_all_listed) known.gap.reset();
+}
+
 void MissedWrites::Fill(CensusReport* report) {
   const model::Cluster& cluster = *report->cluster;
   std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   AdoptRecorded(*report);
   for (DataNodeReport& node : report->nodes) {
     MarkVanishedCopies(*report, node);
+    MarkWritesInGap(*report, node.node.id);
     MarkedNode& known = nodes_[node.node.id];
     node.missed_writes.clear();
     for (const auto& [shard, time] : known.marked.Update(cluster)) {

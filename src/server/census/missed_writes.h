@@ -49,10 +49,19 @@ class SuspectShards {
 class MissedWrites {
  public:
   [[nodiscard]] SuspectShards& Of(NodeId node) { return nodes_[node].marked; }
+  /// Finds the writes that `sender` has neither delivered nor queued, because its hinted handoff is
+  /// disabled. `before` is its previous activity, or null.
+  void ObserveSender(const CensusReport& report, NodeId sender, const NodeActivity* before,
+                     const NodeActivity& now, bool has_restarted);
   /// Sets each node's `missed_writes` and `recovered_writes`. Its `activity` must be set.
   void Fill(CensusReport* report);
 
  private:
+  /// A time in which the node may have missed any write.
+  struct Gap {
+    WallTime from;
+    Instant until;
+  };
   struct MarkedNode {
     SuspectShards marked;
     std::set<ShardId> recorded;  ///< The marks in the replicated state.
@@ -60,9 +69,11 @@ class MissedWrites {
     /// The last listing before the node's return, until its statistics have been read since.
     std::shared_ptr<const ShardListing> before_return;
     std::optional<Instant> returned_at;
+    std::optional<Gap> gap;  ///< Kept until the other nodes have been listed after it.
   };
 
   void AdoptRecorded(const CensusReport& report);
+  void MarkWritesInGap(const CensusReport& report, NodeId node);
   void MarkVanishedCopies(const CensusReport& report, const DataNodeReport& node);
 
   std::map<NodeId, MarkedNode> nodes_;

@@ -346,7 +346,8 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
   if (planned && !planned->job) {
-    const bool restores = order.kind == OrderKind::kHeal || !AbsentNodes(order, planned->nodes).empty();
+    const bool restores =
+        order.kind == OrderKind::kHeal || !AbsentNodes(order, planned->nodes).empty();
     const auto warnings = CheckReachability(env_.connection_probe, *env_.store.view()->cluster,
                                             *env_.census.report(), planned->tasks, restores);
     if (!warnings) return tl::unexpected(warnings.error());

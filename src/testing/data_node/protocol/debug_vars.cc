@@ -74,6 +74,7 @@ std::string DebugVarsOf(DataNode& node) {
   body += StatisticLine("cq", "", {}, OneField("queryOk", node.querier().runs()));
   body += StatisticLine("queryExecutor", "", {}, OneField("queriesFinished", node.queries()));
   body += StatisticLine("coordinator", "", {}, OneField("listShardsReq", node.listings()));
+  body += StatisticLine("write", "", {}, OneField("pointReqHH", node.writer().points_not_queued()));
   body += StatisticLine("hh", "", {}, {});
   for (const auto& [key, lines] : node.writer().queues()) {
     const std::string target = std::to_string(key.node.value());

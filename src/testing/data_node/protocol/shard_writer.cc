@@ -85,6 +85,7 @@ void ShardWriter::WriteRemote(const HandoffKey& key, const std::vector<std::stri
     return done(queued ? Fail(ErrorCode::kUnavailable, "hinted handoff queue not empty") : queued);
   }
   Send(key, lines, [this, key, lines, consistency, done](const Status& sent) {
+    if (NeedsHandoff(sent) && !settings_.has_handoff) points_not_queued_ += lines.size();
     if (!NeedsHandoff(sent) || !settings_.has_handoff) return done(sent);
     const Status queued = Enqueue(key, lines);
     done(consistency == Consistency::kAny ? queued : sent);

@@ -52,6 +52,8 @@ class ShardWriter {
   [[nodiscard]] Deliveries DeliveriesOf(const HandoffKey& key) const {
     return deliveries_.contains(key) ? deliveries_.at(key) : Deliveries();
   }
+  /// The points that an owner did not take while hinted handoff was disabled.
+  [[nodiscard]] std::uint64_t points_not_queued() const { return points_not_queued_; }
   /// Deletes the points that are queued for one node.
   [[nodiscard]] Status Purge(NodeId node);
   [[nodiscard]] Status PurgeAll();
@@ -74,6 +76,7 @@ class ShardWriter {
   HandoffQueues queues_;
   std::set<HandoffKey> retrying_;
   std::map<HandoffKey, Deliveries> deliveries_;
+  std::uint64_t points_not_queued_ = 0;
 };
 
 /// The size of queued points, as the statistics report it.
