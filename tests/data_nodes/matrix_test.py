@@ -25,6 +25,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--bin", required=True, help="the directory of influxd-meta and influxd-ctl")
     parser.add_argument("--programs", nargs="+", help="what they are again, for ctest's listing; not used")
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
+    parser.add_argument("--gateways", action="store_true", help="put a gateway in front of each data node")
     parser.add_argument("--cell", nargs="+", default=["*"], metavar="NAME",
                         help="only these cells, as COMMAND/CONDITION/ROLE; * stands for any text")
     parser.add_argument("--list", action="store_true", help="print the names of the cells, and run none")
@@ -94,6 +95,8 @@ def main() -> None:
         sys.exit("\n".join(sorted(gaps)))
     if options.nodes == "real":
         scenario.use_real_nodes()
+    if options.gateways:
+        scenario.use_gateways()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print(f"seed {options.seed}", flush=True)
     workers = options.workers or (3 if scenario.REAL else 12) * len(os.sched_getaffinity(0))
@@ -104,7 +107,7 @@ def main() -> None:
           f"and {len(results['FAILED'])} failed, in {(time.monotonic() - began) / 60:.1f} minutes")
     for outcome in results["FAILED"]:
         print(f"repeat: python3 -B {sys.argv[0]} --bin {options.bin} --nodes {options.nodes} --index {outcome.index} "
-              f"--cell {outcome.name}")
+              f"--cell {outcome.name}{' --gateways' * options.gateways}")
     sys.exit(1 if results["FAILED"] or not results["ok"] + results["known"] else 0)
 
 

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base of scenarios that run against both fake and real data nodes.
 
-A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real` and the options of tests/cluster/harness.py.
+A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, `--gateways`, and the options of
+tests/cluster/harness.py.
 """
 import argparse
 import os
@@ -15,6 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path[:0] = [os.path.join(ROOT, "scripts", "lib"), os.path.join(ROOT, "tests", "cluster")]
 
 import data_node  # noqa: E402
+import gated_node  # noqa: E402
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 import shard_load  # noqa: E402
@@ -26,6 +28,8 @@ START = 19675 * DAY
 
 #: The real data node of this run; None selects the fake.
 REAL: data_node.Program | None = None
+#: The data nodes of this run are behind gateways.
+GATEWAYS = False
 
 
 class Cluster(harness.Cluster):
@@ -34,18 +38,35 @@ class Cluster(harness.Cluster):
     def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
         super().__init__(size, settings)
         self.data: list[data_node.DataNode] = []
+        #: Whether the data nodes that are created from now on get a gateway.
+        self.uses_gateways = GATEWAYS
+        self.gateways: list[gated_node.Gateway] = []
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
         for node in self.data:
             node.kill()
             if kind is not None:
                 print(f"--- {node.name}, http {node.http}, tcp {node.tcp}\n{node.tail()}", file=sys.stderr)
+        crashes = [f"{each.name} has crashed: {each.tail()}" for each in self.gateways if each.has_crashed()]
+        for gateway in self.gateways:
+            gateway.remove()
+            if kind is not None:
+                print(f"--- {gateway.name}\n{gateway.tail()}", file=sys.stderr)
         super().__exit__(kind, *rest)
+        if crashes:
+            raise pc.ClusterError("\n".join(crashes))
 
-    def new_data(self, settings: data_node.Settings | None = None) -> data_node.DataNode:
+    def new_data(self, settings: data_node.Settings | None = None,
+                 addresses: tuple[str, str] | None = None) -> data_node.DataNode:
         """A data node that is neither started nor joined."""
         program = REAL or data_node.fake_program(self.bin_dir)
-        self.data.append(data_node.DataNode(program, os.path.join(self.root, f"data{len(self.data) + 1}"), settings))
+        root = os.path.join(self.root, f"data{len(self.data) + 1}")
+        if self.uses_gateways:
+            gated = gated_node.GatedNode(self.bin_dir, program, root, settings, addresses)
+            self.gateways.append(gated.gateway)
+            self.data.append(gated)
+        else:
+            self.data.append(data_node.DataNode(program, root, settings, addresses))
         return self.data[-1]
 
     def join_data(self, count: int, settings: data_node.Settings | None = None) -> list[data_node.DataNode]:
@@ -155,10 +176,22 @@ def use_real_nodes() -> None:
         sys.exit(SKIPPED)
 
 
+def use_gateways() -> None:
+    """Enters a network namespace, so call it before any cluster exists. Exits if that is impossible."""
+    global GATEWAYS
+    GATEWAYS = True
+    if why_not := gated_node.enter_namespace():
+        print("skipped: " + why_not)
+        sys.exit(SKIPPED)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
+    parser.add_argument("--gateways", action="store_true")
     options, sys.argv[1:] = parser.parse_known_args()
     if options.nodes == "real":
         use_real_nodes()
+    if options.gateways:
+        use_gateways()
     harness.main()
