@@ -14,6 +14,7 @@ namespace {
 
 /// Refusals whose texts are the original's, and the last word there.
 bool IsRecorded(const Invocation& invocation, const Refusal& refusal) {
+  if (refusal.is_clock_ahead) return false;
   // This refusal is recorded only for a user with a password.
   if (refusal.kind == http::ErrorKind::kNoAdminUser) return invocation.auth() == AuthType::kBasic;
   switch (refusal.status) {
@@ -64,6 +65,10 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
            invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
   }
   if (refusal.is_wrong_port) return "";
+  if (refusal.is_clock_ahead) {
+    return "synchronize the clocks, for example with NTP, or ask another server: " +
+           invocation.Run("<host:8091>", line);
+  }
   if (refusal.kind == http::ErrorKind::kStarting) {
     return "retry with a longer -timeout, or read the log of " + refusal.node;
   }

@@ -257,6 +257,7 @@ tl::expected<http::ClientResponse, Refusal> Invocation::Attempt(const Question& 
     }
     if (response->status != 307 || !response->headers.Get("Location")) {
       if (auto refusal = RefusalOf(to, question, *response)) {
+        if (auth_ == AuthType::kJwt) ExplainRefusedToken(environment_.clock, *response, &*refusal);
         return tl::unexpected(WithKnownOutcome(question, std::move(*refusal)));
       }
       // The original says nothing there, and scripts may take a word on stderr for a failure.

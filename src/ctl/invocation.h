@@ -147,6 +147,8 @@ struct Refusal {
   http::Listener found = {};
   /// `message` says which port to use instead.
   bool is_wrong_port = false;
+  /// The tool's token has expired by the clock of `node`, and `message` says so.
+  bool is_clock_ahead = false;
 
   /// Whether the change may have been made.
   [[nodiscard]] bool is_outcome_unknown() const {

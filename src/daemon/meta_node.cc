@@ -19,6 +19,7 @@
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
 #include "server/health/observer.h"
+#include "server/health/server_watch.h"
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
@@ -52,14 +53,15 @@ server::MemberOptions MemberOf(const MetaNodeOptions& options, const server::Met
   return out;
 }
 
-server::Announcement OwnAnnouncement(const MetaNodeOptions& options,
-                                     const MetaNodeEnvironment& env) {
+server::Announcement OwnAnnouncement(const MetaNodeOptions& options, const MetaNodeEnvironment& env,
+                                     const server::ServerWatch& servers) {
   server::Announcement own;
   own.tcp_address = options.raft_address;
   own.http_address = options.http_address;
   own.http_scheme = options.scheme;
   own.node_type = "meta";
   own.version = options.version;
+  own.log_writes = servers.own_writes();
   if (const auto expiry = env.certificate_expiry()) {
     // Certificates can outlast the year 2262, and WallTime cannot.
     const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
@@ -116,6 +118,7 @@ struct MetaNode::Parts {
   server::JobStarter job_starter;
   server::SelfHealer healer;
   server::Observer observer;
+  server::ServerWatch servers;
   server::Gossip gossip;
   server::RequestCounters requests;
   server::Api api;
@@ -159,7 +162,15 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       healer(config.shards.heal_after,
              {store, membership.member(), data_nodes.census(), job_starter, env.clock}),
       observer(store, data_nodes.census(), env.pools.own, env.clock),
-      gossip({[this] { return OwnAnnouncement(options, environment); }, options.scheme,
+      servers({{membership.member(), store, peers, env.clock},
+               announcements,
+               data_nodes.census(),
+               env.measurements,
+               {env.peers, options.scheme},
+               {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
+               env.pools.own,
+               config.meta.auth_enabled}),
+      gossip({[this] { return OwnAnnouncement(options, environment, servers); }, options.scheme,
               config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
       requests(env.clock),
@@ -195,7 +206,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.is_directory_gone,
           [this] { return upgrade.blockers(); },
           data_nodes.census(),
-          [this] { return OwnAnnouncement(options, environment); },
+          servers,
+          [this] { return OwnAnnouncement(options, environment, servers); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
           [this] { return leases.FindUnsafe(); },
@@ -283,7 +295,8 @@ Result<Duration> MetaNode::Tick() {
   parts_->store.ExpireProposals();
   parts_->membership.Tick();
   parts_->upgrade.Tick();
-  parts_->reads.Tick();
+  parts_->servers.Tick();
+  parts_->reads.Tick(parts_->servers.handicaps());
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();
   parts_->data_nodes.verifier().Tick();

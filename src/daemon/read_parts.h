@@ -45,10 +45,10 @@ class ReadParts {
   [[nodiscard]] server::EncodedView& encoded_for_users() { return encoded_for_users_; }
 
   /// A few times a second; never blocks.
-  void Tick() {
+  void Tick(const server::Handicaps& handicaps) {
     hub_.Tick();
     first_reads_.Tick();
-    failover_.Tick();
+    failover_.Tick(handicaps);
   }
   /// Whoever waits is told that this server is closed.
   void Close();

@@ -1,11 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(http
-  SOURCES error_body.cc error_kind.cc form.cc gzip.cc message.cc url.cc
+  SOURCES date.cc error_body.cc error_kind.cc form.cc gzip.cc message.cc url.cc
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate)
 almanac_test(http_test PROGRAM foundation_tests
-  SOURCES error_body_test.cc error_kind_test.cc form_test.cc gzip_test.cc message_test.cc url_credentials_test.cc url_test.cc
+  SOURCES date_test.cc error_body_test.cc error_kind_test.cc form_test.cc gzip_test.cc message_test.cc url_credentials_test.cc url_test.cc
   DEPS almanac_http)
 almanac_library(http_json SOURCES dry_run.cc json.cc DEPS almanac_http Boost::json)
 almanac_test(http_json_test PROGRAM foundation_tests

@@ -4,7 +4,10 @@
 
 #include <string_view>
 
+#include "base/go/go_duration.h"
+#include "credentials/token.h"
 #include "ctl/json_answers.h"
+#include "http/date.h"
 
 namespace almanac::ctl {
 namespace {
@@ -91,6 +94,18 @@ std::optional<Refusal> RefusalOf(const Destination& to, const Question& question
     refusal.message += "; " + http::DescribeWrongPort(to.address, found.service, to.wanted);
   }
   return refusal;
+}
+
+void ExplainRefusedToken(const Clock& clock, const http::ClientResponse& response,
+                         Refusal* refusal) {
+  if (refusal->status != 401 && refusal->kind != http::ErrorKind::kNoAdminUser) return;
+  const Duration lead = http::DateOffset(response.headers, clock.WallNow()).value_or(Duration());
+  // Both the header and the token's expiry count in whole seconds.
+  if (lead < credentials::kTokenLifetime - std::chrono::seconds(2)) return;
+  refusal->is_clock_ahead = true;
+  refusal->message = "the clock of server " + refusal->node + " is " +
+                     FormatGoDuration(std::chrono::round<std::chrono::seconds>(lead)) +
+                     " ahead of this machine's, so it refuses the token as expired";
 }
 
 }  // namespace almanac::ctl

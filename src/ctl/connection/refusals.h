@@ -27,4 +27,9 @@ struct Destination {
 [[nodiscard]] std::optional<Refusal> RefusalOf(const Destination& to, const Question& question,
                                                const http::ClientResponse& response);
 
+/// Call it if the request had a new token. Names the server's clock in `*refusal` if that explains
+/// it.
+void ExplainRefusedToken(const Clock& clock, const http::ClientResponse& response,
+                         Refusal* refusal);
+
 }  // namespace almanac::ctl

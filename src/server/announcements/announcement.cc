@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/announcements/announcement.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <boost/json.hpp>
@@ -10,6 +11,7 @@
 #include "base/limits.h"
 #include "http/error_body.h"
 #include "http/json.h"
+#include "http/json_fields.h"
 
 namespace almanac::server {
 namespace {
@@ -36,6 +38,16 @@ Status ReadTime(const json::object& object, std::string_view key, std::optional<
   return {};
 }
 
+std::optional<WriteTimes> ReadWriteTimes(const json::object& object) {
+  const json::object* times = http::FindJsonObject(object, "log-writes");
+  if (times == nullptr) return std::nullopt;
+  const auto read = [times](std::string_view key) {
+    constexpr std::uint64_t kDayNs = 86'400'000'000'000;
+    return Duration(static_cast<Duration::rep>(std::min(http::JsonNumber(*times, key), kDayNs)));
+  };
+  return WriteTimes{read("fastest-ns"), read("median-ns")};
+}
+
 Result<Announcement> ReadAnnouncement(const json::value& value) {
   Announcement out;
   if (value.is_null()) return out;
@@ -51,6 +63,7 @@ Result<Announcement> ReadAnnouncement(const json::value& value) {
        {std::pair{"time", &out.time}, std::pair{"certificateExpiry", &out.certificate_expiry}}) {
     if (const Status read = ReadTime(object, key, time); !read) return tl::unexpected(read.error());
   }
+  out.log_writes = ReadWriteTimes(object);
   const json::value* context = http::FindJsonKey(object, "context");
   if (context != nullptr && !context->is_object() && !context->is_null()) {
     return Fail(ErrorCode::kInvalid, "\"context\" must be an object");
@@ -91,6 +104,11 @@ void AppendVersion(std::string& out, const Announcement& announcement) {
   if (announcement.certificate_expiry) {
     out += ",\"certificateExpiry\":";
     http::AppendJsonQuoted(out, FormatGoTime(*announcement.certificate_expiry));
+  }
+  if (const auto& times = announcement.log_writes) {
+    out += ",\"log-writes\":";
+    out += json::serialize(
+        json::object{{"fastest-ns", times->fastest.count()}, {"median-ns", times->median.count()}});
   }
   out += '}';
 }

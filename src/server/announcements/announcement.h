@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "server/failover/disk_check.h"
 
 namespace almanac::server {
 
@@ -29,6 +30,7 @@ struct Announcement {
   std::optional<WallTime> certificate_expiry{};  ///< Of a meta server with TLS.
   /// A meta server's clock minus this server's, at its last own announcement. Never passed on.
   std::optional<Duration> clock_offset{};
+  std::optional<WriteTimes> log_writes{};  ///< Of a meta server that has written recently.
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };

@@ -70,11 +70,18 @@ bool AnnouncementTable::MakeRoomLocked(std::string_view tcp_address, Instant now
 }
 
 std::optional<Announcement> AnnouncementTable::Find(std::string_view tcp_address) const {
+  std::optional<Heard> heard = FindHeard(tcp_address);
+  if (!heard) return std::nullopt;
+  return std::move(heard->announcement);
+}
+
+std::optional<AnnouncementTable::Heard> AnnouncementTable::FindHeard(
+    std::string_view tcp_address) const {
   const Instant now = clock_.Now();
   const std::lock_guard lock(mutex_);
   const auto found = by_address_.find(tcp_address);
   if (found == by_address_.end() || !IsLive(found->second, now)) return std::nullopt;
-  return found->second.announcement;
+  return found->second;
 }
 
 std::optional<Duration> AnnouncementTable::SilenceOf(std::string_view tcp_address) const {

@@ -33,6 +33,10 @@ class AnnouncementTable {
   using Addresses = std::set<std::string, std::less<>>;
   /// The TCP addresses of the nodes of the cluster; called on any thread.
   using Registered = std::function<Addresses()>;
+  struct Heard {
+    Announcement announcement;
+    Instant at;
+  };
 
   /// `self`: this node's Raft address, of which nobody else is believed.
   AnnouncementTable(std::string self, Duration expiration, const Clock& clock,
@@ -50,6 +54,7 @@ class AnnouncementTable {
 
   /// Nothing where the last one is too old, too.
   [[nodiscard]] std::optional<Announcement> Find(std::string_view tcp_address) const;
+  [[nodiscard]] std::optional<Heard> FindHeard(std::string_view tcp_address) const;
   /// All that are live, each with the time at which it was heard: nodes of the cluster before
   /// strangers, and the newest first.
   [[nodiscard]] std::vector<Announcement> All() const;
@@ -65,10 +70,6 @@ class AnnouncementTable {
   void NoteNodes();
 
  private:
-  struct Heard {
-    Announcement announcement;
-    Instant at;
-  };
   [[nodiscard]] bool IsLive(const Heard& heard, Instant now) const {
     return now - heard.at <= expiration_;
   }

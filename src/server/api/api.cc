@@ -9,6 +9,7 @@
 #include "model/cluster.h"
 #include "server/api/metadata/routes_restores.h"
 #include "server/api/routes.h"
+#include "server/health/server_watch.h"
 
 namespace almanac::server {
 namespace {
@@ -208,7 +209,13 @@ void Api::Handle(std::shared_ptr<http::Exchange> exchange) {
 
 void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> principal) const {
   if (!principal) {
-    if (route.handle == routes::Announce || route.handle == routes::Snapshot) {
+    ServerWatch& servers = context_.observed.health.servers;
+    const bool is_untimely = context_.access.auth.HasUntimelyClusterToken(call->request());
+    if (is_untimely) servers.NoteUntimelyToken();
+    // Gossip spreads a refusal, so a node must not be blamed for this server's clock.
+    const bool is_callers_fault = !is_untimely || servers.IsOwnClockCleared();
+    if (is_callers_fault &&
+        (route.handle == routes::Announce || route.handle == routes::Snapshot)) {
       routes::NoteRefusedNode(call, principal.error());
     }
     call->Fail(principal.error());

@@ -123,6 +123,15 @@ bool Authenticator::IsSignedWithPreviousSecret(const http::Request& request) con
   return token && token->username() == "" && InternalSecretOf(*token) != settings_.internal_secret;
 }
 
+bool Authenticator::HasUntimelyClusterToken(const http::Request& request) const {
+  const PresentedCredentials presented = ParseCredentials(request);
+  const auto* bearer = std::get_if<BearerCredentials>(&presented);
+  if (!settings_.is_enabled || bearer == nullptr) return false;
+  const auto token = credentials::UnverifiedToken::Parse(bearer->token);
+  return token && token->username() == "" &&
+         token->IsUntimely(InternalSecretOf(*token), clock_.WallNow());
+}
+
 bool Authenticator::IsInternalToken(std::string_view text) const {
   const auto token = credentials::UnverifiedToken::Parse(text);
   return token && token->username() == "" &&

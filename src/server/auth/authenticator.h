@@ -60,6 +60,8 @@ class Authenticator {
 
   /// Whether the request has a cluster token of a previous secret, even with authentication off.
   [[nodiscard]] bool IsSignedWithPreviousSecret(const http::Request& request) const;
+  /// Whether the request has a cluster token that is refused only because of its times.
+  [[nodiscard]] bool HasUntimelyClusterToken(const http::Request& request) const;
 
  private:
   /// The accepted secret that signed this cluster token, or else the current one.

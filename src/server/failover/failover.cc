@@ -8,12 +8,12 @@
 
 namespace almanac::server {
 
-void Failover::Tick() {
+void Failover::Tick(const Handicaps& handicaps) {
   const auto consensus = env_.store.consensus();
   const auto raft = consensus == nullptr ? consensus::MemberStatus() : consensus->status();
   const auto view = env_.store.view();
   CheckSelf(*view->cluster, raft);
-  if (const auto command = order_check_.Next(*view->cluster, raft, env_.clock.Now())) {
+  if (const auto command = order_check_.Next(*view->cluster, raft, env_.clock.Now(), handicaps)) {
     Reorder(*view->cluster, *command);
   }
 }

@@ -41,7 +41,7 @@ class Failover {
   explicit Failover(FailoverEnvironment environment) : env_(std::move(environment)) {}
 
   /// Call a few times a second; never blocks.
-  void Tick();
+  void Tick(const Handicaps& handicaps);
 
   /// Fails with the reason while data nodes must not wait at this server.
   [[nodiscard]] Status CheckFollowing() const;

@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "model/apply/apply.h"
+#include "server/failover/clock_check.h"
 #include "server/failover/data_node_requests.h"
+#include "server/failover/disk_check.h"
 #include "server/failover/follow_check.h"
 #include "server/failover/order_check.h"
 
@@ -102,7 +104,7 @@ struct OrderCheckTest : ::testing::Test {
   /// Ticks for `span`, and returns the node ids in their order afterwards.
   std::string Run(Duration span) {
     for (const Instant end = now + span; now < end; now += kTick) {
-      if (const auto command = check.Next(*cluster, raft, now)) Commit(*command);
+      if (const auto command = check.Next(*cluster, raft, now, handicaps)) Commit(*command);
     }
     std::string ids;
     for (const model::Node& node : cluster->public_state().meta_nodes->nodes) {
@@ -115,6 +117,7 @@ struct OrderCheckTest : ::testing::Test {
       model::BootstrapCluster(model::GroupId{1}, "m1:8091", "m1:8089", model::kSupportedLevel);
   consensus::MemberStatus raft;
   OrderCheck check;
+  Handicaps handicaps;
   Instant now = Instant() + seconds(100);
 };
 
@@ -162,6 +165,67 @@ TEST_F(OrderCheckTest, TimeWithoutALeaderShortensTheWait) {
 TEST_F(OrderCheckTest, AListedServerThatIsNoMemberIsUnhealthy) {
   Commit(model::ForgetMember{RaftId(1)});
   EXPECT_EQ(Run(seconds(6)), "231");
+}
+
+TEST_F(OrderCheckTest, AHandicappedServerYieldsOnlyToABetterOne) {
+  for (const char* each : {"m1:8091", "m2:8091", "m3:8091"})
+    handicaps[each] = Handicap::kWrongClock;
+  EXPECT_EQ(Run(seconds(60)), "123");
+  handicaps.erase("m2:8091");
+  raft.peers[1].is_active = false;
+  EXPECT_EQ(Run(seconds(60)), "123");
+  handicaps["m3:8091"] = Handicap::kSlowDisk;
+  EXPECT_EQ(Run(seconds(6)), "312");
+  raft.peers[1].is_active = true;
+  EXPECT_EQ(Run(seconds(6)), "231");
+}
+
+TEST(JudgeClocks, BlamesAServerOnlyIfAHealthyOneAgreesWithTheDataNodes) {
+  constexpr Duration kRight{};
+  constexpr Duration kAhead = seconds(360);
+  const auto judge = [](const std::vector<Duration>& offsets, const std::vector<Duration>& nodes) {
+    const ClockVerdict verdict = JudgeClocks(
+        {{"a", offsets[0], true}, {"b", offsets[1], true}, {"c", offsets[2], false}}, nodes);
+    std::string text;
+    for (const auto& server : verdict.ahead) text += server.first;
+    text += '>';
+    for (const std::string& server : verdict.sound) text += server;
+    return text;
+  };
+  EXPECT_EQ(judge({kAhead, kRight, kRight}, {kRight}), "a>b");
+  EXPECT_EQ(judge({kAhead, kRight, kAhead}, {kRight}), "ac>b");
+  EXPECT_EQ(judge({kAhead, kRight, kRight}, {kAhead, kRight}), "a>b");
+  EXPECT_EQ(judge({kAhead, kRight, kRight}, {}), ">");
+  EXPECT_EQ(judge({kAhead, kAhead, kRight}, {kRight}), ">");
+  EXPECT_EQ(judge({kAhead, -kAhead, kRight}, {kRight}), ">");
+  EXPECT_EQ(judge({seconds(240), kRight, kRight}, {kRight}), ">");
+  EXPECT_EQ(judge({kRight, -kAhead, kRight}, {-kAhead, kRight}), ">");
+}
+
+TEST(RecentWrites, KeepsTheLastSamplesUntilTheLogIsIdle) {
+  RecentWrites writes;
+  for (unsigned n = 1; n < 5; ++n) EXPECT_FALSE(writes.Next(n, seconds(n), {}));
+  EXPECT_EQ(writes.Next(5, seconds(5), {}), (WriteTimes{seconds(1), seconds(1)}));
+  EXPECT_EQ(writes.Next(105, seconds(6), {}), (WriteTimes{milliseconds(10), seconds(1)}));
+  EXPECT_FALSE(writes.Next(105, seconds(6), Instant() + RecentWrites::kIdleMax + seconds(1)));
+}
+
+TEST(DiskCheck, NeedsALargeDifferenceThatBothServersConfirm) {
+  const WriteTimes fast{milliseconds(1), milliseconds(2)};
+  const WriteTimes slow{milliseconds(700), milliseconds(700)};
+  const Instant first;
+  const Instant later = first + seconds(5);
+  const auto count_slow = [&](const ServerWrites& one, const ServerWrites& other) {
+    DiskCheck check;
+    EXPECT_TRUE(check.Next({{"a", slow, first}, {"b", fast, first}}, first).empty());
+    return check.Next({one, other}, later).size();
+  };
+  EXPECT_EQ(count_slow({"a", slow, later}, {"b", fast, later}), 1U);
+  EXPECT_EQ(count_slow({"a", slow, later}, {"b", fast, first}), 0U);
+  EXPECT_EQ(count_slow({"a", slow, first}, {"b", fast, later}), 0U);
+  EXPECT_EQ(count_slow({"a", slow, later}, {"b", slow, later}), 0U);
+  EXPECT_EQ(count_slow({"a", slow, later}, {"b", {fast.fastest, slow.median}, later}), 0U);
+  EXPECT_EQ(count_slow({"a", {milliseconds(100), slow.median}, later}, {"b", fast, later}), 0U);
 }
 
 TEST(AdaptToDataNode, ChangesOnlyTheResponsesToDataNodes) {

@@ -26,7 +26,7 @@ bool IsHealthyServer(const model::Cluster& cluster, const consensus::MemberStatu
 
 std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cluster,
                                                         const consensus::MemberStatus& raft,
-                                                        Instant now) {
+                                                        Instant now, const Handicaps& handicaps) {
   const RaftId leader = raft.leadership.leader;
   const std::vector<model::Node>& nodes = cluster.public_state().meta_nodes->nodes;
   // A sole member keeps whatever list its clients have written.
@@ -43,20 +43,20 @@ std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cl
     leaderless_since_.reset();
   }
   const LogIndex commit = first_->commit;
-  const auto is_healthy = [&](const model::Node& node) {
-    return IsHealthyServer(cluster, raft, node, commit);
+  const auto handicap = [&](const model::Node& node) {
+    if (!IsHealthyServer(cluster, raft, node, commit)) return Handicap::kUnreachable;
+    const auto found = handicaps.find(node.http_address);
+    return found == handicaps.end() ? Handicap::kNone : found->second;
   };
-  if (is_healthy(nodes.front())) first_ = {nodes.front().id, now, raft.commit};
-  if (now - first_->time < kUnhealthyMax || std::ranges::none_of(nodes, is_healthy)) {
-    return std::nullopt;
-  }
+  const Handicap mildest = handicap(*std::ranges::min_element(nodes, {}, handicap));
+  if (mildest == Handicap::kUnreachable) return std::nullopt;
+  if (handicap(nodes.front()) == mildest) first_ = {nodes.front().id, now, raft.commit};
+  if (now - first_->time < kUnhealthyMax) return std::nullopt;
   first_->time = now;  // Spaces out the attempts if this one fails.
+  std::vector<model::Node> sorted = nodes;
+  std::ranges::stable_sort(sorted, {}, handicap);
   model::ReorderMetaNodes command;
-  for (const bool wants_healthy : {true, false}) {
-    for (const model::Node& node : nodes) {
-      if (is_healthy(node) == wants_healthy) command.order.push_back(node.id);
-    }
-  }
+  for (const model::Node& node : sorted) command.order.push_back(node.id);
   return command;
 }
 

@@ -8,7 +8,10 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 
 #include "base/clock.h"
 #include "consensus/types.h"
@@ -16,6 +19,11 @@
 #include "model/commands.h"
 
 namespace almanac::server {
+
+/// Why data nodes should prefer another server, from the mildest reason to the worst.
+enum class Handicap : std::uint8_t { kNone, kSlowDisk, kWrongClock, kUnreachable };
+/// The handicaps that Raft does not show, by HTTP address.
+using Handicaps = std::map<std::string, Handicap>;
 
 /// Only an unhealthy first server causes a new order, so a recovered server is not moved back.
 /// Thread-compatible.
@@ -25,11 +33,12 @@ class OrderCheck {
   /// Time without a leader counts as unhealthy, but a new leader waits at least this long.
   static constexpr Duration kNewLeaderWait = std::chrono::milliseconds(1500);
 
-  /// Returns the command to propose, if any: healthy servers first, each group in its present
-  /// order.
+  /// Returns the command to propose, if any: the servers by their handicaps, and otherwise in their
+  /// present order.
   [[nodiscard]] std::optional<model::ReorderMetaNodes> Next(const model::Cluster& cluster,
                                                             const consensus::MemberStatus& raft,
-                                                            Instant now);
+                                                            Instant now,
+                                                            const Handicaps& handicaps);
 
  private:
   /// When the first server was last healthy, and the commit index of that moment.

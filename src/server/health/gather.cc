@@ -8,6 +8,7 @@
 #include "model/events/event.h"
 #include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
+#include "server/health/server_watch.h"
 #include "server/membership/cluster_members.h"
 
 namespace almanac::server {
@@ -94,6 +95,8 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.is_snapshot_failing = sources.consensus.is_snapshot_failing.value() != 0;
   facts.is_loop_stalled = sources.consensus.IsLoopStalled(sources.clock.Now());
   facts.is_directory_gone = sources.is_directory_gone();
+  facts.clock_lead = sources.servers.own_clock_lead();
+  facts.slow_disks = sources.servers.slow_disks();
   facts.upgrade_blockers = sources.upgrade_blockers();
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
   facts.census = sources.census.report();

@@ -20,6 +20,7 @@
 namespace almanac::server {
 
 class Census;
+class ServerWatch;
 
 /// Borrowed. Thread-safe, as all of them are.
 struct HealthSources {
@@ -34,6 +35,7 @@ struct HealthSources {
   /// Names the members that keep the feature level from rising; never blocks.
   std::function<std::string()> upgrade_blockers;
   const Census& census;
+  ServerWatch& servers;
   std::function<Announcement()> own_announcement;
   std::uint64_t capacity_percent = 100;
   std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/go/go_duration.h"
 #include "base/text/lists.h"
 #include "server/health/advice_json.h"
 #include "server/health/losses.h"
@@ -158,6 +159,26 @@ void AddPeers(const HealthFacts& facts, std::vector<HealthReason>* out) {
   }
 }
 
+HealthReason ClockAhead(const HealthFacts& facts, Duration lead) {
+  return {Verdict::kDegraded, "clock-ahead",
+          "the clock of server " + facts.self_http + " is " +
+              FormatGoDuration(std::chrono::round<std::chrono::seconds>(lead)) +
+              " ahead of the data nodes, so it refuses their tokens as expired",
+          "synchronize the clocks, for example with NTP; the server resumes automatically"};
+}
+
+void AddSlowDisks(const HealthFacts& facts, std::vector<HealthReason>* out) {
+  for (const auto& [server, write] : facts.slow_disks) {
+    out->push_back({Verdict::kDegraded, "disk-slow",
+                    "the disk of server " + server + " is slow: a write to its Raft log takes " +
+                        FormatGoDuration(std::chrono::round<std::chrono::milliseconds>(write)),
+                    "check the disk of its [meta] dir, and what else uses that disk"});
+    if (server != facts.self_http) continue;
+    out->back().advice += "; until then, let another server lead";
+    out->back().commands = {"influxd-ctl transfer-leader"};
+  }
+}
+
 void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
   if (facts.raft && Lag(facts.raft->commit, facts.raft->applied) > kLagMax) {
     out->push_back({Verdict::kDegraded, "apply-behind",
@@ -270,6 +291,7 @@ std::optional<HealthReason> WhyNotReady(const HealthFacts& facts) {
                         "this server has not yet applied all entries committed before it started",
                         "wait"};
   }
+  if (facts.clock_lead) return ClockAhead(facts, *facts.clock_lead);
   return std::nullopt;
 }
 
@@ -278,6 +300,7 @@ Health Assess(const HealthFacts& facts) {
   if (auto reason = WhyNotReady(facts)) health.reasons.push_back(*std::move(reason));
   if (facts.raft) AddPeers(facts, &health.reasons);
   AddOwn(facts, &health.reasons);
+  AddSlowDisks(facts, &health.reasons);
   // Old metadata would make live shards look like stray copies.
   const bool is_current = facts.raft && facts.raft->leadership.leader != RaftId() &&
                           facts.readability == Member::Readability::kFresh;

@@ -6,6 +6,7 @@
 // Layer: server/health. Pure: facts in, verdict out.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -73,6 +74,9 @@ struct HealthFacts {
   std::string upgrade_blockers;  ///< The members that keep the feature level from rising.
   std::shared_ptr<const CensusReport> census;  ///< May be null.
   std::vector<IdleRestore> idle_restores;
+  /// Set if this server's clock makes it refuse the data nodes, and another server can serve them.
+  std::optional<Duration> clock_lead{};
+  std::map<std::string, Duration> slow_disks{};  ///< The median log write, by HTTP address.
 };
 
 /// A command that gives up points or a member.

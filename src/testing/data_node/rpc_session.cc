@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "http/json.h"
+#include "http/server/answer_head.h"
 #include "testing/data_node/protocol/peer_records.h"
 
 namespace almanac::testing {
@@ -108,8 +109,9 @@ bool RpcSession::StepHttp() {
       target.substr(0, target.find('?')) == "/status" ? node_.StatusJson() : "";
   output_.Send(
       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n"
-      "Content-Length: " +
-      std::to_string(body.size()) + "\r\n\r\n" + body);
+      "Date: " +
+      http::FormatDate(node_.clock().WallNow()) +
+      "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   HangUp();
   return false;
 }
