@@ -29,6 +29,7 @@ almanac_test(model_event_history_test PROGRAM property_tests OPTIMIZED
   SOURCES events/event_history_test.cc DEPS almanac_model)
 almanac_test(model_rules_test PROGRAM state_tests
   SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc queries/query_reach_test.cc
+          backups/restores_test.cc
   DEPS almanac_model)
 almanac_test(model_apply_test PROGRAM property_tests OPTIMIZED
   SOURCES apply/apply_test.cc apply/scale_test.cc
