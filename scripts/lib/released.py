@@ -13,6 +13,8 @@ LEVEL_5 = "b94cc4c"
 LEVEL_6 = "bfe9eca"
 #: Version 0.4.0.
 LEVEL_7 = "dc631c1"
+#: Version 0.5.0.
+LEVEL_8 = "fdfbe36"
 
 
 def prefix(commit: str) -> Path:

@@ -85,5 +85,9 @@ class InterfacesOfLevel7Test(InterfacesTest):
     release = released.LEVEL_7
 
 
+class InterfacesOfLevel8Test(InterfacesTest):
+    release = released.LEVEL_8
+
+
 if __name__ == "__main__":
     harness.main()

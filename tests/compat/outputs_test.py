@@ -16,7 +16,7 @@ import survey
 WITHOUT_JSON = {
     "meta GET": "/ /ping /remove-meta /backup-extras",
     "meta POST": "/execute /enlist /leave /remove /remove-meta /confirm-removal /expect-data /announce /remove-data "
-                 "/copy-shard /remove-shard /restore /backups /merges /truncate-shards /user /role",
+                 "/copy-shard /remove-shard /restore /backups /merges /merges/claim /truncate-shards /user /role",
     "admin GET": "/ping /ui/",
 }
 #: Set by main(). Otherwise `join` and `leave` would reach whatever listens on this machine's default ports.
@@ -54,6 +54,9 @@ class ReleasesTest(unittest.TestCase):
 
     def test_level_7(self):
         self.compare(released.LEVEL_7)
+
+    def test_level_8(self):
+        self.compare(released.LEVEL_8)
 
 
 class ShapesTest(unittest.TestCase):

@@ -20,7 +20,9 @@ import command_ids
 import offered
 import record_disks
 import record_jobs
+import record_moves
 import record_notes
+import s3_server
 import wire
 
 HOST = record_jobs.HOST
@@ -161,6 +163,7 @@ def write_json(release, name, value):
 
 def main():
     release, = sys.argv[1:]
+    s3_server.leave_the_network()
     fixture(release, "").mkdir(exist_ok=True)
     harness.BIN = released.programs(release)
     with harness.Cluster(0) as cluster:
@@ -176,6 +179,8 @@ def main():
             write_json(release, "notes.json", record_notes.record(out))
         if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6):
             write_json(release, "disks.json", record_disks.record(out))
+        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6, released.LEVEL_7):
+            write_json(release, "moves.json", record_moves.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

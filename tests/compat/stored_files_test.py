@@ -46,6 +46,18 @@ class ServerCase(unittest.TestCase):
         else:
             self.assertEqual(actual, expected, place)
 
+    def start_and_expect(self, responses):
+        def are_as_recorded():
+            """A new leader needs a moment to say what a task waits for."""
+            try:
+                for target, expected in responses.items():
+                    self.assert_contains(self.node.get_json(target, timeout=30), expected, target)
+            except AssertionError as error:
+                raise ValueError(error) from error
+            return True
+        wait_ready(self.node.start())
+        pc.wait_for("the responses are as recorded", are_as_recorded, 20, 0.1)
+
     def restart_at_the_supported_level(self):
         pc.wait_for("the feature level rises",
                     lambda: self.node.state()["feature_level"] == self.node.supported_level())
@@ -130,21 +142,16 @@ class StoredFilesOfLevel7Test(StoredFilesTest):
     release = released.LEVEL_7
 
 
+class StoredFilesOfLevel8Test(StoredFilesTest):
+    release = released.LEVEL_8
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
     def assert_responses(self, *kinds):
-        def are_as_recorded():
-            """A new leader needs a moment to say what a task waits for."""
-            try:
-                for kind in kinds:
-                    for target, expected in recorded(self.release, "responses.json")[kind].items():
-                        self.assert_contains(self.node.get_json(target, timeout=30), expected, target)
-            except AssertionError as error:
-                raise ValueError(error) from error
-            return True
-        wait_ready(self.node.start())
-        pc.wait_for("the responses are as recorded", are_as_recorded, 20, 0.1)
+        responses = recorded(self.release, "responses.json")
+        self.start_and_expect({target: body for kind in kinds for target, body in responses[kind].items()})
 
     def test_snapshot_and_log(self):
         self.place("jobs")
@@ -169,6 +176,10 @@ class JobsAndRestoresOfLevel6Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfLevel7Test(JobsAndRolesTest):
     release = released.LEVEL_7
+
+
+class JobsAndRestoresOfLevel8Test(JobsAndRolesTest):
+    release = released.LEVEL_8
 
 
 class ShardNotesTest(ServerCase):
@@ -210,6 +221,10 @@ class ShardNotesOfLevel7Test(ShardNotesTest):
     release = released.LEVEL_7
 
 
+class ShardNotesOfLevel8Test(ShardNotesTest):
+    release = released.LEVEL_8
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -246,6 +261,27 @@ class DisksAndPlacementTest(ServerCase):
         run(program("influxd-ctl"), "backup", "-verify", directory)
         usage = run(program("influxd-ctl"), "usage", "-o", "json", "-db", "in_log", directory)
         self.assertEqual([entry["name"] for entry in json.loads(usage)["measurements"]], ["m"])
+
+
+class DisksAndPlacementOfLevel8Test(DisksAndPlacementTest):
+    release = released.LEVEL_8
+
+
+class DatabaseMovesTest(ServerCase):
+    """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
+
+    release = released.LEVEL_8
+
+    def assert_moves_are_whole(self):
+        expected = recorded(self.release, "moves.json")
+        self.start_and_expect(expected["responses"])
+        self.assertEqual(harness.state_of(self.node)["Databases"], expected["databases"])
+
+    def test_snapshot_and_log(self):
+        self.place("moves")
+        self.assert_moves_are_whole()
+        self.restart_at_the_supported_level()
+        self.assert_moves_are_whole()
 
 
 if __name__ == "__main__":

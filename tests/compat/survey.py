@@ -216,6 +216,9 @@ class Survey:
                  "restore -y -db db -newdb copy {root}/all")
         self.ctl("usage -db db {root}/all", "restore -merge -dry-run -db db {root}/all",
                  "restore -merge -y -db db -newdb copy {root}/all")
+        self.request("POST", "/merges/claim?database=db&runner=1&hold=1m", "/merges/claim?database=db&runner=1&hold=0s",
+                     "/merges/claim")
+        self.ctl("restore -cluster -y {root}/all")
         restore_kit.drop(self.cluster, "copy")
         restore_kit.kill_at(self.cluster, "plan", "after", "restore", "-y", "-db", "db", "-newdb", "open",
                             f"{self.cluster.root}/all")
@@ -313,6 +316,17 @@ class Survey:
             server.kill()
         self.ctl("status", "health", "show", "jobs", flags=("-timeout", "2s"))
 
+    def rebuild(self):
+        """A new cluster takes the place of the stopped one."""
+        if "-cluster" not in self.offered["influxd-ctl"]["restore"]:
+            return
+        with operator_kit.Cluster(1) as cluster:
+            cluster.nodes[0].bin_dir = self.cluster.bin_dir
+            cluster.form().join_data(2, operator_kit.QUICK)
+            cluster.bin_dir, self.cluster = self.cluster.bin_dir, cluster
+            self.ctl("restore -cluster -dry-run {root}/all", "restore -cluster -no-subscriptions -y {root}/all")
+            cluster.wait_for_count("db", 400)
+
 
 def take(release, programs):
     """Runs the steps of `release` with these programs."""
@@ -323,7 +337,7 @@ def take(release, programs):
         survey = Survey(cluster, release)
         for phase in (survey.setup, survey.access, survey.plans, survey.placement_and_maintenance, survey.jobs,
                       survey.backups, survey.strays, survey.lost_shard, survey.running_job, survey.node_down,
-                      survey.servers, survey.local_nodes, survey.no_server):
+                      survey.servers, survey.local_nodes, survey.no_server, survey.rebuild):
             survey.phase = phase.__name__
             phase()
         return survey

@@ -118,7 +118,8 @@ foreach(name answers_test quick_return_test reboot_test)
 endforeach()
 almanac_data_node_test(telegraf_test 400 long)
 almanac_data_node_test(old_tools_test 600 long)
-almanac_data_node_test(upgrade_test 900 long)
+almanac_data_node_test(old_buckets_test 240 long)
+almanac_data_node_test(upgrade_test 1500 long)
 # The faults are injected into a real node's system calls.
 add_test(NAME real_nodes_fault_sweep_test
          COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/fault_sweep_test.py

@@ -61,5 +61,9 @@ class ToolOfLevel7(ToolOfLevel5):
     release = released.LEVEL_7
 
 
+class ToolOfLevel8(ToolOfLevel5):
+    release = released.LEVEL_8
+
+
 if __name__ == "__main__":
     scenario.main()

@@ -124,6 +124,10 @@ class MovesOfLevel7(MovesOfLevel4):
     release, level = released.LEVEL_7, 7
 
 
+class MovesOfLevel8(MovesOfLevel4):
+    release, level = released.LEVEL_8, 8
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -165,11 +169,66 @@ class Rebalances(UpgradeCase):
         self.cluster.wait_for_count("other", 4000)
 
 
+class DatabaseMoves(UpgradeCase):
+    """The servers of 0.5.0 begin to move a database of four shards as a whole, under writes."""
+
+    def move_across(self, step, upgrade):
+        self.doCleanups()
+        self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s"}))
+        for server in self.cluster.nodes:
+            server.bin_dir = released.programs(released.LEVEL_8)
+        self.cluster.form().must("placement", "together")
+        (source,) = self.cluster.join_data(1, kit.QUICK)
+        self.cluster.create_database(DATABASE, 1)
+        source.write(DATABASE, [line for day in range(4) for line in lines(range(1000), day)])
+        (destination,) = self.cluster.join_data(1, kit.QUICK)
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", destination.tcp)
+
+        def has_ended_together(job):
+            self.assertEqual(len({frozenset(owners) for owners in self.cluster.shards(DATABASE).values()}), 1)
+            return job["finished"]
+
+        job = self.start("rebalance")
+        self.wait_step(job, step)
+        self.cluster.must("jobs", "pause", str(job))   # Otherwise the step would end before the leader changes.
+        with shard_load.Load([source, destination], DATABASE, pause=0.1) as load:
+            load.wait_for(40)
+            upgrade(sorted(self.cluster.nodes, key=lambda server: server is self.cluster.leader()))
+            self.assertFalse(has_ended_together(self.job(job)))
+            self.cluster.must("jobs", "resume", str(job))
+            self.wait_job(job, "ends", has_ended_together, 120)
+            load.wait_for(40)
+        self.assert_ends(job)
+        for shard in range(1, 5):
+            self.assert_only_on([destination], shard=shard)
+        self.cluster.wait_complete(load)
+        self.cluster.check_whole()
+
+    def test_a_database_move_finishes_after_an_upgrade(self):
+        def upgrade_all(servers):
+            for server in servers:
+                self.upgrade(server)
+                self.cluster.wait_equal()
+            pc.wait_for("the feature level rises", lambda: servers[0].state()["feature_level"] > 8)
+        for step in ("copy", "catch-up", "retire"):
+            with self.subTest(step):
+                self.move_across(step, upgrade_all)
+
+    def test_a_mixed_cluster_finishes_a_database_move(self):
+        def upgrade_one(servers):
+            self.upgrade(servers[0])
+            self.lead(servers[0])
+        self.move_across("copy", upgrade_one)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], 8)
+
+
 class Refills(UpgradeCase):
+    release = released.LEVEL_6
+
     def test_a_rolling_upgrade_in_the_middle_of_a_refill(self):
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s", "auto-refill": "true"}))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(released.LEVEL_6)
+            server.bin_dir = released.programs(self.release)
         kept, emptied = self.cluster.begin(2)
         kept.write(DATABASE, [line for day in range(8) for line in lines(range(1000), day)], consistency="all")
         leader = self.cluster.leader()
@@ -185,6 +244,10 @@ class Refills(UpgradeCase):
             self.assert_only_on([kept, emptied], shard=shard)
         self.cluster.let_the_leader_see()
         self.assertEqual(len(self.cluster.leader().get_json("/jobs")["jobs"]), 1, "an unmarked disk is not a new one")
+
+
+class RefillsOfLevel8(Refills):
+    release = released.LEVEL_8
 
 
 class Restores(UpgradeCase):
@@ -265,6 +328,10 @@ class Restores(UpgradeCase):
 
 class RestoresOfLevel6(Restores):
     release, level = released.LEVEL_6, 6
+
+
+class RestoresOfLevel8(Restores):
+    release, level = released.LEVEL_8, 8
 
 
 class LostShards(UpgradeCase):
