@@ -89,14 +89,22 @@ class Host:
             f"lowerdir={os.environ['ALMANAC_TEST_ROOT']},upperdir={folder / name}/upper,workdir={folder / name}/work")
         stack.callback(run, "umount", self.root)
         (self.root / "etc/hosts").write_text(Path("/etc/hosts").read_text())
-        command = [*stack.enter_context(in_new_cgroup()), *NSPAWN, "--console=pipe", f"--directory={self.root}",
-                   f"--machine=almanac-{os.getpid()}-{name}", f"--hostname={name}", "--resolv-conf=off",
-                   "--system-call-filter=@memlock",  # Telegraf hangs if it cannot lock its secrets in memory.
-                   f"--network-namespace-path={namespace}" if namespace else "--private-network", "--boot"]
+        self._command = [*NSPAWN, "--console=pipe", f"--directory={self.root}",
+                         f"--machine=almanac-{os.getpid()}-{name}", f"--hostname={name}", "--resolv-conf=off",
+                         "--system-call-filter=@memlock",  # Telegraf hangs if it cannot lock its secrets in memory.
+                         f"--network-namespace-path={namespace}" if namespace else "--private-network", "--boot"]
+        self._powered = stack.enter_context(contextlib.ExitStack())
+        self.power_on()
+
+    def power_on(self) -> "Host":
+        """Cuts the power first if the host runs. A host that reboots itself stays off until this call."""
+        self._powered.close()
         with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        stack.callback(self._power_off)
+            self.process = subprocess.Popen([*self._powered.enter_context(in_new_cgroup()), *self._command],
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self._powered.callback(self._power_off)
         self.init = 0
+        return self
 
     def wait_booted(self) -> "Host":
         def is_booted() -> bool:
