@@ -26,6 +26,7 @@ if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its o
   target_sources(influxd-meta PRIVATE influxd_meta/allocator.cc)
   target_link_libraries(influxd-meta PRIVATE mimalloc)
 endif()
+almanac_program(influxd-gateway SOURCES influxd_gateway/main.cc DEPS almanac_gateway almanac_http_server)
 almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
 # The second name under which document users know the tool.
 add_custom_command(TARGET influxd-ctl POST_BUILD

@@ -221,6 +221,9 @@ Session::Peer Session::Look() {
   return Peer::kSentMore;
 }
 
+// The library reads nothing behind a close_notify, so it has not met the end of the socket.
+bool Session::has_close_notify() const { return !pipe_->has_ended && !is_broken_; }
+
 void Session::SendCloseNotify() {
   if (is_broken_ || !SSL_is_init_finished(ssl_.get()) || std::exchange(said_close_, true)) return;
   ERR_clear_error();

@@ -52,6 +52,9 @@ class Session {
   /// socket, but no bytes from the next Read().
   [[nodiscard]] Peer Look();
 
+  /// After kEnded: whether the peer has announced the end, and not merely closed its socket.
+  [[nodiscard]] bool has_close_notify() const;
+
   /// Says that nothing more comes, if the socket has room for it. Once.
   void SendCloseNotify();
 

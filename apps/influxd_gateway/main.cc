@@ -1,0 +1,194 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// influxd-gateway: flags, signals, and the effects of src/gateway.
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "apps/version.h"
+#include "base/go/go_flags.h"
+#include "base/journal.h"
+#include "base/log.h"
+#include "base/log_queue.h"
+#include "base/os/named_file.h"
+#include "base/os/posix_file_system.h"
+#include "base/os/service_manager.h"
+#include "base/random.h"
+#include "gateway/setup.h"
+#include "http/client/environment.h"
+#include "http/server/server.h"
+
+namespace almanac {
+namespace {
+
+constexpr const char* kUsage =
+    R"(Stands in front of a data node's TCP port, so that other nodes read right answers from it.
+
+Usage: influxd-gateway run [flags]
+       influxd-gateway version
+
+  -config PATH      the data node's configuration file; its INFLUXDB_* variables apply too
+                    (default: the file that influxd would read)
+  -hostname NAME    only if influxd is started with this flag
+  -listen ADDRESS   where the gateway takes the node's callers; separate several with commas
+                    (default 127.0.0.1:8087,[::1]:8087)
+  -node ADDRESS     where the gateway reaches the node (default: the node's bind-address)
+  -metrics ADDRESS  also serve /metrics here, without TLS and without access to the node
+
+The gateway listens only while the node does. See docs/gateway.md.
+)";
+constexpr std::uint64_t kConfigBytesMax = 1U << 20U;
+
+struct Flags {
+  std::string config;
+  std::string hostname;
+  std::string listen;
+  std::string node;
+  std::string metrics;
+};
+
+std::string Variable(const char* name) {
+  const std::string prefix = std::string(name) + "=";
+  for (char** each = environ; *each != nullptr; ++each) {
+    if (std::string_view(*each).starts_with(prefix)) return *each + prefix.size();
+  }
+  return "";
+}
+
+Result<server::NodeConfig> LoadNodeConfig(const Flags& flags, FileSystem& files) {
+  std::string path = flags.config.empty() ? Variable("INFLUXDB_CONFIG_PATH") : flags.config;
+  for (const std::string& folder :
+       {Variable("HOME") + "/.influxdb", std::string("/etc/influxdb")}) {
+    const std::string usual = folder + "/influxdb.conf";
+    if (path.empty() && ::access(usual.c_str(), F_OK) == 0) path = usual;
+  }
+  const Result<std::string> text =
+      path.empty() || path == "/dev/null" ? "" : ReadNamedFile(files, path, kConfigBytesMax);
+  if (!text) return Annotate(text.error(), "-config");
+  Result<server::NodeConfig> config = server::ReadNodeConfig(*text, Variable);
+  if (!config) return Annotate(config.error(), "configuration " + path);
+  if (!flags.hostname.empty()) config->hostname = flags.hostname;
+  return config;
+}
+
+Result<std::unique_ptr<http::Server>> ServeMetrics(const std::string& address, EventLoop& loop,
+                                                   const gateway::Gateway& gateway) {
+  if (address.empty()) return nullptr;
+  http::ServerOptions options;
+  options.address = address;
+  options.threads = 1;
+  options.connections_max = 64;
+  options.body_bytes_max = [](std::string_view /*path*/) { return std::size_t{0}; };
+  return http::Server::Listen(options, loop.clock(), [&](std::shared_ptr<http::Exchange> exchange) {
+    loop.Post([&gateway, exchange = std::move(exchange)] {
+      http::Response response;
+      if (exchange->request().path == "/metrics") {
+        response.headers.Add("Content-Type", gateway::kMetricsContentType);
+        response.body = http::Body(gateway.state().Metrics());
+      } else {
+        response.status = 404;
+      }
+      exchange->Respond(std::move(response));
+    });
+  });
+}
+
+/// Returns after SIGINT or SIGTERM. SIGHUP reloads the certificate.
+void AwaitStop(const sigset_t& signals, tls::ServerContext* certificate) {
+  for (int signal = 0; ::sigwait(&signals, &signal) == 0 && signal == SIGHUP;) {
+    const Status loaded = certificate == nullptr ? Status() : certificate->Reload();
+    if (!loaded) log::Warn("Keeping the previous certificate", {{"error", loaded.error().message}});
+  }
+}
+
+Status Serve(const Flags& flags, const sigset_t& signals) {
+  const SystemClock clock;
+  PosixFileSystem files;
+  auto options = LoadNodeConfig(flags, files).and_then([&](server::NodeConfig config) {
+    return gateway::PrepareGateway(std::move(config), flags.listen, flags.node, clock);
+  });
+  if (!options) return tl::unexpected(options.error());
+  options->first_start = SystemRandom().Next() >> 1U;
+  const auto loop = EventLoop::Create(clock);
+  if (!loop) return tl::unexpected(loop.error());
+  http::ClientOptions to_servers;
+  to_servers.tls.insecure = options->config.meta_insecure_tls;
+  const auto client = http::Client::Create(clock, to_servers);
+  if (!client) return tl::unexpected(client.error());
+  gateway::Gateway gateway(*options, **loop, **client, files);
+  const auto metrics = ServeMetrics(flags.metrics, **loop, gateway);
+  if (!metrics) return Annotate(metrics.error(), "-metrics");
+  log::Info("Gateway starting", {{"version", apps::kVersion},
+                                 {"name", options->config.TcpAddress()},
+                                 {"node", options->node.address.ToString()},
+                                 {"tls", options->config.uses_tls}});
+  (*loop)->Post([&] { gateway.Start(); });
+  // By then the gateway listens if the node does, so the service manager may send callers to it.
+  (*loop)->RunAt(clock.Now() + std::chrono::milliseconds(200),
+                 [] { ServiceManager(Variable("NOTIFY_SOCKET")).Tell("READY=1"); });
+  Thread thread("gateway", [&] { (*loop)->Run(); });
+  AwaitStop(signals, options->tls.get());
+  log::Info("Gateway stopping");
+  (*loop)->Stop();
+  thread.Join();
+  (*client)->Stop();
+  return {};
+}
+
+int Run(const Flags& flags) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  std::signal(SIGPIPE, SIG_IGN);
+  // Each caller needs two descriptors.
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
+  http::AdoptEnvironment(Variable);
+  log::StartQueue();
+  const Status served = Serve(flags, signals);
+  if (!served) log::Failure("Cannot start", {{"error", served.error().message}});
+  log::FlushQueue();
+  return served ? 0 : 1;
+}
+
+int Main(const std::vector<std::string>& arguments) {
+  log::DetectJournal(Variable("JOURNAL_STREAM"));
+  log::Configure({});
+  std::size_t at = !arguments.empty() && !arguments[0].starts_with('-') ? 1 : 0;
+  const std::string command = at == 1 ? arguments[0] : "";
+  Flags flags;
+  const Status parsed = GoFlags()
+                            .String("config", &flags.config)
+                            .String("hostname", &flags.hostname)
+                            .String("listen", &flags.listen)
+                            .String("node", &flags.node)
+                            .String("metrics", &flags.metrics)
+                            .Parse(arguments, &at);
+  if (command == "help" || (!parsed && parsed.error().code == ErrorCode::kNotFound)) {
+    std::fputs(kUsage, stdout);
+    return 0;
+  }
+  if (!parsed || at < arguments.size() || (command != "run" && command != "version")) {
+    log::Failure("Wrong usage; see influxd-gateway help",
+                 {{"error", parsed ? "expected the command run or version, and then only flags"
+                                   : parsed.error().message}});
+    return 2;
+  }
+  if (command == "run") return Run(flags);
+  std::printf("influxd-gateway v%s (git: %s %s)\n", apps::kVersion, apps::kBranch, apps::kCommit);
+  return 0;
+}
+
+}  // namespace
+}  // namespace almanac
+
+int main(int argc, char** argv) { return almanac::Main({argv + 1, argv + argc}); }

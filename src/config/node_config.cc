@@ -1,0 +1,122 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "config/node_config.h"
+
+#include <cctype>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "base/go/go_bool.h"
+#include "base/os/socket.h"
+#include "base/text/ascii.h"
+#include "config/toml_text.h"
+
+namespace almanac::server {
+namespace {
+
+/// A data node ignores the case of keys.
+const toml::node* FindNodeKey(const toml::node* section, std::string_view key) {
+  if (section == nullptr || !section->is_table()) return nullptr;
+  for (const auto& [name, value] : *section->as_table()) {
+    if (EqualsIgnoreCase(name.str(), key)) return &value;
+  }
+  return nullptr;
+}
+
+class NodeConfigReader {
+ public:
+  NodeConfigReader(const toml::table& file, const std::function<std::string(const char*)>& variable)
+      : file_(file), variable_(variable) {}
+
+  template <typename Value>
+  void Read(const std::string& section, const std::string& key, Value* out) {
+    const toml::node* table = section.empty() ? &file_ : FindNodeKey(&file_, section);
+    if (table == nullptr && section == "coordinator") table = FindNodeKey(&file_, "cluster");
+    const toml::node* value = FindNodeKey(table, key);
+    if (value != nullptr && !Take(*value, out)) {
+      status_ = Fail(ErrorCode::kInvalid,
+                     (section.empty() ? "" : "[" + section + "] ") + key + " has the wrong type");
+    }
+    std::string name = "INFLUXDB_" + (section.empty() ? "" : section + "_") + key;
+    for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
+    const std::string text = variable_(name.c_str());
+    if (!text.empty() && !Parse(text, out)) {
+      status_ = Fail(ErrorCode::kInvalid, name + " must be true or false");
+    }
+  }
+
+  [[nodiscard]] const Status& status() const { return status_; }
+
+ private:
+  template <typename Value>
+  static bool Take(const toml::node& value, Value* out) {
+    *out = value.value_exact<Value>().value_or(Value());
+    return value.is<Value>();
+  }
+  static bool Take(const toml::node& value, std::vector<std::string>* out) {
+    if (!value.is_array()) return false;
+    for (const toml::node& each : *value.as_array()) {
+      if (!Take(each, &out->emplace_back())) return false;
+    }
+    return true;
+  }
+
+  static bool Parse(const std::string& text, std::string* out) {
+    *out = text;
+    return true;
+  }
+  static bool Parse(const std::string& text, bool* out) {
+    *out = ParseGoBool(text).value_or(false);
+    return ParseGoBool(text).has_value();
+  }
+  static bool Parse(const std::string& text, std::vector<std::string>* out) {
+    out->clear();
+    std::istringstream list(text);
+    for (std::string each; std::getline(list, each, ',');) out->push_back(each);
+    return true;
+  }
+
+  const toml::table& file_;
+  const std::function<std::string(const char*)>& variable_;
+  Status status_;
+};
+
+}  // namespace
+
+std::string NodeConfig::TcpAddress() const {
+  const HostPort bound = ParseHostPort(bind_address).value_or(HostPort());
+  if (!bound.host.empty() && bound.host != "0.0.0.0" && bound.host != "::") return bind_address;
+  const std::string host = hostname.empty() ? "localhost" : hostname;
+  return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" +
+         std::to_string(bound.port);
+}
+
+Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
+                                  const std::function<std::string(const char*)>& variable) {
+  const Result<toml::table> file = ParseToml(toml_text);
+  if (!file) return tl::unexpected(file.error());
+  NodeConfig config{.meta_dir = variable("HOME") + "/.influxdb/meta"};
+  NodeConfigReader reader(*file, variable);
+  reader.Read("", "hostname", &config.hostname);
+  reader.Read("", "bind-address", &config.bind_address);
+  reader.Read("meta", "dir", &config.meta_dir);
+  reader.Read("meta", "meta-tls-enabled", &config.meta_tls);
+  reader.Read("meta", "meta-insecure-tls", &config.meta_insecure_tls);
+  reader.Read("meta", "meta-auth-enabled", &config.meta_auth);
+  reader.Read("meta", "meta-internal-shared-secret", &config.meta_secret);
+  reader.Read("coordinator", "https-enabled", &config.uses_tls);
+  reader.Read("coordinator", "https-insecure-tls", &config.insecure_tls);
+  reader.Read("coordinator", "https-certificate", &config.certificate);
+  reader.Read("coordinator", "https-private-key", &config.private_key);
+  reader.Read("tls", "min-version", &config.tls_policy.min_version);
+  reader.Read("tls", "max-version", &config.tls_policy.max_version);
+  reader.Read("tls", "ciphers", &config.tls_policy.ciphers);
+  if (!reader.status()) return tl::unexpected(reader.status().error());
+  if (!ParseHostPort(config.bind_address)) {
+    return Fail(ErrorCode::kInvalid, "bind-address must be HOST:PORT or :PORT");
+  }
+  return config;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,45 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of a data node's configuration that its gateway needs.
+//
+// Layer: config. Pure.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "tls/settings.h"
+
+namespace almanac::server {
+
+struct NodeConfig {
+  std::string hostname{};
+  std::string bind_address = ":8088";
+
+  std::string meta_dir{};
+  bool meta_tls = false;
+  bool meta_insecure_tls = false;
+  bool meta_auth = false;
+  std::string meta_secret{};
+
+  // Of the TCP port.
+  bool uses_tls = false;
+  bool insecure_tls = false;
+  std::string certificate{};
+  std::string private_key{};
+  tls::Policy tls_policy{};
+
+  /// The node's TCP address in the metadata.
+  [[nodiscard]] std::string TcpAddress() const;
+};
+
+/// Reads `toml_text` as a data node does, and ignores all other keys. The variables INFLUXDB_*
+/// override it; `variable` returns an empty text for one that is not set. An error names the key,
+/// but never its value.
+[[nodiscard]] Result<NodeConfig> ReadNodeConfig(
+    std::string_view toml_text, const std::function<std::string(const char*)>& variable);
+
+}  // namespace almanac::server

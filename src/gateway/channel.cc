@@ -1,0 +1,167 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/channel.h"
+
+#include <utility>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+namespace almanac::gateway {
+namespace {
+
+/// A data node's own values, so that an idle connection outlasts the same network faults.
+constexpr int kKeepAliveSeconds = 15;
+constexpr int kKeepAliveCount = 9;
+
+void SetSocketNumber(int fd, int level, int name, int value) {
+  ::setsockopt(fd, level, name, &value, sizeof value);
+}
+
+void SetResetOnClose(int fd, bool resets) {
+  const linger option{resets ? 1 : 0, 0};
+  ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &option, sizeof option);
+}
+
+bool IsWritableNow(int fd) {
+  pollfd asked{fd, POLLOUT, 0};
+  return ::poll(&asked, 1, 0) == 1;
+}
+
+}  // namespace
+
+Result<UniqueFd> ListenForAskers(const HostPort& address) {
+  Result<UniqueFd> listener = ListenTcp(address);
+  if (!listener) return listener;
+  SetSocketNumber(listener->get(), IPPROTO_IP, IP_TRANSPARENT, 1);
+  // Accepted sockets inherit this, so none is ever closed cleanly by a crash.
+  SetResetOnClose(listener->get(), true);
+  // One query opens a connection for each of its aggregates.
+  ::listen(listener->get(), SOMAXCONN);
+  return listener;
+}
+
+Channel::Channel(EventLoop& loop, UniqueFd socket, const tls::ServerContext* tls, Task on_ready)
+    : loop_(loop), socket_(std::move(socket)), state_(State::kHandshaking) {
+  if (tls != nullptr) tls_ = tls->Accept(socket_.get());
+  Watch(tls != nullptr, std::move(on_ready));
+}
+
+Channel::Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready) : loop_(loop) {
+  Result<UniqueFd> socket = StartConnectTcp(node.address);
+  if (!socket) {
+    Abandon(socket.error().message);
+    return;
+  }
+  socket_ = std::move(*socket);
+  if (node.tls) tls_ = node.tls->Connect(socket_.get(), node.name);
+  Watch(node.tls != nullptr, std::move(on_ready));
+}
+
+void Channel::Watch(bool uses_tls, Task on_ready) {
+  const int fd = socket_.get();
+  SetResetOnClose(fd, true);
+  SetUserTimeout(fd, {});  // A reader may pause for any time.
+  SetSocketNumber(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveSeconds);
+  SetSocketNumber(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveSeconds);
+  SetSocketNumber(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveCount);
+  if (uses_tls && !tls_) return Abandon("out of memory");
+  const Status watched = loop_.Watch(fd, Readiness::kReadable,
+                                     [this, on_ready = std::move(on_ready)](Readiness ready) {
+                                       if (Has(ready, Readiness::kReadable | Readiness::kBroken))
+                                         may_have_bytes_ = true;
+                                       // The loop would report it in every turn. No operation
+                                       // blocks on such a socket any more.
+                                       if (Has(ready, Readiness::kBroken)) Unwatch();
+                                       on_ready();
+                                     });
+  is_watched_ = watched.has_value();
+  if (!watched) Abandon(watched.error().message);
+}
+
+void Channel::Unwatch() {
+  if (std::exchange(is_watched_, false)) loop_.Unwatch(socket_.get());
+}
+
+void Channel::Abandon(std::string why) {
+  state_ = State::kFailed;
+  failure_ = std::move(why);
+}
+
+Channel::State Channel::Open() {
+  if (state_ == State::kConnecting) {
+    if (!IsWritableNow(socket_.get())) {
+      Want(Readiness::kWritable);
+    } else if (const Status connected = ConnectOutcome(socket_.get()); !connected) {
+      Abandon(connected.error().message);
+    } else {
+      state_ = State::kHandshaking;
+    }
+  }
+  if (state_ != State::kHandshaking) return state_;
+  using Step = tls::Session::Step;
+  const Step step = tls_ ? tls_->Handshake() : Step::kDone;
+  if (step == Step::kDone) {
+    state_ = State::kOpen;
+  } else if (step == Step::kFailed || !is_watched_) {
+    Abandon(tls_->failure());
+  } else {
+    Want(step == Step::kWantsRead ? Readiness::kReadable : Readiness::kWritable);
+  }
+  return state_;
+}
+
+IoOutcome Channel::Read(std::span<char> into) {
+  using Kind = IoOutcome::Kind;
+  IoOutcome got;
+  if (may_have_bytes_ || !is_watched_ || (tls_ && tls_->HasPending())) {
+    got = tls_ ? tls_->Read(into) : ReadSome(socket_.get(), into);
+  }
+  // The loop reports any further bytes, so each connection gets one read in a turn.
+  may_have_bytes_ = false;
+  if (got.kind == Kind::kWouldBlock) Want(Readiness::kReadable);
+  // The system reports a reset only once. If a send has got it, a read sees an ordinary end.
+  const bool is_unclean = has_send_failed_ || (tls_ && !tls_->has_close_notify());
+  if ((got.kind == Kind::kEnded && is_unclean) || (got.kind == Kind::kWouldBlock && !is_watched_)) {
+    return {Kind::kFailed};
+  }
+  return got;
+}
+
+bool Channel::Send(ByteQueue& queue) {
+  const std::size_t before = queue.size();
+  while (!queue.empty() && !is_broken()) {
+    const std::string_view piece = queue.front();
+    const IoOutcome put = tls_ ? tls_->Write({&piece, 1}) : WriteSome(socket_.get(), {&piece, 1});
+    if (put.kind == IoOutcome::Kind::kWouldBlock) {
+      Want(Readiness::kWritable);
+      return queue.size() < before;
+    }
+    has_send_failed_ = put.kind != IoOutcome::Kind::kMoved;
+    queue.Remove(put.bytes);
+  }
+  queue.Clear();
+  return before > 0;
+}
+
+bool Channel::EndSending() {
+  if (has_ended_sending_ || is_broken()) return true;
+  if (tls_ && !IsWritableNow(socket_.get())) {
+    Want(Readiness::kWritable);
+    return false;
+  }
+  if (tls_) tls_->SendCloseNotify();
+  ::shutdown(socket_.get(), SHUT_WR);
+  has_ended_sending_ = true;
+  return true;
+}
+
+void Channel::AllowClose() { SetResetOnClose(socket_.get(), false); }
+
+void Channel::Wait() {
+  if (is_watched_) loop_.SetInterest(socket_.get(), std::exchange(wanted_, Readiness::kNone));
+}
+
+}  // namespace almanac::gateway

@@ -1,0 +1,81 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// One TCP connection on the event loop, with or without TLS. Unless it is closed explicitly, it
+// ends with a reset, even if the process dies.
+//
+// Layer: gateway.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+
+#include "base/os/event_loop.h"
+#include "base/os/socket.h"
+#include "gateway/byte_queue.h"
+#include "tls/context.h"
+
+namespace almanac::gateway {
+
+/// How the gateway reaches its node.
+struct NodeEndpoint {
+  SocketAddress address;
+  std::shared_ptr<const tls::ClientContext> tls{};  ///< Null without TLS.
+  std::string name{};                               ///< The host name in its certificate.
+};
+
+/// Confined to the loop. No operation blocks; one that cannot continue asks for a call of
+/// `on_ready`, which takes effect at the next Wait().
+class Channel {
+ public:
+  enum class State : std::uint8_t { kConnecting, kHandshaking, kOpen, kFailed };
+
+  /// Takes an accepted socket. `tls` may be null. `on_ready` may destroy the channel.
+  Channel(EventLoop& loop, UniqueFd socket, const tls::ServerContext* tls, Task on_ready);
+  /// Connects to the node.
+  Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready);
+  ~Channel() { Unwatch(); }
+  Channel(const Channel&) = delete;
+  Channel& operator=(const Channel&) = delete;
+
+  /// Continues to connect. The other operations need kOpen.
+  [[nodiscard]] State Open();
+  /// kEnded only after a clean close, which with TLS includes its close_notify.
+  [[nodiscard]] IoOutcome Read(std::span<char> into);
+  /// Returns whether any bytes have left the queue. After a failure, it discards them.
+  bool Send(ByteQueue& queue);
+  /// Closes the sending side cleanly. False if it must be called again.
+  bool EndSending();
+  /// Makes the destructor close the connection without a reset.
+  void AllowClose();
+  void Wait();
+
+  /// The peer has reset the connection, or both sides have closed it.
+  [[nodiscard]] bool is_broken() const { return !is_watched_ || has_send_failed_; }
+  /// Why the state is kFailed.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
+
+ private:
+  void Watch(bool uses_tls, Task on_ready);
+  void Unwatch();
+  void Abandon(std::string why);
+  void Want(Readiness readiness) { wanted_ = wanted_ | readiness; }
+
+  EventLoop& loop_;
+  UniqueFd socket_;
+  std::unique_ptr<tls::Session> tls_;
+  State state_ = State::kConnecting;
+  std::string failure_;
+  Readiness wanted_ = Readiness::kNone;
+  bool is_watched_ = false;
+  bool may_have_bytes_ = true;
+  bool has_send_failed_ = false;
+  bool has_ended_sending_ = false;
+};
+
+/// Listens for callers. With the right to do so, the socket also takes the connections that a
+/// `tproxy` rule steers to it. `address` has no host name.
+[[nodiscard]] Result<UniqueFd> ListenForAskers(const HostPort& address);
+
+}  // namespace almanac::gateway

@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Moves the bytes of one conversation between the caller's socket and the node's.
+//
+// Layer: gateway.
+#pragma once
+
+#include <memory>
+#include <span>
+
+#include "gateway/channel.h"
+#include "gateway/conversation.h"
+
+namespace almanac::gateway {
+
+/// The referenced objects must outlive every connection.
+struct ConnectionEnvironment {
+  EventLoop& loop;
+  SharedState& shared;
+  const NodeEndpoint& node;
+  const tls::ServerContext* tls = nullptr;
+  std::span<char> buffer{};  ///< For one read. It has at least ByteQueue::kPieceBytes.
+};
+
+/// Confined to the loop.
+class Connection {
+ public:
+  /// `on_ready` must call Advance(), and so must the creator.
+  Connection(const ConnectionEnvironment& env, UniqueFd socket, const Task& on_ready);
+  ~Connection() { env_.loop.Cancel(opening_timer_); }
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  /// Does what is possible without waiting. If it returns false, destroy the connection.
+  [[nodiscard]] bool Advance();
+  [[nodiscard]] const Conversation& conversation() const { return conversation_; }
+
+ private:
+  /// These two return whether they have made progress.
+  [[nodiscard]] bool ServeAsker();
+  [[nodiscard]] bool ServeNode();
+  [[nodiscard]] Channel::State OpenBoth();
+  /// Returns whether the conversation has ended, and the asker has been told.
+  [[nodiscard]] bool Finish();
+  [[nodiscard]] std::span<char> ReadBuffer() const;
+
+  const ConnectionEnvironment& env_;
+  const Task on_ready_;
+  Conversation conversation_;
+  Channel asker_;
+  std::unique_ptr<Channel> node_;  ///< Null after the node has ended it.
+  EventLoop::TimerId opening_timer_;
+  bool is_open_ = false;
+  bool has_failed_ = false;
+};
+
+}  // namespace almanac::gateway

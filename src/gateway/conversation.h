@@ -1,0 +1,117 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Applies the rules to the bytes of one connection.
+//
+// Layer: gateway. No I/O.
+//
+// Callers take a clean close for the end of a stream, for "no such copy" or for success. So only
+// the node's own clean close is passed on as one, and every other ending is a reset. After a reset,
+// an asker that has got no byte of the reply tries another owner.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "gateway/byte_queue.h"
+#include "gateway/rules.h"
+#include "gateway/shared_state.h"
+
+namespace almanac::gateway {
+
+/// The start of an iterator's stream is held back up to this size, so that a cut can fail over.
+inline constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20U;
+/// The largest read request. It has a query's condition, and about four bytes for each shard.
+inline constexpr std::size_t kInspectedBytesMax = std::size_t{4} << 20U;
+
+enum class Ending : std::uint8_t { kOpen, kClose, kReset };
+
+/// Thread-compatible. The caller reads from a side only while the conversation wants its bytes.
+class Conversation {
+ public:
+  /// `shared` must outlive this object.
+  explicit Conversation(SharedState& shared) : shared_(shared) {}
+  ~Conversation() { DropMessage(); }
+  Conversation(const Conversation&) = delete;
+  Conversation& operator=(const Conversation&) = delete;
+
+  void FromAsker(std::string_view bytes);
+  void FromNode(std::string_view bytes);
+  /// The asker has closed its sending side.
+  void AskerEnded();
+  /// If the conversation stays open, its next bytes for the node need a new connection.
+  void NodeEnded(Ending how);
+  /// Asks the gate again for a read that it has held.
+  void Resume();
+
+  [[nodiscard]] bool wants_asker() const;
+  [[nodiscard]] bool wants_node() const;
+  [[nodiscard]] ByteQueue& to_node() { return to_node_; }
+  [[nodiscard]] ByteQueue& to_asker() { return to_asker_; }
+  [[nodiscard]] bool has_bytes_for_asker() const { return !holds_back_ && !to_asker_.empty(); }
+  [[nodiscard]] bool is_relay() const { return phase_ == Phase::kRelay; }
+  [[nodiscard]] bool has_begun() const { return phase_ != Phase::kFirstByte; }
+  [[nodiscard]] bool has_asker_ended() const { return has_asker_ended_; }
+  /// It takes effect once the bytes for the asker are sent.
+  [[nodiscard]] Ending ending() const { return ending_; }
+  [[nodiscard]] std::optional<Refusal> refusal() const { return refusal_; }
+  /// The node's text, after Refusal::kNodeError.
+  [[nodiscard]] const std::string& node_error() const { return node_error_; }
+
+ private:
+  enum class Phase : std::uint8_t {
+    kFirstByte,
+    kRelay,
+    kHttp,     ///< As kRelay, but each response gets a header.
+    kRequest,  ///< Also between two requests.
+    kHeld,
+    kReply,
+    kPoints,
+    kNoPoints,  ///< Only the node's close may follow.
+  };
+
+  void Begin(std::string_view* bytes);
+  void TakeRequest(std::string_view* bytes);
+  void TakeReply(std::string_view* bytes);
+  void TakeHttpResponse(std::string_view bytes);
+  void TakePoints(std::string_view bytes);
+  /// Takes the next bytes of a record, and returns whether it is complete. The record goes to
+  /// `onward`, or to `message_` if that is null.
+  [[nodiscard]] bool TakeRecord(std::string_view* bytes, ByteQueue* onward);
+  [[nodiscard]] bool InspectsReply() const;
+  void JudgeRequest();
+  void JudgeReply();
+  void AwaitNextRequest();
+  /// Returns the queue for the node, which begins with the header byte on a new connection.
+  [[nodiscard]] ByteQueue& ToNode();
+  void DropMessage();
+  void Refuse(Refusal refusal);
+
+  SharedState& shared_;
+  ByteQueue to_node_{shared_.queues};
+  ByteQueue to_asker_{shared_.queues};
+  Phase phase_ = Phase::kFirstByte;
+  Ending ending_ = Ending::kOpen;
+  std::optional<Refusal> refusal_;
+  std::string node_error_;
+
+  std::string message_;      ///< The head of the present record; all of it, if it is inspected.
+  std::uint64_t left_ = 0;   ///< The bytes that this record still lacks after its head.
+  std::size_t charged_ = 0;  ///< Its part of SharedState::large_messages.
+  std::string early_;        ///< What the asker has sent behind a request that is not answered.
+  std::uint8_t request_type_ = 0;
+  ReadRequest request_;
+  bool was_behind_ = false;  ///< When `request_` was sent.
+  PointStream points_;
+
+  bool has_served_ = false;
+  bool needs_header_byte_ = false;
+  bool has_asker_ended_ = false;
+  bool holds_back_ = false;
+  bool awaits_status_line_ = false;
+};
+
+}  // namespace almanac::gateway

@@ -1,0 +1,241 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// Each rule of the gateway, on bytes that arrive one at a time.
+#include "gateway/conversation.h"
+
+#include <gtest/gtest.h>
+
+#include <list>
+
+#include "testing/manual_clock.h"
+
+namespace almanac::gateway {
+namespace {
+
+std::string BigEndianBytes(std::uint64_t number, unsigned size) {
+  std::string bytes;
+  while (size-- > 0) bytes += static_cast<char>(number >> (8 * size));
+  return bytes;
+}
+std::string RecordOf(int type, const std::string& message) {
+  return static_cast<char>(type) + BigEndianBytes(message.size(), 8) + message;
+}
+std::string FrameOf(const std::string& point) { return BigEndianBytes(point.size(), 4) + point; }
+/// For texts below 128 bytes.
+std::string TextField(int number, const std::string& text) {
+  return std::string{static_cast<char>(number * 8 + 2), static_cast<char>(text.size())} + text;
+}
+/// Reads shard 1 and `other_shard`.
+std::string ReadOf(int type, const std::string& third, char other_shard = 2,
+                   const std::string& measurement = TextField(1, "db")) {
+  return RecordOf(type, std::string{8, 1, 8, other_shard} + TextField(2, measurement) +
+                            TextField(3, type == 21 ? TextField(1, third) : third));
+}
+std::string TypedReply(char type) { return RecordOf(22, {0x10, type}); }
+std::string TraceFrame() {
+  return FrameOf(std::string{10, 0, 18, 0, 24, 0, 32, 0} + TextField(13, "t"));
+}
+
+std::string Drain(ByteQueue& queue) {
+  std::string bytes;
+  for (; !queue.empty(); queue.Remove(queue.front().size())) bytes += queue.front();
+  return bytes;
+}
+
+class GatewayConversation : public ::testing::Test {
+ protected:
+  GatewayConversation() {
+    RestartNode();
+    Judge({});
+  }
+  ~GatewayConversation() override {
+    all_.clear();
+    EXPECT_EQ(shared_.queues.used + shared_.large_messages.used, 0U);
+  }
+
+  void RestartNode() {
+    shared_.gate.NoteEnd();
+    shared_.gate.NoteListening();
+    shared_.gate.NoteFirstAnswer(clock_.Now());
+  }
+  void Judge(ReadVerdict verdict) {
+    shared_.gate.NoteVerdict(shared_.gate.start(), std::move(verdict), clock_.Now());
+  }
+  Conversation& last() { return all_.back(); }
+  /// Opens a connection, and returns what the node gets of `request`.
+  std::string Open(const std::string& request) {
+    all_.emplace_back(shared_);
+    EXPECT_EQ(Ask("\x02"), "\x02");
+    return Ask(request);
+  }
+  std::string Ask(const std::string& bytes) {
+    for (const char& byte : bytes) last().FromAsker({&byte, 1});
+    return Drain(last().to_node());
+  }
+  /// Returns what the asker gets.
+  std::string Answer(const std::string& bytes, Ending then = Ending::kOpen) {
+    for (const char& byte : bytes) last().FromNode({&byte, 1});
+    if (then != Ending::kOpen) last().NodeEnded(then);
+    return last().has_bytes_for_asker() ? Drain(last().to_asker()) : "";
+  }
+
+  testing::ManualClock clock_;
+  SharedState shared_{clock_, ReadGate(6)};
+  std::list<Conversation> all_;
+};
+
+TEST_F(GatewayConversation, AnEmptyReplyGetsTheTypeOfItsExpression) {
+  const std::vector<std::pair<std::string, int>> types = {{"", 1},
+                                                          {"v", 1},
+                                                          {"v::integer", 2},
+                                                          {"count(v::unsigned)", 2},
+                                                          {"mean(v::integer)", 1},
+                                                          {"max(v::string)", 1},
+                                                          {"sum(v::boolean)", 1},
+                                                          {"max(v::boolean)", 4},
+                                                          {"last(v::string)", 3},
+                                                          {"_seriesKey", 3},
+                                                          {"first(_tagKey::float)", 3},
+                                                          {"\"count(v::unsigned)\"", 1},
+                                                          {"min(\"a::string\")", 1},
+                                                          {"sum(\"a)::unsigned\"::integer)", 2}};
+  for (const auto& [expression, type] : types) {
+    EXPECT_EQ(Open(ReadOf(21, expression)), ReadOf(21, expression));
+    EXPECT_EQ(Answer(TypedReply(0), Ending::kClose), TypedReply(static_cast<char>(type)))
+        << expression;
+    EXPECT_EQ(last().ending(), Ending::kClose);
+  }
+  EXPECT_EQ(shared_.mended, types.size());
+}
+
+TEST_F(GatewayConversation, AnErrorOfAStreamIsAReset) {
+  for (const int type : {17, 19, 21}) {
+    Open(ReadOf(type, "v"));
+    EXPECT_EQ(Answer(RecordOf(type + 1, TextField(1, "too many series")), Ending::kClose), "");
+    EXPECT_EQ(last().ending(), Ending::kReset);
+    EXPECT_EQ(last().node_error(), "too many series");
+  }
+  EXPECT_NE(shared_.Metrics().find("refusals_total{reason=\"node-error\"} 3\n"), std::string::npos);
+}
+
+TEST_F(GatewayConversation, ABadRequestNeverReachesTheNode) {
+  for (const auto& [request, refusal] :
+       {std::pair(ReadOf(21, "max(v::unsigned)"), Refusal::kUnsigned),
+        {RecordOf(21, "\x1a\x05"), Refusal::kMalformed},
+        {"\x1b" + BigEndianBytes(kInspectedBytesMax + 1, 8), Refusal::kTooLarge}}) {
+    EXPECT_EQ(Open(request), "");
+    EXPECT_EQ(last().refusal(), refusal);
+  }
+}
+
+TEST_F(GatewayConversation, AStreamThatIsCutAnywhereReachesTheAskerAsAResetAlone) {
+  const std::string whole = TypedReply(2) + FrameOf("") + FrameOf(TraceFrame()) + TraceFrame();
+  for (std::size_t size = 0; size < whole.size(); ++size) {
+    Open(ReadOf(21, "v::integer"));
+    EXPECT_EQ(Answer(whole.substr(0, size), Ending::kClose), "");
+    EXPECT_EQ(last().refusal(), Refusal::kCut) << size;
+  }
+  Open(ReadOf(21, "v::integer"));
+  EXPECT_EQ(Answer(whole), "");
+  EXPECT_EQ(Answer("", Ending::kClose), whole);
+  EXPECT_EQ(last().ending(), Ending::kClose);
+}
+
+TEST_F(GatewayConversation, AllHeldStreamsShareOneBudget) {
+  const std::string frame = FrameOf(std::string(ByteQueue::kPieceBytes - 4, 'p'));
+  for (std::size_t count = 1; count <= 1000; ++count) {
+    Open(ReadOf(21, "v"));
+    Answer(TypedReply(1));
+    while (last().wants_node()) last().FromNode(frame);
+    ASSERT_LE(last().to_asker().size(), kHeldBytesMax + frame.size());
+    ASSERT_LE(shared_.queues.used, kQueuedBytesMax + count * (frame.size() + 100));
+  }
+  EXPECT_GE(all_.front().to_asker().size(), kHeldBytesMax);
+  EXPECT_GT(shared_.released_early, 900U);
+  Answer("", Ending::kClose);
+  EXPECT_EQ(last().ending(), Ending::kReset);
+}
+
+TEST_F(GatewayConversation, LargeRequestsShareOneBudgetThatSmallOnesDoNotNeed) {
+  for (int count = 0; count < 3; ++count) {
+    Open("\x15" + BigEndianBytes(kInspectedBytesMax, 8));
+    last().FromAsker(std::string(kInspectedBytesMax - 100, 'x'));
+  }
+  EXPECT_EQ(last().refusal(), Refusal::kOverloaded);
+  EXPECT_EQ(Open(ReadOf(21, "v")), ReadOf(21, "v"));
+}
+
+TEST_F(GatewayConversation, APooledConnectionOutlivesTheNodeButALinkDoesNot) {
+  const std::string show = RecordOf(7, "names");
+  EXPECT_EQ(Open(show + show), show);
+  EXPECT_EQ(Answer(RecordOf(8, "a")), RecordOf(8, "a"));
+  EXPECT_EQ(Ask(""), show);
+  EXPECT_EQ(Answer(RecordOf(8, ""), Ending::kReset), RecordOf(8, ""));
+  EXPECT_EQ(Ask(show), "\x02" + show);
+  for (const Ending how : {Ending::kClose, Ending::kReset}) {
+    Open("");
+    Answer("", how);
+    EXPECT_EQ(last().ending(), how);
+  }
+}
+
+TEST_F(GatewayConversation, WritesOfAnySizeAndOtherCallsPassWithTheNodesOwnEnding) {
+  shared_.gate.NoteEnd();
+  for (const Ending how : {Ending::kClose, Ending::kReset}) {
+    for (const std::string type : {"\x01", "\x1f", "\x25"}) {
+      const std::string request = type + BigEndianBytes(std::uint64_t{1} << 40U, 8) + "points";
+      EXPECT_EQ(Open(request), request);
+      EXPECT_EQ(Answer("reply", how), "reply");
+      EXPECT_EQ(last().ending(), how);
+    }
+  }
+}
+
+TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEveryShard) {
+  Judge({{ShardId(1)}, {ShardId(1), ShardId(2)}});
+  for (const int type : {17, 19, 21, 25}) {
+    EXPECT_EQ(Open(ReadOf(type, "v")), "");
+    EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  }
+  for (const std::string& passed :
+       {ReadOf(21, "v", 3), ReadOf(21, "_seriesKey"), ReadOf(21, "v", 2, TextField(3, "m")),
+        ReadOf(21, "", 2, TextField(1, "db") + TextField(6, "_fieldKeys")), ReadOf(23, "")}) {
+    EXPECT_EQ(Open(passed), passed);
+  }
+  Open(ReadOf(27, "v"));
+  EXPECT_EQ(Answer(RecordOf(28, {8, 2})), RecordOf(28, {8, 2}));
+  Ask(ReadOf(27, "w"));
+  EXPECT_EQ(Answer(RecordOf(28, {8, 0})), "");
+  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  clock_.Advance(kVerdictLife);
+  EXPECT_EQ(Open(ReadOf(21, "v")), ReadOf(21, "v"));
+}
+
+TEST_F(GatewayConversation, ReadsWaitTwoSecondsForAVerdictOnThisStart) {
+  const std::string earlier = shared_.gate.start();
+  RestartNode();
+  shared_.gate.NoteVerdict(earlier, {}, clock_.Now());
+  clock_.Advance(kVerdictWaitMax - Duration(1));
+  EXPECT_EQ(Open(ReadOf(21, "v")), "");
+  clock_.Advance(Duration(1));
+  last().Resume();
+  EXPECT_EQ(Ask(""), ReadOf(21, "v"));
+
+  RestartNode();
+  Open(ReadOf(21, "v"));
+  Judge({{ShardId(2)}, {ShardId(1), ShardId(2)}});
+  last().Resume();
+  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+}
+
+TEST_F(GatewayConversation, EachHttpResponseNamesTheStart) {
+  all_.emplace_back(shared_);
+  for (int count = 0; count < 2; ++count) {
+    EXPECT_EQ(Ask("GET /status HTTP/1.1\r\n\r\n"), "GET /status HTTP/1.1\r\n\r\n");
+    EXPECT_EQ(Answer("HTTP/1.1 200 OK\r\n\r\n{}\n"),
+              "HTTP/1.1 200 OK\r\nAlmanac-Gateway: 7\r\n\r\n{}\n");
+  }
+}
+
+}  // namespace
+}  // namespace almanac::gateway

@@ -1,0 +1,111 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/gateway.h"
+
+#include <chrono>
+#include <utility>
+
+#include "base/log.h"
+
+namespace almanac::gateway {
+namespace {
+
+constexpr std::size_t kReadBufferBytes = std::size_t{112} << 10U;
+constexpr int kAcceptsPerTurn = 16;
+constexpr int kRefusalLinesPerSecond = 10;
+constexpr std::chrono::seconds kListenRetryPause{1};
+
+}  // namespace
+
+Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, FileSystem& files)
+    : options_(std::move(options)),
+      loop_(loop),
+      shared_{loop.clock(), ReadGate(options_.first_start)},
+      buffer_(kReadBufferBytes),
+      environment_{loop, shared_, options_.node, options_.tls.get(), buffer_},
+      watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
+      poller_({loop, sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); }}) {}
+
+void Gateway::Start() {
+  poller_.Update();
+  watch_.Connect();
+}
+
+void Gateway::FollowNode() {
+  UpdateListeners();
+  poller_.Update();
+  AdvanceAll();
+}
+
+void Gateway::CloseListeners() {
+  for (const UniqueFd& listener : listeners_) loop_.Unwatch(listener.get());
+  listeners_.clear();
+}
+
+void Gateway::UpdateListeners() {
+  if (!shared_.gate.is_listening()) return CloseListeners();
+  if (!listeners_.empty()) return;
+  // A node reads its certificate when it starts, so the gateway does the same.
+  if (const Status loaded = options_.tls ? options_.tls->Reload() : Status(); !loaded) {
+    log::Warn("Keeping the previous certificate", {{"error", loaded.error().message}});
+  }
+  for (const HostPort& address : options_.listen) {
+    const Status listens = ListenForAskers(address).and_then([this](UniqueFd listener) {
+      const int fd = listener.get();
+      return loop_.Watch(fd, Readiness::kReadable, [this, fd](Readiness) { Accept(fd); }).map([&] {
+        listeners_.push_back(std::move(listener));
+      });
+    });
+    if (!listens) return RetryListening(listens.error());
+  }
+}
+
+void Gateway::RetryListening(const Error& error) {
+  log::Failure("Cannot take connections; retrying", {{"error", error.message}});
+  CloseListeners();
+  loop_.Cancel(listen_retry_);
+  listen_retry_ =
+      loop_.RunAt(loop_.clock().Now() + kListenRetryPause, [this] { UpdateListeners(); });
+}
+
+void Gateway::Accept(int listener) {
+  for (int count = 0; count < kAcceptsPerTurn; ++count) {
+    Result<std::optional<UniqueFd>> accepted = AcceptTcp(listener);
+    if (!accepted) return RetryListening(accepted.error());
+    std::optional<UniqueFd>& socket = *accepted;
+    if (!socket) return;
+    if (connections_.size() >= kGatewayConnectionsMax) {
+      shared_.Count(Refusal::kOverloaded);
+      continue;
+    }
+    const std::uint64_t id = ++last_id_;
+    connections_.try_emplace(id, environment_, std::move(*socket), [this, id] { Advance(id); });
+    Advance(id);
+  }
+}
+
+void Gateway::Advance(std::uint64_t id) {
+  Connection& connection = connections_.at(id);
+  if (!connection.Advance()) {
+    LogRefusal(connection.conversation());
+    connections_.erase(id);
+  }
+  shared_.connections = connections_.size();
+}
+
+void Gateway::AdvanceAll() {
+  for (auto next = connections_.begin(); next != connections_.end();) Advance((next++)->first);
+}
+
+void Gateway::LogRefusal(const Conversation& conversation) {
+  const std::optional<Refusal> refusal = conversation.refusal();
+  if (!refusal || refusal == Refusal::kBehind) return;
+  if (const Instant now = loop_.clock().Now(); now >= log_second_end_) {
+    log_second_end_ = now + std::chrono::seconds(1);
+    lines_in_second_ = 0;
+  }
+  if (++lines_in_second_ > kRefusalLinesPerSecond) return;
+  log::Warn("Refused a read", {{"reason", Name(*refusal)}, {"error", conversation.node_error()}});
+}
+
+}  // namespace almanac::gateway

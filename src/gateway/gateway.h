@@ -1,0 +1,66 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The gateway in front of one data node's TCP port. It stores nothing, and has one job: a reply to
+// a read is right, or the asker learns that the read has failed.
+//
+// Layer: gateway. One thread moves all bytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "gateway/connection.h"
+#include "gateway/node_watch.h"
+#include "gateway/verdict_poller.h"
+
+namespace almanac::gateway {
+
+/// A data node keeps up to 200 connections to each other node, and 10,000 in all.
+inline constexpr std::size_t kGatewayConnectionsMax = 20'000;
+
+struct GatewayOptions {
+  server::NodeConfig config;
+  std::vector<HostPort> listen{};  ///< Without host names.
+  NodeEndpoint node{};
+  std::shared_ptr<tls::ServerContext> tls{};
+  std::uint64_t first_start = 0;  ///< See ReadGate.
+};
+
+/// Confined to the loop. Stop the loop and the sender before you destroy it.
+class Gateway {
+ public:
+  Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, FileSystem& files);
+
+  void Start();
+  [[nodiscard]] const SharedState& state() const { return shared_; }
+
+ private:
+  void FollowNode();
+  /// The gateway listens only while the node does, so that callers can tell that the node is down.
+  void UpdateListeners();
+  void CloseListeners();
+  void RetryListening(const Error& error);
+  void Accept(int listener);
+  void Advance(std::uint64_t id);
+  void AdvanceAll();
+  void LogRefusal(const Conversation& conversation);
+
+  const GatewayOptions options_;
+  EventLoop& loop_;
+  SharedState shared_;
+  std::vector<char> buffer_;
+  const ConnectionEnvironment environment_;
+  std::vector<UniqueFd> listeners_;
+  EventLoop::TimerId listen_retry_{};
+  std::map<std::uint64_t, Connection> connections_;
+  std::uint64_t last_id_ = 0;
+  Instant log_second_end_ = Instant::min();
+  int lines_in_second_ = 0;
+  NodeWatch watch_;
+  VerdictPoller poller_;
+};
+
+}  // namespace almanac::gateway

@@ -1,0 +1,84 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/setup.h"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "base/os/loopback.h"
+
+namespace almanac::gateway {
+namespace {
+
+constexpr std::uint16_t kDefaultGatewayPort = 8087;
+
+Result<HostPort> ParseFixedAddress(const std::string& text) {
+  Result<HostPort> address = ParseHostPort(text);
+  if (address && address->port != 0) return address;
+  return Fail(ErrorCode::kInvalid, "expected HOST:PORT or :PORT, with a port from 1 to 65535");
+}
+
+/// Binds each address once, so that a mistake shows now and not when the node starts.
+Result<std::vector<HostPort>> FindListenAddresses(const std::string& list) {
+  std::vector<HostPort> addresses;
+  std::vector<UniqueFd> bound;
+  const auto add = [&](const HostPort& wanted) {
+    return ListenForAskers(wanted)
+        .and_then(
+            [&](UniqueFd fd) { return LocalAddress(bound.emplace_back(std::move(fd)).get()); })
+        .and_then([](const SocketAddress& local) { return ParseHostPort(local.ToString()); })
+        .map([&](const HostPort& numeric) { addresses.push_back(numeric); });
+  };
+  std::istringstream texts(list.empty() ? "127.0.0.1:" + std::to_string(kDefaultGatewayPort)
+                                        : list);
+  for (std::string text; std::getline(texts, text, ',');) {
+    const Status added = ParseFixedAddress(text).and_then(add);
+    if (!added) return tl::unexpected(added.error());
+  }
+  if (list.empty()) static_cast<void>(add({"::1", kDefaultGatewayPort}));  // IPv6 may be off.
+  return addresses;
+}
+
+/// Of a name's addresses, a data node binds the first one of IPv4.
+Result<SocketAddress> FindNodeAddress(HostPort address) {
+  if (address.host.empty() || address.host == "0.0.0.0" || address.host == "::") {
+    address.host = "127.0.0.1";
+  }
+  return Resolve(address).map([](const std::vector<SocketAddress>& found) {
+    const auto first = std::ranges::find(found, AF_INET, &SocketAddress::family);
+    return first == found.end() ? found.at(0) : *first;
+  });
+}
+
+}  // namespace
+
+Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::string& listen,
+                                      const std::string& node, const Clock& clock) {
+  GatewayOptions options{std::move(config)};
+  const server::NodeConfig& its = options.config;
+  const auto address =
+      ParseFixedAddress(node.empty() ? its.bind_address : node).and_then(FindNodeAddress);
+  if (!address) return Annotate(address.error(), node.empty() ? "bind-address" : "-node");
+  options.node.address = *address;
+  auto addresses = FindListenAddresses(listen);
+  if (!addresses) return Annotate(addresses.error(), "-listen");
+  options.listen = std::move(*addresses);
+  const HostPort target = ParseHostPort(address->ToString()).value_or(HostPort());
+  if (std::ranges::count(options.listen, target) > 0) {
+    return Fail(ErrorCode::kInvalid, "the gateway and the node cannot both listen on " +
+                                         address->ToString() + "; change -listen or -node");
+  }
+  if (!its.uses_tls) return options;
+  auto server = tls::ServerContext::Load({its.certificate, its.private_key, its.tls_policy}, clock);
+  if (!server) return Annotate(server.error(), "[coordinator]");
+  options.tls = std::move(*server);
+  // No other host can come between the two ends of a loopback connection.
+  auto client = tls::ClientContext::Load({its.insecure_tls || IsLoopbackHost(target.host), ""});
+  if (!client) return tl::unexpected(client.error());
+  options.node.tls = std::move(*client);
+  options.node.name = ParseHostPort(its.TcpAddress()).value_or(target).host;
+  return options;
+}
+
+}  // namespace almanac::gateway

@@ -1,0 +1,44 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/shared_state.h"
+
+namespace almanac::gateway {
+
+std::string_view Name(Refusal refusal) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"behind", "unsigned", "node-error", "cut", "malformed", "too-large", "overloaded"});
+  return kNames.at(static_cast<std::size_t>(refusal));
+}
+
+std::string SharedState::Metrics() const {
+  std::string text;
+  const auto begin = [&](const std::string& suffix, const std::string& help) {
+    std::string name = "almanac_gateway_" + suffix;
+    text += "# HELP " + name + " " + help + "\n# TYPE " + name +
+            (name.ends_with("_total") ? " counter\n" : " gauge\n");
+    return name;
+  };
+  const auto add = [&](const std::string& suffix, const std::string& help, std::uint64_t value) {
+    const std::string name = begin(suffix, help);
+    text += name + " " + std::to_string(value) + "\n";
+  };
+  const ReadVerdict* verdict = gate.VerdictAt(clock.Now());
+  add("node_up", "1 if the data node has answered since its start.", gate.has_answered() ? 1 : 0);
+  add("has_verdict", "1 if the leader has judged the node's copies.", verdict == nullptr ? 0 : 1);
+  add("shards_behind", "Shards whose reads go to another owner.",
+      verdict == nullptr ? 0 : verdict->behind.size());
+  add("connections", "Open connections from callers.", connections);
+  add("queued_bytes", "Memory for bytes that are held back or wait to be sent.", queues.used);
+  add("reads_total", "Read requests that were inspected.", reads);
+  add("mended_replies_total", "Empty replies that were given their type.", mended);
+  add("released_early_total", "Streams that were not held back, for lack of memory.",
+      released_early);
+  const std::string name = begin("refusals_total", "Connections that were reset, by reason.");
+  for (std::size_t at = 0; at < refusals.size(); ++at) {
+    text += name + "{reason=\"" + std::string(Name(static_cast<Refusal>(at))) + "\"} " +
+            std::to_string(refusals[at]) + "\n";
+  }
+  return text;
+}
+
+}  // namespace almanac::gateway

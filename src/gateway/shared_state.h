@@ -1,0 +1,57 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all connections of a gateway share, and its metrics.
+//
+// Layer: gateway. No I/O.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "gateway/byte_queue.h"
+#include "gateway/read_gate.h"
+
+namespace almanac::gateway {
+
+/// Why the gateway has reset a connection.
+enum class Refusal : std::uint8_t {
+  kBehind,
+  kUnsigned,
+  kNodeError,
+  kCut,
+  kMalformed,
+  kTooLarge,
+  kOverloaded,
+};
+[[nodiscard]] std::string_view Name(Refusal refusal);
+
+/// With the buffers of TLS, these two keep 1,000 connections below 128 MB.
+inline constexpr std::size_t kQueuedBytesMax = std::size_t{24} << 20U;
+inline constexpr std::size_t kLargeMessagesBytesMax = std::size_t{8} << 20U;
+
+/// Confined to the gateway's loop.
+struct SharedState {
+  const Clock& clock;
+  ReadGate gate;
+  Budget queues{kQueuedBytesMax};
+  Budget large_messages{kLargeMessagesBytesMax};
+
+  std::size_t connections = 0;
+  std::uint64_t reads = 0;
+  std::uint64_t mended = 0;
+  std::uint64_t released_early = 0;
+  std::array<std::uint64_t, static_cast<std::size_t>(Refusal::kOverloaded) + 1> refusals{};
+
+  void Count(Refusal refusal) { ++refusals.at(static_cast<std::size_t>(refusal)); }
+  /// In the text format of Prometheus.
+  [[nodiscard]] std::string Metrics() const;
+};
+
+inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4";
+
+}  // namespace almanac::gateway

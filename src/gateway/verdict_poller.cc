@@ -1,0 +1,135 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/verdict_poller.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/log.h"
+#include "base/os/named_file.h"
+#include "credentials/token.h"
+#include "http/json.h"
+#include "http/json_fields.h"
+#include "http/url.h"
+#include "wire/gateway_protocol.h"
+
+namespace almanac::gateway {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenPollRounds{500};
+/// The time for a response that the leader does not hold. Two dead servers then leave time for a
+/// third within kVerdictWaitMax.
+constexpr std::chrono::milliseconds kFirstVerdictTimeout{800};
+/// It applies once reads no longer wait, so that a distant or slow leader is heard too.
+constexpr std::chrono::seconds kVerdictTimeout{3};
+constexpr std::size_t kServerListBytesMax = std::size_t{1} << 20U;
+constexpr std::size_t kVerdictBytesMax = std::size_t{8} << 20U;
+
+std::vector<ShardId> SortedShardsIn(const boost::json::object& verdict, std::string_view key) {
+  const std::vector<std::uint64_t> numbers = http::JsonNumbers(verdict, key);
+  std::vector<ShardId> shards(numbers.begin(), numbers.end());
+  std::ranges::sort(shards);
+  return shards;
+}
+
+}  // namespace
+
+Task VerdictPoller::UnlessSuperseded(Task task) {
+  return [this, attempt = ++attempt_, task = std::move(task)] {
+    if (attempt == attempt_) task();
+  };
+}
+
+void VerdictPoller::Update() {
+  const ReadGate& gate = env_.gate;
+  const bool is_new_start = std::exchange(start_, gate.start()) != gate.start();
+  const bool had_answered = std::exchange(has_node_answered_, gate.has_answered());
+  const bool reads_wait =
+      !had_answered && has_node_answered_ && gate.VerdictAt(env_.loop.clock().Now()) == nullptr;
+  if (!is_new_start && !reads_wait) return;
+  is_hurried_ = true;
+  BeginRound();
+}
+
+void VerdictPoller::BeginRound() {
+  verdict_id_.clear();
+  failure_ = "no meta server is the leader";
+  const auto text = std::make_shared<Result<std::string>>();
+  const std::string path = env_.config.meta_dir + "/client.json";
+  const Task then = UnlessSuperseded([this, text, path] {
+    if (!*text) return PauseRound("cannot read the node's meta servers: " + text->error().message);
+    servers_ = http::JsonTexts(http::ParseJsonObject(**text), "MetaServers");
+    std::erase_if(servers_, [](const std::string& each) { return !ParseHostPort(each); });
+    if (servers_.empty()) return PauseRound(path + " names no meta server; run add-data");
+    std::ranges::reverse(servers_);
+    const auto leader = std::ranges::find(servers_, leader_);
+    if (leader != servers_.end()) std::iter_swap(leader, servers_.end() - 1);
+    Ask();
+  });
+  const bool is_submitted = reader_.Submit([this, text, path, then] {
+    *text = ReadNamedFile(env_.files, path, kServerListBytesMax);
+    env_.loop.Post(then);
+  });
+  if (!is_submitted) PauseRound("an earlier read of " + path + " has not ended");
+}
+
+void VerdictPoller::Ask() {
+  const Clock& clock = env_.loop.clock();
+  const Instant now = clock.Now();
+  http::ClientRequest request;
+  request.url = (env_.config.meta_tls ? "https://" : "http://") + servers_.back() +
+                "/read-verdict?node=" + http::Escape(env_.config.TcpAddress()) +
+                "&start=" + start_ + "&known=" + http::Escape(verdict_id_);
+  request.deadline = now + (is_hurried_ ? kFirstVerdictTimeout : kVerdictTimeout);
+  if (!verdict_id_.empty()) request.deadline += wire::kReadVerdictHold;
+  request.max_response_bytes = kVerdictBytesMax;
+  if (env_.config.meta_auth) {
+    request.headers.Add("Authorization", credentials::InternalAuthorization(env_.config.meta_secret,
+                                                                            clock.WallNow()));
+  }
+  const auto response = std::make_shared<Result<http::ClientResponse>>();
+  const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
+  env_.sender.Send(std::move(request), [this, response, then](Result<http::ClientResponse> got) {
+    *response = std::move(got);
+    env_.loop.Post(then);
+  });
+}
+
+void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instant asked_at) {
+  const boost::json::object body = http::ParseJsonObject(response ? response->body : "");
+  verdict_id_ = response && response->status == 200 ? http::JsonText(body, "id") : "";
+  if (verdict_id_.empty()) {
+    // A follower redirects. The token goes only to the servers in the node's own list.
+    if (!response) {
+      failure_ = response.error().message;
+    } else if (response->status / 100 != 3) {
+      failure_ = servers_.back() + " responds with " + std::to_string(response->status) + ": " +
+                 http::JsonText(body, "error");
+    }
+    if (servers_.back() == leader_) leader_.clear();
+    servers_.pop_back();
+    return servers_.empty() ? PauseRound(failure_) : Ask();
+  }
+  leader_ = servers_.back();
+  is_hurried_ = false;
+  if (!std::exchange(logged_failure_, "").empty())
+    log::Info("Got a verdict", {{"leader", leader_}});
+  env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
+                        asked_at);
+  // The pause bounds the load if two gateways claim one node, and end each other's requests.
+  env_.loop.RunAt(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
+  env_.on_verdict();
+}
+
+void VerdictPoller::PauseRound(const std::string& why) {
+  const Instant now = env_.loop.clock().Now();
+  is_hurried_ = false;
+  if (env_.gate.VerdictAt(now) == nullptr && std::exchange(logged_failure_, why) != why) {
+    log::Warn("No verdict from the leader; serving reads even if the node is behind",
+              {{"error", why}});
+  }
+  env_.loop.RunAt(now + kBetweenPollRounds, UnlessSuperseded([this] { BeginRound(); }));
+}
+
+}  // namespace almanac::gateway

@@ -1,0 +1,62 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps one request for the node's verdict open at the leader of the meta servers.
+//
+// Layer: gateway.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/os/event_loop.h"
+#include "base/os/file_system.h"
+#include "config/node_config.h"
+#include "gateway/read_gate.h"
+#include "http/client/client.h"
+
+namespace almanac::gateway {
+
+/// The referenced objects must outlive the poller, and the sender must stop before it is destroyed.
+struct PollerEnvironment {
+  EventLoop& loop;
+  http::Sender& sender;
+  FileSystem& files;
+  const server::NodeConfig& config;
+  ReadGate& gate;
+  Task on_verdict;
+};
+
+/// Confined to the loop.
+class VerdictPoller {
+ public:
+  explicit VerdictPoller(PollerEnvironment env) : env_(std::move(env)) {}
+
+  /// Call it when the gate has changed. It asks at once for a start that has no verdict.
+  void Update();
+
+ private:
+  /// Reads the node's list of meta servers, and then asks them in turn.
+  void BeginRound();
+  void Ask();
+  void Receive(const Result<http::ClientResponse>& response, Instant asked_at);
+  void PauseRound(const std::string& why);
+  /// Returns a task that does nothing if another attempt has begun meanwhile.
+  [[nodiscard]] Task UnlessSuperseded(Task task);
+
+  const PollerEnvironment env_;
+  std::vector<std::string> servers_;  ///< Those that this round has yet to try. The last is next.
+  std::string leader_;                ///< The server of the last verdict.
+  std::string start_;
+  std::string verdict_id_;
+  std::string failure_;  ///< The most telling one of this round.
+  std::string logged_failure_;
+  bool has_node_answered_ = false;
+  bool is_hurried_ = false;  ///< Reads may be waiting for this round.
+  std::uint64_t attempt_ = 0;
+  WorkerPool reader_{"servers", 1, 4};  ///< The node's disk must not be able to stall the loop.
+};
+
+}  // namespace almanac::gateway

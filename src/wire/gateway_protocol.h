@@ -1,0 +1,21 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a gateway and the meta servers say to each other.
+//
+// Layer: wire.
+#pragma once
+
+#include <chrono>
+#include <string_view>
+
+namespace almanac::wire {
+
+/// A gateway adds this header to each HTTP response from its node's TCP port. The value is a number
+/// that changes when the node or the gateway restarts.
+inline constexpr std::string_view kGatewayHeader = "Almanac-Gateway";
+
+/// The leader holds GET /read-verdict for at most this long.
+inline constexpr std::chrono::seconds kReadVerdictHold{5};
+
+}  // namespace almanac::wire
