@@ -22,17 +22,6 @@ NodeId NodeAt(const std::string& address) { return NodeId(std::stoull(address));
 
 tl::unexpected<Error> NodeIsDown() { return Fail(ErrorCode::kUnavailable, "connection refused"); }
 
-PointSet Without(const PointSet& points, const PointSet& others) {
-  PointSet rest;
-  std::ranges::set_difference(points, others, std::inserter(rest, rest.end()));
-  return rest;
-}
-
-PointSet PointsOf(const SimDataNode& data_node, ShardId shard) {
-  const auto copy = data_node.copies.find(shard);
-  return copy == data_node.copies.end() ? PointSet() : copy->second.points;
-}
-
 std::vector<NodeId> OwnersIn(const model::Cluster& cluster, ShardId id) {
   std::vector<NodeId> owners;
   const model::ShardView shard = model::FindShard(cluster, id);
@@ -49,51 +38,20 @@ server::ShardsConfig SimShardsConfig() {
   return config;
 }
 
-/// As on a real node, one point is larger than the log of a copy without points.
-constexpr std::uint64_t kSimPointBytes = 32;
-
-std::map<ShardId, datanode::HeldShard> HeldBy(NodeId id, const SimDataNode& data_node) {
-  std::map<ShardId, datanode::HeldShard> listing;
-  for (const auto& [shard, copy] : data_node.copies) {
-    listing[shard] = {id, "hot", std::to_string(copy.version), copy.points.size() * kSimPointBytes,
-                      ""};
-  }
-  return listing;
-}
-
-datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node, const Clock& clock) {
-  using State = datanode::HandoffQueues::State;
-  if (data_node.hides_queues) return {{State::kHidden, {}, "status 401"}};
-  datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
-  const std::optional<Instant> returned = data_node.returned_at;
-  statistics.started =
-      WallTime{returned ? clock.WallNow().unix_nanos - (clock.Now() - *returned).count() : 1};
-  for (const auto& [key, points] : data_node.queues) statistics.handoff.queues.try_emplace(key);
-  for (const auto& [key, count] : data_node.drops) statistics.handoff.queues[key].dropped = count;
-  for (const auto& [shard, copy] : data_node.copies) {
-    statistics.shards[shard].cache_bytes = copy.cached * kSimPointBytes;
-    statistics.shards[shard].log_errors = copy.is_unflushed ? 1 : 0;
-    if (copy.unindexed > 0) {
-      statistics.shards[shard].files = 1;
-      statistics.shards[shard].indexed_series = copy.points.size() - copy.unindexed;
-    }
-    statistics.shards[shard].file_bytes =
-        (copy.points.size() - std::min(copy.cached, copy.points.size())) * kSimPointBytes;
-  }
-  return statistics;
-}
-
 }  // namespace
 
 class ShardWorld::Leader final : public server::JobStore {
  public:
   explicit Leader(ShardWorld& world)
       : world_(world),
-        observer_(world.clock_, world,
+        observer_(world.leader_clock_, world,
                   [&world] { return server::AddressesOfDataNodes(*world.cluster_); }),
-        driver_(world.config_, {*this, world, observer_, world.clock_, world.random_,
-                                [&world] { return world.TakeCensus(); }}),
-        verifier_(world.config_, {*this, world, world, world.clock_,
+        driver_(world.config_, {*this, world, observer_, world.leader_clock_, world.random_,
+                                [&world] { return world.TakeCensus(); },
+                                [&world](NodeId id) {
+                                  return world.node(id).is_identified ? "" : "unknown disk";
+                                }}),
+        verifier_(world.config_, {*this, world, world, world.leader_clock_,
                                   [&world] { return world.TakeCensus(); }, [] {},
                                   [&world](Instant not_before, bool) {
                                     ++world.statistics_requests;
@@ -137,11 +95,12 @@ class ShardWorld::Leader final : public server::JobStore {
   server::Verifier verifier_;
 };
 
-ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes)
+ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes,
+                       model::FeatureLevel level)
     : queue_(queue),
       clock_(queue),
       random_(seed),
-      cluster_(model::BootstrapCluster({}, "meta", "meta", model::kSupportedLevel)),
+      cluster_(model::BootstrapCluster({}, "meta", "meta", level)),
       config_(SimShardsConfig()) {
   for (std::uint64_t id = 1; id <= nodes; ++id) {
     Commit(model::CreateDataNode{std::to_string(id), std::to_string(id)});
@@ -165,10 +124,11 @@ std::vector<NodeId> ShardWorld::Owners(ShardId shard) const { return OwnersIn(*c
 
 model::Outcome ShardWorld::Commit(const model::Command& command) {
   model::EntryContext entry;
-  entry.wall_now = clock_.WallNow();
+  entry.wall_now = wall_now();
+  entry.log_index = LogIndex(++commits);
   const model::Applied applied = model::Apply(cluster_, command, entry);
-  cluster_ = applied.next;
-  ++commits;
+  const auto before = std::exchange(cluster_, applied.next);
+  if (observer != nullptr && applied.outcome.ok()) observer->OnEntry(*before, command);
   const auto* step = std::get_if<model::AdvanceTask>(&command);
   if (step != nullptr && step->from != step->to && applied.outcome.ok() && on_step) on_step(*step);
   return applied.outcome;
@@ -198,7 +158,10 @@ bool ShardWorld::Store(SimDataNode& target, ShardId shard, const PointSet& point
   if (points.empty()) return true;
   SimCopy& copy = target.copies[shard];
   copy.is_unflushed = target.is_full;
-  if (!target.is_full) copy.points.insert(points.begin(), points.end());
+  if (copy.cached == 0) copy.logged.clear();
+  for (const std::uint64_t point : points) {
+    if (!target.is_full && copy.points.insert(point).second) copy.logged.insert(point);
+  }
   copy.version = ++last_number_;
   copy.cached += points.size();
   copy.written_at = now();
@@ -251,7 +214,7 @@ void ShardWorld::RunFor(Duration time) {
     for (auto& [id, data_node] : nodes_) Advance(data_node);
     for (const auto& leader : leaders_) {
       leader->driver().Tick();
-      if (leader->verifier().is_enabled()) leader->verifier().Tick();
+      if (runs_verifier_) leader->verifier().Tick();
     }
   }
 }
@@ -277,6 +240,7 @@ server::Verifier& ShardWorld::verifier() { return leaders_.back()->verifier(); }
 void ShardWorld::Verify(bool repairs, std::optional<Duration> interval) {
   config_.verify_interval = interval;
   config_.auto_repair = repairs;
+  runs_verifier_ = true;
   ChangeLeader();
 }
 
@@ -299,6 +263,8 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     server::ShardListing listing{{}, 0, now(), cluster_};
     listing.Fill(registered.id, HeldBy(registered.id, data_node), seen.listing.get(), now());
     seen.listing = std::make_shared<const server::ShardListing>(std::move(listing));
+    if (data_node.marker != 0)
+      seen.unowned = server::FindUnownedCopies(*cluster_, registered.id, *seen.listing);
   }
   if (counted_at_ < not_before) {
     counted_at_ = now();
@@ -370,12 +336,13 @@ Result<datanode::HeldShards> ShardWorld::List(const std::string& node, Duration,
 
 server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
                                               const server::copies::MergeOptions& options,
-                                              server::copies::Progress&, std::stop_token stop) {
+                                              server::copies::Progress& progress,
+                                              std::stop_token stop) {
   using enum server::copies::Outcome;
   const ShardId shard = pair.shard.id;
   if (options.mode == server::copies::Mode::kCompare) ++comparisons;
   if (unmergeable.contains(shard)) return {kRefused, "a damaged file"};
-  Wait(comparison_time, stop);
+  Wait(shard == large_shard ? kGrace : comparison_time, stop);
   SimDataNode* source = Reach(pair.source, stop);
   if (source == nullptr) return {kRetry, "connection refused"};
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
@@ -387,17 +354,26 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   Flush(*target, shard);
   const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
   if (theirs.is_unflushed) return {kDestinationUnflushed, pair.destination + " cannot flush"};
-  const PointSet lacking = Without(ours.points, theirs.points);
+  PointSet lacking = Without(ours.points, theirs.points);
   server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
   report.is_explained = options.explains_missing && Without(lacking, theirs.deleted).empty();
   report.source_version = std::to_string(ours.version);
+  PointSet differing = DifferingPoints(ours, theirs);
+  report.differing = differing.size();
+  if (options.mode == server::copies::Mode::kSourceWins) lacking.merge(differing);
   if (options.mode == server::copies::Mode::kCompare || lacking.empty()) return report;
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
   Pause(100);
   if (!source->is_up || !target->is_up) return {kRetry, "connection reset"};
+  if (progress.why_not_write && !progress.why_not_write().empty()) return {kRetry, "unknown disk"};
+  if (observer != nullptr) observer->OnTransfer(shard, NodeAt(pair.source), ours, lacking);
   report.has_created = !target->copies.contains(shard);
   if (!Store(*target, shard, lacking)) return {kNoSpace, "no space left on device"};
+  for (const std::uint64_t point : lacking) {
+    SimCopy& copy = target->copies.at(shard);
+    if (copy.ValueOf(point) != ours.ValueOf(point)) copy.values[point] = ours.ValueOf(point);
+  }
   report.written = lacking.size();
   merged_values += report.written;
   return report;
@@ -409,13 +385,15 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
                                                 std::stop_token stop) {
   using enum server::copies::Outcome;
   const ShardId shard = pair.shard.id;
-  const SimDataNode* source = Reach(pair.source, stop);
+  SimDataNode* source = Reach(pair.source, stop);
   SimDataNode* target = Reach(pair.destination, stop);
   if (source == nullptr || target == nullptr) return {kRetry, "connection refused"};
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
   SimCopy files = source->copies.at(shard);
   if (files.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
   ++uploads;
+  source->copies.at(shard).logged.clear();
+  const auto starts = std::pair(source->returned_at, target->returned_at);
   // An upload replaces files of the same name.
   target->copies[shard] = {.version = ++last_number_};
   if (!files.deleted.empty() && !options.omits_tombstoned) return {kTombstones, "a tombstone"};
@@ -425,9 +403,13 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   --target->incoming_copies;
   if (target->is_full) return {kNoSpace, "no space left on device"};
   if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in"};
-  const bool is_whole = source->is_up && target->is_up && !stop.stop_requested();
+  if (target->returned_at != starts.second) return {kRetry, "connection reset"};
+  const bool is_whole = source->is_up && source->returned_at == starts.first && target->is_up &&
+                        !stop.stop_requested();
   if (!is_whole) std::erase_if(files.points, [](auto point) { return point % 2 == 1; });
-  target->copies[shard] = {.points = files.points, .version = ++last_number_};
+  if (observer != nullptr) observer->OnTransfer(shard, NodeAt(pair.source), files, files.points);
+  target->copies[shard] = {
+      .points = files.points, .version = ++last_number_, .values = files.values};
   if (!is_whole) return {kRetry, "connection reset"};
   progress.bytes_uploaded += files.points.size();
   if (on_uploaded) on_uploaded();
@@ -474,18 +456,19 @@ Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_toke
   SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
   most_copies_into_one_node = std::max(most_copies_into_one_node, target->incoming_copies + 1);
+  if (observer != nullptr) observer->OnRemove(shard, NodeAt(node));
   target->copies.erase(shard);
   return {};
 }
 
 void InShardWorld(std::uint64_t seed, std::uint64_t nodes,
-                  const std::function<void(ShardWorld&)>& body) {
+                  const std::function<void(ShardWorld&)>& body, model::FeatureLevel level) {
   EventQueue queue;
   FiberScheduler scheduler(queue);
   // Queued events refer to the world, so it outlives the body.
   std::optional<ShardWorld> world;
   static_cast<void>(scheduler.Start([&] {
-    ShardWorld& running = world.emplace(queue, seed, nodes);
+    ShardWorld& running = world.emplace(queue, seed, nodes, level);
     body(running);
     running.Stop();
   }));

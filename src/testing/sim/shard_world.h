@@ -22,35 +22,21 @@
 #include "server/shards/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "testing/sim/event_queue.h"
+#include "testing/sim/sim_data_node.h"
 
 namespace almanac::testing::sim {
 
-/// Points are numbers.
-using PointSet = std::set<std::uint64_t>;
-
-struct SimCopy {
-  PointSet points{};
-  PointSet deleted{};         ///< Still in the files, so an upload would revive them.
-  bool is_unflushed = false;  ///< A write has reached only the cache of a full node.
-  std::uint64_t version = 0;
-  std::size_t cached = 0;  ///< Points that are in no file yet.
-  Instant written_at{};
-  std::uint64_t unindexed = 0;  ///< Points that its index lacks; each is a series.
-};
-
-struct SimDataNode {
-  bool is_up = true;
-  bool is_frozen = false;  ///< While it is not up, calls time out instead of failing.
-  bool is_full = false;
-  bool rejects_uploads = false;  ///< For another reason.
-  bool hides_queues = false;
-  unsigned incoming_copies = 0;
-  std::optional<Instant> returned_at;              ///< From a crash.
-  std::shared_ptr<const model::Cluster> metadata;  ///< What it has installed.
-  std::map<ShardId, SimCopy> copies;
-  std::set<ShardId> unopened;  ///< Their copies failed to open.
-  std::map<std::pair<NodeId, ShardId>, PointSet> queues;
-  std::map<std::pair<NodeId, ShardId>, std::uint64_t> drops;  ///< Of queues, which are listed.
+/// Is told what the leaders do in a ShardWorld.
+class WorldObserver {
+ public:
+  virtual ~WorldObserver() = default;
+  /// After each accepted log entry.
+  virtual void OnEntry(const model::Cluster& before, const model::Command& command) = 0;
+  /// Before a merge or an upload writes these points of `copy`, which it has read from `source`.
+  virtual void OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
+                          const PointSet& points) = 0;
+  /// Before a copy is deleted.
+  virtual void OnRemove(ShardId shard, NodeId node) = 0;
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
@@ -59,19 +45,20 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = std::chrono::seconds(2);
 
-  ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes);
+  ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes, model::FeatureLevel level);
   ~ShardWorld() override;
   ShardWorld(const ShardWorld&) = delete;
   ShardWorld& operator=(const ShardWorld&) = delete;
 
   [[nodiscard]] const model::Cluster& cluster() const { return *cluster_; }
+  [[nodiscard]] std::map<NodeId, SimDataNode>& nodes() { return nodes_; }
   [[nodiscard]] SimDataNode& node(NodeId id) { return nodes_.at(id); }
   [[nodiscard]] server::JobDriver& driver();
   /// Of the current leader. It runs only after Verify().
   [[nodiscard]] server::Verifier& verifier();
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Instant now() const { return clock_.Now(); }
-  [[nodiscard]] WallTime wall_now() const { return clock_.WallNow(); }
+  [[nodiscard]] WallTime wall_now() const { return leader_clock_.WallNow(); }
   [[nodiscard]] std::vector<NodeId> Owners(ShardId shard) const;
 
   model::Outcome Commit(const model::Command& command);
@@ -84,7 +71,9 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   void Crash(NodeId id, Duration downtime);
   /// The old leader continues for a moment, and the new one starts with an empty memory.
   void ChangeLeader();
-  /// Turns verification on, with a new leader.
+  /// Moves the leaders' wall clock, but not those of the data nodes.
+  void JumpClock(Duration by) { leader_clock_.offset += by; }
+  /// Turns verification on, with a new leader. With an interval of 0, it only keeps the notes.
   void Verify(bool repairs, std::optional<Duration> interval = std::nullopt);
   /// What a round of the census would report now.
   [[nodiscard]] std::shared_ptr<const server::CensusReport> TakeCensus();
@@ -96,6 +85,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   [[nodiscard]] std::size_t MissingPoints() const;
 
   std::function<void(const model::AdvanceTask&)> on_step;  ///< After each committed step.
+  WorldObserver* observer = nullptr;
   double lost_outcome_chance = 0;  ///< A command is committed, but its proposer is not told.
   unsigned commands_to_lose = 0;   ///< The leader's next commands fail without being committed.
   std::set<ShardId> unmergeable;
@@ -109,6 +99,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   std::uint64_t forced_flushes = 0;       ///< Files that merges and comparisons have added.
   std::uint64_t statistics_requests = 0;  ///< By verifiers.
   Duration comparison_time{};
+  ShardId large_shard{};  ///< Its comparisons take kGrace, so that other tasks wait for it.
   std::uint64_t merged_values = 0;
   Duration upload_time_max = std::chrono::milliseconds(400);
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
@@ -143,6 +134,15 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
 
  private:
   class Leader;
+  struct LeaderClock final : Clock {
+    explicit LeaderClock(const Clock& correct) : base(correct) {}
+    [[nodiscard]] Instant Now() const override { return base.Now(); }
+    [[nodiscard]] WallTime WallNow() const override {
+      return {base.WallNow().unix_nanos + offset.count()};
+    }
+    const Clock& base;
+    Duration offset{};
+  };
 
   void Pause(std::uint64_t milliseconds_max);
   /// After the network's delay; null if the node is down.
@@ -157,12 +157,14 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
 
   EventQueue& queue_;
   SimClock clock_;
+  LeaderClock leader_clock_{clock_};
   SeededRandom random_;
   std::shared_ptr<const model::Cluster> cluster_;
   std::map<NodeId, SimDataNode> nodes_;
   std::map<ShardId, PointSet> acknowledged_;
   std::uint64_t last_number_ = 0;  ///< Of points and versions.
   server::ShardsConfig config_;
+  bool runs_verifier_ = false;
   std::shared_ptr<const server::CensusReport> census_;  ///< The last one; may be null.
   server::ActivityWatch activity_;
   Instant counted_at_ = Instant::min();
@@ -171,6 +173,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
 
 /// Runs `body` to its end in a new world.
 void InShardWorld(std::uint64_t seed, std::uint64_t nodes,
-                  const std::function<void(ShardWorld&)>& body);
+                  const std::function<void(ShardWorld&)>& body,
+                  model::FeatureLevel level = model::kSupportedLevel);
 
 }  // namespace almanac::testing::sim

@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks what the jobs of a ShardWorld do against the points that the simulated disks really hold.
+//
+// Layer: testing/sim.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "testing/sim/shard_world.h"
+
+namespace almanac::testing::sim {
+
+/// The kinds of violation that a run has shown, each with its first instance.
+using Violations = std::map<std::string, std::string>;
+
+class JobChecker final : public WorldObserver {
+ public:
+  /// What clients have done to a shard.
+  struct History {
+    PointSet settled{};  ///< Every owner had them before the first fault; none was dropped.
+    PointSet dropped{};
+    std::map<std::uint64_t, std::uint64_t> values{};
+    /// The operator was told of a loss, or has removed the node with the points.
+    bool is_loss_known = false;
+  };
+
+  /// Observes the world for as long as this object lives.
+  explicit JobChecker(ShardWorld& world) : world_(world) { world.observer = this; }
+  ~JobChecker() override { world_.observer = nullptr; }
+  JobChecker(const JobChecker&) = delete;
+  JobChecker& operator=(const JobChecker&) = delete;
+
+  void OnEntry(const model::Cluster& before, const model::Command& command) override;
+  void OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
+                  const PointSet& points) override;
+  void OnRemove(ShardId shard, NodeId node) override;
+
+  /// The operator has ordered this job after seeing the disks of `planned`.
+  void Consent(model::JobId job, const model::Cluster& planned);
+  /// Every job has ended, and each owner without a mark has the settled points.
+  void CheckEnd();
+  /// Adds a shard group, which must not split a database that is whole.
+  void CheckHomes(const std::string& database, model::UnixNanos time);
+
+  std::map<ShardId, History> shards;
+  Violations violations;
+  std::function<void(const model::Cluster&, const model::Command&)> on_entry;
+
+ private:
+  void CheckDisowning(const model::Cluster& before, const model::Command& command, ShardId shard,
+                      NodeId node);
+  void CheckLifting(const model::Cluster& before, const model::Command& command, ShardId shard,
+                    NodeId node);
+  [[nodiscard]] bool HasConsent(const model::Cluster& cluster, ShardId shard, NodeId node) const;
+  [[nodiscard]] bool IsOld(ShardId shard, NodeId node) const;
+  /// Whether the node has a disk that the leader has not recorded.
+  [[nodiscard]] bool IsUnrecorded(NodeId node) const;
+  /// Whether it has started so recently that no call of the leader need have noticed it.
+  [[nodiscard]] bool HasJustStarted(NodeId node) const;
+  /// The settled points that `node` holds, and none of `others`.
+  [[nodiscard]] PointSet OnlyOn(ShardId shard, NodeId node,
+                                const std::vector<NodeId>& others) const;
+  void Report(const model::Cluster& cluster, ShardId shard, NodeId node, const std::string& what);
+
+  ShardWorld& world_;
+  std::map<model::JobId, model::Disks> consents_;
+  std::map<NodeId, std::uint64_t> first_epochs_;  ///< Of each node's present disk.
+};
+
+}  // namespace almanac::testing::sim

@@ -1,0 +1,391 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "testing/sim/job_scenario.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <vector>
+
+#include "model/conditions/evidence.h"
+#include "model/lookups.h"
+#include "server/census/lost_shards.h"
+#include "server/placement/layout_of.h"
+#include "server/shards/orders/job_starter.h"
+#include "testing/sim/sim_disks.h"
+
+namespace almanac::testing::sim {
+namespace {
+
+constexpr std::uint64_t kScenarioNodes = 5;
+constexpr std::int64_t kScenarioGroupNanos = Duration(std::chrono::hours(1)).count();
+constexpr std::chrono::milliseconds kScenarioTick{50};
+/// Longer than all the waits of a job together.
+constexpr std::chrono::minutes kScenarioPatience{30};
+
+class JobScenario {
+ public:
+  JobScenario(ShardWorld& world, std::ostream* trace)
+      : world_(world), random_(world.random()), trace_(trace), disks_(world), checker_(world) {}
+
+  ScenarioResult Run() && {
+    checker_.on_entry = [this](const auto& before, const auto& command) {
+      OnEntry(before, command);
+    };
+    Populate();
+    for (std::uint64_t orders = 1 + random_.Below(2); orders > 0; --orders) {
+      strikes_left_ = random_.Chance(0.6) ? 1 : 2 + random_.Below(2);
+      strike_chance_ = random_.Chance(0.5) ? 0.25 : 0.1;
+      OrderAnyJob();
+      Settle();
+    }
+    if (is_together_ && !has_moved_one_shard_) checker_.CheckHomes("d", NextGroupTime());
+    ListShards();
+    strikes_left_ = 1;
+    CleanUp();
+    checker_.CheckEnd();
+    return {std::move(checker_.violations), std::move(coverage_)};
+  }
+
+ private:
+  using OrderKind = server::OrderKind;
+  using DiskKind = model::DiskKind;
+  using Milliseconds = std::chrono::milliseconds;
+  enum Fault : std::uint8_t {
+    kRestart,
+    kLostLog,
+    kNewDisk,
+    kOldDisk,
+    kRemoval,
+    kCancel,
+    kNewLeader,
+    kClockJump
+  };
+  struct Strike {
+    Instant at;
+    model::JobId job;
+    std::size_t position;
+  };
+
+  template <typename List>
+  typename List::value_type AnyOf(const List& list) {
+    return list[random_.Below(list.size())];
+  }
+  [[nodiscard]] const model::Cluster& cluster() const { return world_.cluster(); }
+  NodeId AnyNode() { return AnyOf(cluster().public_state().data_nodes->nodes).id; }
+  ShardId AnyShard() { return ShardId(1 + random_.Below(checker_.shards.size())); }
+  NodeId AnyOwner(ShardId shard) {
+    const std::vector<NodeId> owners = world_.Owners(shard);
+    return owners.empty() ? AnyNode() : AnyOf(owners);
+  }
+  model::UnixNanos NextGroupTime() { return groups_++ * kScenarioGroupNanos; }
+
+  template <typename... Parts>
+  void Trace(const Parts&... parts) {
+    if (trace_ == nullptr) return;
+    *trace_ << (world_.now() - began_) / Milliseconds(1) << " ms, entry " << world_.commits << ":";
+    ((*trace_ << ' ' << parts), ...) << '\n';
+  }
+
+  void ListShards() {
+    for (ShardId id(1); id <= cluster().public_state().max_shard_id; id = id.Next())
+      checker_.shards.try_emplace(id);
+  }
+
+  void AddGroup() {
+    world_.Commit(model::CreateShardGroup{"d", "rp", NextGroupTime()});
+    ListShards();
+  }
+
+  /// Leaves each node with a snapshot that lacks points, and has dropped and overwritten ones.
+  void Populate() {
+    world_.Commit(model::CreateDatabase{
+        "d", model::RetentionPolicySpec{"rp", 0, kScenarioGroupNanos, replicas_}});
+    if (is_together_) world_.Commit(model::SetPlacementRule{"d", model::PlacementRule::kTogether});
+    for (std::uint64_t groups = is_together_ ? 1 + random_.Below(3) : 1; groups > 0; --groups)
+      AddGroup();
+    for (auto& [id, node] : world_.nodes()) node.metadata = world_.TakeCensus()->cluster;
+    for (const bool is_first : {true, false}) {
+      for (const auto& [shard, history] : checker_.shards) {
+        for (int i = 0; i < 6; ++i) world_.Write(shard, Duration());
+      }
+      world_.RunFor(kScenarioTick);
+      for (auto& [id, node] : world_.nodes()) {
+        for (auto& [shard, copy] : node.copies) {
+          copy.cached = 0;
+          checker_.shards.at(shard).settled = copy.points;
+        }
+        if (is_first) disks_.Snapshot(id);
+      }
+    }
+    for (const auto& [shard, history] : checker_.shards) {
+      if (random_.Chance(0.7)) DropPoint(shard);
+      Overwrite(shard);
+    }
+    disks_.refills = random_.Chance(0.8);
+    if (random_.Chance(0.2)) world_.large_gap = 3;
+    if (random_.Chance(0.3)) world_.comparison_time = Milliseconds(600);
+    if (random_.Chance(0.4)) world_.large_shard = AnyShard();
+    world_.Verify(random_.Chance(0.3), random_.Chance(0.3) ? std::chrono::seconds(10) : Duration());
+    world_.RunFor(std::chrono::seconds(2));  // The leader notes that the shards have points.
+    world_.lost_outcome_chance = 0.02;
+    Trace("replicas", replicas_, is_together_ ? "together" : "spread");
+  }
+
+  /// As on real nodes, a drop reaches every copy on a running node, owned or not.
+  void DropPoint(ShardId shard) {
+    JobChecker::History& history = checker_.shards.at(shard);
+    if (history.settled.size() < 10) return;
+    const std::uint64_t point = *history.settled.begin();
+    history.settled.erase(point);
+    history.dropped.insert(point);
+    for (auto& [id, node] : world_.nodes()) {
+      if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).points.erase(point);
+    }
+  }
+
+  void Overwrite(ShardId shard) {
+    JobChecker::History& history = checker_.shards.at(shard);
+    if (history.settled.empty()) return;
+    const std::uint64_t point = *history.settled.begin();
+    const std::uint64_t value = ++history.values[point];
+    for (const NodeId owner : world_.Owners(shard)) {
+      SimDataNode& node = world_.node(owner);
+      if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).values[point] = value;
+    }
+  }
+
+  void Tick() {
+    if (world_.now() < busy_until_) {
+      if (random_.Chance(0.15)) world_.Write(AnyShard());
+      if (random_.Chance(0.01)) Overwrite(AnyShard());
+      if (random_.Chance(0.002)) DropPoint(AnyShard());
+      if (random_.Chance(0.005)) disks_.Snapshot(AnyNode());
+      if (is_together_ && random_.Chance(0.002)) AddGroup();
+    }
+    world_.RunFor(kScenarioTick);
+    for (const Strike& strike : std::exchange(strikes_, {})) {
+      if (strike.at > world_.now()) {
+        strikes_.push_back(strike);
+      } else {
+        Deliver(strike);
+      }
+    }
+    disks_.Tick();
+  }
+
+  /// Runs until no job has been active for longer than the leader needs to start a refill.
+  void Settle() {
+    const Instant deadline = world_.now() + kScenarioPatience;
+    busy_until_ = world_.now() + std::chrono::seconds(15);
+    for (int quiet = 0; quiet < 45 && world_.now() < deadline; ++quiet) {
+      Tick();
+      const bool is_idle = std::ranges::all_of(model::JobsOf(cluster()).jobs, [](const auto& job) {
+        return model::HasEnded(job->state);
+      });
+      if (!is_idle || !disks_.is_settled() || !strikes_.empty()) quiet = 0;
+    }
+  }
+
+  void Order(const server::ShardOrder& order) {
+    const auto census = world_.TakeCensus();
+    const WallTime now = world_.wall_now();
+    const auto planned = server::PlanJob(
+        order, census->cluster, *census, now,
+        server::placement::LayoutOf(cluster(), *census, now, {order.shard}), nullptr);
+    if (!planned) return;
+    if (!planned->homes.databases.empty()) world_.Commit(planned->homes);
+    if (planned->tasks.empty()) return;
+    if (random_.Chance(0.05)) {  // Planning can take seconds.
+      disks_.Restart(AnyOwner(planned->tasks.front().shard), DiskKind::kOld, Duration());
+      for (int i = 0; i < 12; ++i) Tick();
+    }
+    const model::Outcome started = world_.Commit(server::StartCommandOf(order, *planned));
+    if (started.ok()) checker_.Consent(model::JobId(started.value), *planned->cluster);
+  }
+
+  void ChangeFactor(std::uint32_t replicas) {
+    replicas_ = std::clamp(replicas, 1U, 3U);
+    world_.Commit(model::UpdateRetentionPolicy{"d", "rp", {}, {}, replicas_, {}});
+  }
+
+  /// Makes every owner a draining node for one plan, so that the database moves to other nodes.
+  void MoveAway(ShardId shard) {
+    const std::vector<NodeId> owners = world_.Owners(shard);
+    for (const NodeId node : owners) world_.Commit(model::SetNodeDraining{node, true});
+    Order({.kind = OrderKind::kRebalance});
+    for (const NodeId node : owners) world_.Commit(model::SetNodeDraining{node, false});
+  }
+
+  /// move-shard, copy-shard or remove-shard. They leave the homes alone.
+  void ChangeOneShard(ShardId shard, NodeId owner) {
+    has_moved_one_shard_ = true;
+    const NodeId target = AnyNode();
+    if (random_.Chance(0.5)) return Order({OrderKind::kMove, {owner, target}, shard});
+    const bool copies = std::ranges::count(world_.Owners(shard), target) == 0;
+    world_.Commit(
+        model::StartJob{.kind = copies ? model::JobKind::kCopy : model::JobKind::kRemove,
+                        .tasks = {{shard, copies ? model::TaskKind::kAdd : model::TaskKind::kDrop,
+                                   owner, copies ? target : NodeId()}},
+                        .disks_as_of = model::DisksAsOf(cluster())});
+  }
+
+  void OrderAnyJob() {
+    const ShardId shard = AnyShard();
+    const NodeId owner = AnyOwner(shard);
+    const std::uint64_t choice = random_.Below(10);
+    if (choice <= 1) {
+      MoveAway(shard);
+    } else if (choice == 2) {
+      ChangeOneShard(shard, owner);
+    } else if (choice == 3) {
+      world_.Commit(model::SetNodeDraining{owner, true});
+      Order({OrderKind::kDrain, {owner}});
+    } else if (choice == 4) {
+      ChangeFactor(replicas_ - 1);
+      Order({.kind = OrderKind::kRebalance});
+    } else if (choice == 5) {
+      ChangeFactor(replicas_ + 1);
+      Order({.kind = OrderKind::kHeal});
+    } else if (choice == 6) {
+      disks_.Kill(owner);
+      Order({.kind = OrderKind::kHeal});
+      Settle();
+      Remove(owner);
+    } else if (choice == 7) {
+      Order({.kind = random_.Chance(0.8) ? OrderKind::kRepair : OrderKind::kCompare});
+    } else {
+      disks_.Restart(owner, random_.Chance(0.7) ? DiskKind::kNew : DiskKind::kOld, Duration());
+      if (disks_.refills) return;
+      Settle();
+      Order({.kind = random_.Chance(0.5) ? OrderKind::kHeal : OrderKind::kRepair});
+    }
+  }
+
+  /// What an operator does after reading `status`.
+  void CleanUp() {
+    if (random_.Chance(0.3)) {  // Time for a sweep.
+      for (int i = 0; i < 1200; ++i) Tick();
+    }
+    const auto census = world_.TakeCensus();
+    for (const server::DataNodeReport& node : census->nodes) {
+      if (node.unowned.empty()) continue;
+      Order({random_.Chance(0.5) ? OrderKind::kMergeStrays : OrderKind::kDeleteStrays,
+             {node.node.id}});
+      Settle();
+    }
+    if (random_.Chance(0.5)) world_.Commit(model::GiveUpShards{server::LostShards(cluster())});
+    Order({.kind = OrderKind::kHeal});
+    Settle();
+  }
+
+  void Remove(NodeId node) {
+    if (cluster().public_state().data_nodes->nodes.size() > 1 &&
+        world_.Commit(model::DeleteDataNode{node}).ok())
+      disks_.Kill(node);
+  }
+
+  void OnEntry(const model::Cluster& before, const model::Command& command) {
+    if (const auto* disk = std::get_if<model::RecordDisk>(&command)) {
+      Trace("recorded node", disk->node.value(), model::Name(disk->kind));
+    } else if (std::holds_alternative<model::DeleteDataNode>(command) ||
+               std::holds_alternative<model::GiveUpShards>(command)) {
+      Trace(model::Name(command));
+    }
+    for (const auto& job : model::JobsOf(cluster()).jobs) {
+      const model::ShardJob* earlier = model::FindJob(before, job->id);
+      for (std::size_t i = 0; earlier != job.get() && i < job->tasks.size(); ++i) {
+        if (earlier == nullptr || i >= earlier->tasks.size() ||
+            *earlier->tasks.at(i) != *job->tasks.at(i))
+          OnStep(*job, i);
+      }
+    }
+  }
+
+  void OnStep(const model::ShardJob& job, std::size_t position) {
+    const model::ShardTask& task = *job.tasks.at(position);
+    const std::string kind(task.kind == model::TaskKind::kRefill ? "refill" : Name(task.kind));
+    coverage_.insert({"job " + std::string(Name(job.kind)), "task " + kind});
+    std::string owners;
+    for (const NodeId owner : world_.Owners(task.shard)) {
+      owners += std::to_string(owner.value()) +
+                (model::DisksOf(cluster()).IsDisplaced(task.shard, owner) ? "! " : " ");
+    }
+    Trace(Name(job.kind), job.id.value(), kind, "shard", task.shard.value(), "from",
+          task.source.value(), "to", task.destination.value(), Name(task.step), "wait",
+          static_cast<unsigned>(task.wait), "owners", owners, Name(task.result), task.detail);
+    // Real tasks spend most of their time waiting for the grace, or for each other.
+    const double weight = task.wait == model::TaskWait::kCaughtUp  ? 10
+                          : task.step == model::TaskStep::kCatchUp ? 6
+                                                                   : 2;
+    const double chance = strike_chance_ * weight / static_cast<double>(job.tasks.size() + 1);
+    if (strikes_left_ == 0 || task.step == model::TaskStep::kFinished || !random_.Chance(chance))
+      return;
+    --strikes_left_;
+    const Milliseconds delay(random_.Chance(0.6) ? 0 : random_.Below(2500));
+    strikes_.push_back({world_.now() + delay, job.id, position});
+  }
+
+  void Deliver(const Strike& strike) {
+    constexpr std::array kNames{"restart", "lost-log", "new-disk",   "old-disk",
+                                "removal", "cancel",   "new-leader", "clock-jump"};
+    const model::ShardTask task = *model::FindJob(cluster(), strike.job)->tasks.at(strike.position);
+    const Fault fault = AnyOf(std::array{kRestart, kLostLog, kNewDisk, kNewDisk, kNewDisk, kOldDisk,
+                                         kOldDisk, kOldDisk, kOldDisk, kRemoval, kRemoval, kCancel,
+                                         kCancel, kNewLeader, kClockJump});
+    const std::vector<NodeId> involved = model::InvolvedNodes(cluster(), task);
+    const NodeId node = involved.empty() || random_.Chance(0.1) ? AnyNode() : AnyOf(involved);
+    const std::string role = fault > kRemoval           ? "job"
+                             : node == task.source      ? "source"
+                             : node == task.destination ? "destination"
+                                                        : "other";
+    coverage_.insert(kNames.at(fault) + (" " + role + " ") + std::string(Name(task.step)));
+    Trace("STRIKE", kNames.at(fault), role, node.value());
+    if (fault <= kOldDisk) {
+      constexpr std::array kKinds{DiskKind::kSame, DiskKind::kLostLog, DiskKind::kNew,
+                                  DiskKind::kOld};
+      const std::uint64_t longest = random_.Chance(0.03)  ? 150'000
+                                    : random_.Chance(0.5) ? 4000
+                                                          : 300;
+      disks_.Restart(node, kKinds.at(fault), Milliseconds(100 + random_.Below(longest)));
+    } else if (fault == kRemoval) {
+      Remove(node);
+    } else if (fault == kCancel && random_.Chance(0.3)) {
+      world_.Commit(model::CancelTask{strike.job, strike.position});
+    } else if (fault == kCancel) {
+      world_.Commit(model::SetJobState{strike.job, model::JobState::kCancelling});
+    } else if (fault == kNewLeader) {
+      world_.ChangeLeader();
+    } else {
+      world_.JumpClock(std::chrono::hours(AnyOf(std::array{-240, -1, 1, 240})));
+    }
+  }
+
+  ShardWorld& world_;
+  Random& random_;
+  std::ostream* const trace_;
+  SimDisks disks_;
+  JobChecker checker_;
+  const Instant began_ = world_.now();
+  const bool is_together_ = random_.Chance(0.65);
+  std::uint32_t replicas_ = AnyOf(std::array{1U, 2U, 2U, 3U});
+  std::int64_t groups_ = 0;
+  bool has_moved_one_shard_ = false;
+  Instant busy_until_{};  ///< Clients are active until then.
+  std::uint64_t strikes_left_ = 0;
+  double strike_chance_ = 0;
+  std::vector<Strike> strikes_;
+  std::set<std::string> coverage_;
+};
+
+}  // namespace
+
+ScenarioResult RunJobScenario(std::uint64_t seed, model::FeatureLevel level, std::ostream* trace) {
+  ScenarioResult result;
+  InShardWorld(
+      seed, kScenarioNodes, [&](ShardWorld& world) { result = JobScenario(world, trace).Run(); },
+      level);
+  return result;
+}
+
+}  // namespace almanac::testing::sim
