@@ -16,7 +16,7 @@ almanac_library(model
     conditions/observations.cc apply/apply_observations.cc events/describe_observations.cc
     backups/restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
     conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
-    apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc
+    apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc
     placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
     apply/apply_runners.cc queries/parse_reach.cc queries/query_reach.cc
     state_digest.cc apply/subscription_url.cc user.cc

@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/draft.h"
+#include "model/apply/evidence_rules.h"
 #include "model/apply/exactly_once.h"
 #include "model/apply/rejections.h"
 #include "model/cluster.h"
@@ -81,6 +82,7 @@ Applied Apply(const std::shared_ptr<const Cluster>& cluster, const Command& comm
               const EntryContext& entry) {
   return Entry(*cluster, entry).Once(&command, [&](Draft& draft) {
     if (RequiredLevel(command) > cluster->feature_level()) return Rejected(text::kLevelTooLow);
+    if (Outcome current = CheckEvidence(*cluster, command); !current.ok()) return current;
     Outcome outcome = std::visit([&](const auto& c) { return ApplyTo(draft, c, entry); }, command);
     if (outcome.ok()) MarkUnsafeRunners(*cluster, draft, command, entry);
     const bool is_ours = TypeNumber(command) >= kFirstOwnType;

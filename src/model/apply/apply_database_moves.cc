@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "model/apply/apply_to.h"
+#include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
 #include "model/jobs/move_tasks.h"
 
@@ -30,23 +31,37 @@ TasksWithPositions TasksOfMoves(const ShardJob& job, const std::set<std::uint32_
   return tasks;
 }
 
-std::vector<NodeId> StoredHomes(const Draft& draft, const std::string& database) {
-  const DatabaseHomes* stored = RulesOf(draft.internal).Find(database);
-  return stored == nullptr ? std::vector<NodeId>() : stored->homes;
+/// Whether the database's homes are still `homes`. The removal of a data node takes that node from
+/// the homes, and the next shard group may append another one.
+bool HasHomes(const Draft& draft, const std::string& database, std::vector<NodeId> homes) {
+  const DatabaseHomes* rule = RulesOf(draft.internal).Find(database);
+  std::vector<NodeId> stored = rule == nullptr ? std::vector<NodeId>() : rule->homes;
+  const auto is_removed = [&](NodeId node) {
+    return std::ranges::count(draft.state.data_nodes->nodes, node, &Node::id) == 0;
+  };
+  if (draft.internal.feature_level >= FeatureLevel::kEvidence &&
+      std::erase_if(homes, is_removed) > 0) {
+    stored.resize(homes.size());
+  }
+  return stored == homes;
 }
 
 /// Stores the move's new homes, unless an operator has chosen other homes since the plan was made.
 void StoreHomesOf(Draft& draft, const DatabaseMove& move, const EntryContext& entry) {
   const DatabaseHomes* stored = RulesOf(draft.internal).Find(move.database);
-  if (stored != nullptr && stored->is_chosen && stored->homes != move.former_homes) return;
+  if (stored != nullptr && stored->is_chosen && !HasHomes(draft, move.database, move.former_homes))
+    return;
   ApplyTo(draft, SetHomes{{{.database = move.database, .homes = move.homes}}}, entry);
 }
 
 /// Returns whether `change` was accepted. One log entry changes many shards, so a change without
 /// effect must not reset the `advances_index` that an earlier change has set.
-bool ChangeOwnersInMove(Draft& draft, const ChangeShardOwners& change, const EntryContext& entry) {
+bool ChangeOwnersInMove(Draft& draft, const ShardJob& job, ShardTask& task,
+                        const ChangeShardOwners& change, const EntryContext& entry) {
   const bool advances_index = draft.advances_index;
-  const bool is_done = ApplyTo(draft, change, entry).ok();
+  const bool is_merged = task.kind == TaskKind::kDrop && task.outcome == TaskResult::kNone &&
+                         change.remove == task.source;
+  const bool is_done = ChangeOwnersForTask(draft, job, task, change, is_merged, entry).ok();
   draft.advances_index = draft.advances_index || advances_index;
   return is_done;
 }
@@ -61,9 +76,9 @@ void RecordOwnerChangeFailure(const Draft& draft, ShardTask& task) {
                         : "the shard expired or was dropped";
 }
 
-void JoinTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+void JoinTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryContext& entry) {
   if (task.step != TaskStep::kCopy) return;
-  if (!ChangeOwnersInMove(draft,
+  if (!ChangeOwnersInMove(draft, job, task,
                           {.shard = task.shard, .add = task.destination, .required = {task.source}},
                           entry)) {
     return RecordOwnerChangeFailure(draft, task);
@@ -72,15 +87,11 @@ void JoinTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
   task.wait = TaskWait::kNone;
 }
 
-void ReleaseTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+void ReleaseTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryContext& entry) {
   ChangeShardOwners leave{.shard = task.shard, .remove = LeavingNodeOf(task)};
   if (task.kind != TaskKind::kDrop) leave.required = {task.destination};
-  // As in AdvanceTask: a drop merges its copy into the replicas of all other owners, even displaced
-  // ones, which then stop being displaced.
-  const bool passes_on = task.kind == TaskKind::kDrop && task.outcome == TaskResult::kNone &&
-                         !DisksOf(draft.internal).IsDisplaced(task.shard, task.source);
-  if (!ChangeOwnersInMove(draft, leave, entry)) return RecordOwnerChangeFailure(draft, task);
-  if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
+  if (!ChangeOwnersInMove(draft, job, task, leave, entry))
+    return RecordOwnerChangeFailure(draft, task);
   task.result = std::exchange(task.outcome, TaskResult::kNone);
   task.step = task.result == TaskResult::kNone ? TaskStep::kRetire : TaskStep::kFinished;
   task.wait = TaskWait::kNone;
@@ -88,18 +99,19 @@ void ReleaseTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
 
 /// Starts to undo the task. If this function leaves its step unchanged, the leader undoes the task,
 /// as after CancelTask.
-void UndoTask(Draft& draft, ShardTask& task, const EntryContext& entry) {
+void UndoTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryContext& entry) {
   if (task.step == TaskStep::kQueued) {
     task.step = TaskStep::kFinished;
   } else if (HasWaitingCopy(task)) {
     task.step = TaskStep::kWithdraw;
   } else if (HasJoined(task)) {
-    // A source that has lost its disk must not become the only owner.
+    // The destination stays if it has the last sound copy. Earlier levels ask only the source.
     const bool has_left =
-        !DisksOf(draft.internal).IsDisplaced(task.shard, task.source) &&
+        (draft.internal.feature_level >= FeatureLevel::kEvidence ||
+         !DisksOf(draft.internal).IsDisplaced(task.shard, task.source)) &&
         ChangeOwnersInMove(
-            draft, {.shard = task.shard, .remove = task.destination, .required = {task.source}},
-            entry);
+            draft, job, task,
+            {.shard = task.shard, .remove = task.destination, .required = {task.source}}, entry);
     task.step = has_left ? TaskStep::kWithdraw : TaskStep::kFinished;
     task.wait = TaskWait::kNone;
   }
@@ -130,7 +142,7 @@ void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>&
     DatabaseMove& move = job.moves.at(number - 1);
     if (move.phase >= MovePhase::kEnded) continue;
     abandoned.insert(number);
-    if (move.phase == MovePhase::kJoined && StoredHomes(draft, move.database) == move.homes) {
+    if (move.phase == MovePhase::kJoined && HasHomes(draft, move.database, move.homes)) {
       restored.databases.push_back({.database = move.database, .homes = move.former_homes});
     }
     move.phase = MovePhase::kAbandoned;
@@ -140,7 +152,7 @@ void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>&
   for (auto& [position, task] : TasksOfMoves(job, abandoned)) {
     task.result = result;
     task.detail = ClippedJobText(why);
-    UndoTask(draft, task, entry);
+    UndoTask(draft, job, task, entry);
     job.tasks.Set(position, Ref<ShardTask>(std::move(task)));
   }
 }
@@ -242,9 +254,9 @@ Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& e
   move.phase = command.phase;
   for (auto& [position, task] : tasks) {
     if (joins) {
-      JoinTask(draft, task, entry);
+      JoinTask(draft, *job, task, entry);
     } else {
-      ReleaseTask(draft, task, entry);
+      ReleaseTask(draft, *job, task, entry);
     }
     job->tasks.Set(position, Ref<ShardTask>(std::move(task)));
   }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "model/apply/apply_to.h"
+#include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/conditions/observations.h"
@@ -176,19 +177,24 @@ Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& ent
   if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {
     return Rejected("the record of the disk is malformed");
   }
+  const bool revokes =
+      command.kind != DiskKind::kSame && draft.internal.feature_level >= FeatureLevel::kEvidence;
   // If the command is rejected below, this change of the draft is discarded too.
-  if (command.kind > DiskKind::kLostLog) AbandonMovesTo(draft, command.node, entry);
+  if (command.kind > DiskKind::kLostLog && !revokes) AbandonMovesTo(draft, command.node, entry);
   Disks disks = DisksOf(draft.internal);
   NodeDisk& disk = EditableDisk(disks, command.node);
   if (disk.epoch != command.previous) return Rejected("the node's disk has another epoch");
   if (command.kind == DiskKind::kLostLog) {
     disk.log_lost_at = entry.wall_now.unix_nanos;
+    if (revokes) disk.log_lost_in = entry.log_index;
     disk.log_lost_shard = draft.state.max_shard_id;
   } else if (command.kind != DiskKind::kSame) {
     ReplaceDisk(draft, command, entry, disk);
   }
+  if (revokes) disk.changed_in = entry.log_index;
   disk.epoch = command.epoch;
   StoreDisks(draft, std::move(disks));
+  if (revokes) RevokeEvidence(draft, command.node, command.kind, entry);
   return {};
 }
 

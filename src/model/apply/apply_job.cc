@@ -14,6 +14,7 @@
 
 #include "base/limits.h"
 #include "model/apply/apply_to.h"
+#include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
 #include "model/jobs/move_tasks.h"
 #include "model/jobs/shard_jobs.h"
@@ -203,7 +204,8 @@ Outcome ApplyTo(Draft& draft, const StartJob& command, const EntryContext& entry
             .absent = command.absent,
             .started_at = entry.wall_now.unix_nanos,
             .tasks = ShardTasks::FromVector(std::move(tasks)),
-            .moves = std::move(moves)},
+            .moves = std::move(moves),
+            .disks_as_of = command.disks_as_of},
            entry);
   return {"", id.value()};
 }
@@ -265,19 +267,18 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   }
   if (command.to == command.from) return {};
   if (command.owners) {
-    // The task merges this copy into all other owners, whatever disks they run on.
-    const bool passes_on = task.kind == TaskKind::kDrop && command.owners->remove == task.source &&
-                           !DisksOf(draft.internal).IsDisplaced(task.shard, task.source);
-    if (Outcome changed = ApplyTo(draft, *command.owners, entry); !changed.ok()) return changed;
-    if (passes_on) DropDisplaced(draft, {task.shard}, NodeId());
+    // A drop skips kRetire if its source is absent. Earlier levels took that for a merge too.
+    const bool is_merged =
+        task.kind == TaskKind::kDrop && command.owners->remove == task.source &&
+        (command.to == TaskStep::kRetire || draft.internal.feature_level < FeatureLevel::kEvidence);
+    Outcome changed = ChangeOwnersForTask(draft, *job, task, *command.owners, is_merged, entry);
+    if (!changed.ok()) return changed;
   }
   RecordCopiesOf(draft, *job, task, command, entry);
-  const bool repairs = task.kind == TaskKind::kRepair;
-  if ((repairs || task.kind == TaskKind::kRefill) && command.result == TaskResult::kDone) {
+  if (StoredKind(task.kind) == TaskKind::kRepair && command.result == TaskResult::kDone) {
     DropVerdict(draft, task.shard);
-    // A refill has not merged the other owners into each other.
-    if (repairs) DropDisplaced(draft, {task.shard}, NodeId());
   }
+  LiftProvenMarks(draft, *job, task, command, entry);
   // kWithdraw must know that the destination has never owned its copy.
   if (command.to != TaskStep::kWithdraw || !HasWaitingCopy(task)) task.wait = TaskWait::kNone;
   task.step = command.to;
@@ -304,7 +305,8 @@ Outcome ApplyTo(Draft& draft, const RefillReplica& command, const EntryContext& 
   const ChangeShardOwners disown{.shard = task.shard,
                                  .remove = command.destination,
                                  .required = {command.source, command.destination}};
-  if (Outcome changed = ApplyTo(draft, disown, entry); !changed.ok()) return changed;
+  Outcome changed = ChangeOwnersForTask(draft, *job, task, disown, /*is_merged=*/false, entry);
+  if (!changed.ok()) return changed;
   task.source = command.source;
   task.destination = command.destination;
   task.step = TaskStep::kClear;

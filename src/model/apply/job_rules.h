@@ -39,6 +39,7 @@ void AbandonMoves(Draft& draft, ShardJob& job, const std::vector<std::uint32_t>&
 void UpdateMoveAfterTask(Draft& draft, ShardJob& job, const ShardTask& task,
                          const EntryContext& entry);
 /// Abandons the moves of all jobs that have copied a shard to the node, which has lost its disk.
+/// Only for entries below the level kEvidence, where RevokeEvidence() takes over.
 void AbandonMovesTo(Draft& draft, NodeId node, const EntryContext& entry);
 
 // moving_groups.cc

@@ -27,6 +27,12 @@ namespace almanac::model {
 /// Returns one of the InvolvedNodes() whose disk has changed after `as_of`, or 0.
 [[nodiscard]] NodeId FindChangedDisk(const Cluster& cluster, const ShardTask& task, LogIndex as_of);
 
+/// Whether the disk lost its log after the reading of some evidence began. Its `time`, in Unix
+/// nanoseconds, decides only for a loss that was recorded without an index.
+[[nodiscard]] inline bool IsLogLostAfter(const NodeDisk& disk, LogIndex as_of, std::int64_t time) {
+  return disk.log_lost_in != LogIndex() ? disk.log_lost_in > as_of : disk.log_lost_at > time;
+}
+
 /// The owners of a shard, by the disks that their copies are on.
 struct OwnerDisks {
   std::vector<NodeId> sound{};    ///< Not displaced.

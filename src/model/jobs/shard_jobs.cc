@@ -29,7 +29,7 @@ Digest StateDigest(const ShardTask& task) {
   builder.Add(task.shard.value()).Add(EnumNumber(StoredKind(task.kind))).Add(task.source.value());
   builder.Add(task.destination.value()).Add(task.replaced.value()).Add(task.bytes).Add(task.reason);
   builder.Add(EnumNumber(task.step)).Add(EnumNumber(task.result)).Add(task.detail);
-  if (task.move != 0) {
+  if (task.move != 0 || task.wait != TaskWait::kNone) {
     builder.Add(std::uint64_t{task.move}).Add(EnumNumber(task.wait));
     builder.Add(EnumNumber(task.outcome)).Add(std::uint64_t{task.is_late});
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "datanode/marker.h"
+#include "model/conditions/evidence.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {
@@ -94,6 +95,14 @@ datanode::FileHistory HistoryOfFiles(const model::Cluster& cluster, NodeId node,
 bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard, std::int64_t time) {
   const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
   return disk != nullptr && shard <= disk->log_lost_shard && disk->log_lost_at > time;
+}
+
+bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard,
+                     const model::ShardVerdict* verdict) {
+  const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
+  if (disk == nullptr || shard > disk->log_lost_shard) return false;
+  return verdict == nullptr ||
+         model::IsLogLostAfter(*disk, verdict->disks_as_of, verdict->compared_at);
 }
 
 }  // namespace almanac::server

@@ -21,6 +21,7 @@
 #include "datanode/copy_signs.h"
 #include "model/cluster.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/observation_commands.h"
 
 namespace almanac::server {
 
@@ -61,5 +62,8 @@ struct DiskFinding {
 /// Whether the node lost its write-ahead logs after `time`, and the shard existed at that loss.
 [[nodiscard]] bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard,
                                    std::int64_t time);
+/// The same for the start of the comparison that gave `verdict`, or for any time if that is null.
+[[nodiscard]] bool HasLostLogSince(const model::Cluster& cluster, NodeId node, ShardId shard,
+                                   const model::ShardVerdict* verdict);
 
 }  // namespace almanac::server

@@ -189,6 +189,8 @@ void Judge::AddDisks(JudgedShard* judged) const {
   for (JudgedCopy& copy : judged->copies) {
     if (!IsDisplaced(cluster(), *copy.node, judged->id)) continue;
     copy.conditions.Set(kOtherDisk);
+    const model::NodeDisk* disk = model::DisksOf(cluster()).Find(copy.id());
+    copy.conditions.Set(kOldDisk, disk != nullptr && disk->may_hold_deleted_points());
     is_any_displaced = true;
   }
   const auto may_have_points = [&](const JudgedCopy& copy) {
@@ -216,7 +218,7 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
     copy.conditions.Set(
         kLogLost,
         judged->is_written &&
-            HasLostLogSince(cluster(), copy.id(), shard.id, is_clean ? verdict->compared_at : 0) &&
+            HasLostLogSince(cluster(), copy.id(), shard.id, is_clean ? verdict : nullptr) &&
             !(is_clean && census().ListingsOf(shard) == verdict->listings) &&
             !WasRepairedSince(shard.id, model::DisksOf(cluster()).Find(copy.id())->log_lost_at));
   }

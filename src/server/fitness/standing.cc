@@ -23,16 +23,14 @@ using enum Condition;
 /// The most shards or causes that one explanation names.
 constexpr std::size_t kExposureItemsMax = 5;
 
-/// Returns the list in `standing` to which a copy with these conditions belongs. kStarting and
-/// kDetached are ignored for a shard's only owner, which cannot lag behind another replica.
+/// Returns the list in `standing` to which a copy with these conditions belongs.
 std::vector<NodeId>& OwnerListFor(Conditions conditions, ShardStanding& standing) {
-  if (!standing.is_replicated) conditions = conditions.Without({kStarting, kDetached});
-  if (IsFit(conditions, Purpose::kReplica)) return standing.replicas;
+  const Purpose purpose = standing.is_replicated ? Purpose::kReplica : Purpose::kSoleReplica;
+  if (IsFit(conditions, purpose)) return standing.replicas;
   if (conditions.Has(kDown)) return standing.down;
   if (conditions.HasAny({kUnreadable, kDisplaced, kMissing})) return standing.missing;
   if (conditions.Has(kIncomplete)) return standing.incomplete;
-  return IsFit(conditions.Without({kUnindexed}), Purpose::kReplica) ? standing.unindexed
-                                                                    : standing.behind;
+  return IsBarredOnlyBy(conditions, purpose, kUnindexed) ? standing.unindexed : standing.behind;
 }
 
 /// Whether an owner that is neither down nor displaced lists the shard's points.
@@ -212,7 +210,7 @@ bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
     const std::optional<Condition> bar = FindBarringCondition(copy.conditions, purpose);
     // If the replicas cannot be compared, one of them is probably damaged, so two such copies are
     // enough: at least one of them should be intact.
-    if (!bar || (IsFit(copy.conditions.Without({kIncomparable}), purpose) && ++incomparable == 2)) {
+    if (!bar || (IsBarredOnlyBy(copy.conditions, purpose, kIncomparable) && ++incomparable == 2)) {
       return true;
     }
     unfit.emplace_back(&copy, *bar);

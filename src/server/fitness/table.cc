@@ -85,7 +85,7 @@ constexpr auto kRows = std::to_array<Row>({
     {kHandoffDropped, "handoff-dropped", "may lack writes that a handoff queue has dropped",
      kRunRepair,
      {kStandIn}},
-    {kWritesMissed, "writes-missed", "may lack writes that it failed to store", kRunRepair,
+    {kWritesMissed, "writes-missed", "may lack writes that it has missed or lost", kRunRepair,
      {kStandIn}},
     {kLogLost, "log-lost", "may lack writes that it had not flushed", kRunRepair,
      {kStandIn}},

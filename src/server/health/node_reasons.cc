@@ -159,7 +159,7 @@ void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeRea
     if (shard.id > disk->log_lost_shard || !shard.owners.Contains(id)) return;
     // A finding has a reason of its own.
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
-    if (verdict != nullptr && verdict->compared_at >= disk->log_lost_at) return;
+    if (!HasLostLogSince(cluster, id, shard.id, verdict)) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
     const fitness::JudgedCopy* copy = judged.Find(id);
     if (copy != nullptr && copy->conditions.Has(kLogLost)) ++count;

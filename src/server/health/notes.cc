@@ -14,6 +14,7 @@
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
 #include "model/backups/restores.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/maintenance.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -52,6 +53,30 @@ void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& 
       if (meta == meta_nodes.end() || server.http_address != meta->http_address) continue;
       add("server", server.http_address, server.is_up, mark.until);
     }
+  }
+}
+
+/// How long a possible loss of writes is noted after its job.
+constexpr Duration kRestoredNoteAge = std::chrono::hours(24);
+
+void AddRestoredShards(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  for (const auto& job : model::JobsOf(*facts.cluster).jobs) {
+    if (job->disks_as_of == model::DisksAsOf(*facts.cluster) ||
+        job->advanced_at < facts.now.unix_nanos - kRestoredNoteAge.count()) {
+      continue;
+    }
+    std::vector<ShardId> shards;
+    job->tasks.ForEach([&](const auto& task) {
+      if (task->retired == model::RetiredCopy::kRestored) shards.push_back(task->shard);
+    });
+    if (shards.empty()) continue;
+    const std::string id = std::to_string(job->id.value());
+    out->push_back({.code = "shards-restored",
+                    .text = "the owners of " + NameShards(shards) + " were emptied, and job " + id +
+                            " has restored them from a former owner; only writes since that node "
+                            "was disowned may be lost",
+                    .advice = "if you can, repeat the writes from the time of the job",
+                    .commands = {"influxd-ctl jobs show " + id}});
   }
 }
 
@@ -198,6 +223,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
   AddUploads(*facts.cluster, &notes);
   AddSplitDatabases(facts, &notes);
   AddBackupDoubts(*facts.cluster, &notes);
+  AddRestoredShards(facts, &notes);
   return notes;
 }
 

@@ -84,7 +84,8 @@ Plan PlanMerges(const Layout& layout, Merging merging) {
       ++unchecked;
       continue;
     }
-    if ((owners < 2 && !is_single) || !planning.Admit(shard)) continue;
+    if ((owners < 2 && !is_single) || !planning.Admit(shard, fitness::Purpose::kRepairSource))
+      continue;
     if (const NodeIndex down = planning.DownOwner(shard); down != kNoNode) {
       planning.Refuse(shard,
                       "owner " + layout.nodes[down].address + " is down; start it, or run `heal`");
@@ -183,7 +184,8 @@ Plan PlanHeal(const Layout& layout) {
     const bool is_unknown = std::ranges::any_of(planned.owners, [&](const Replica& replica) {
       return layout.ConditionsOf(replica).HasAny(fitness::kUnsettled);
     });
-    if ((!is_short && flaw.empty() && !is_unknown) || !planning.Admit(shard)) continue;
+    const auto purpose = is_short ? fitness::Purpose::kSource : fitness::Purpose::kRepairSource;
+    if ((!is_short && flaw.empty() && !is_unknown) || !planning.Admit(shard, purpose)) continue;
     planning.Fill(shard);
     if (!flaw.empty() && planning.DownOwner(shard) == kNoNode && planning.ReserveForRepair(shard)) {
       planning.Repair(shard, std::move(flaw));

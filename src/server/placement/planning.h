@@ -98,7 +98,7 @@ class Planning {
   }
 
   /// Whether a shard that needs a change can get one. Records the refusal if not.
-  [[nodiscard]] bool Admit(ShardIndex shard) {
+  [[nodiscard]] bool Admit(ShardIndex shard, fitness::Purpose purpose = fitness::Purpose::kSource) {
     const Shard& planned = layout_.shards[shard];
     if (std::string why = WhyHeld(layout_, planned); !why.empty()) {
       Refuse(shard, std::move(why));
@@ -108,13 +108,13 @@ class Planning {
     bool had_points = false;
     std::string why_unfit;
     for (const Replica& replica : planned.owners) {
-      if (replica.bytes && layout_.IsFit(replica, fitness::Purpose::kSource)) return true;
+      if (replica.bytes && layout_.IsFit(replica, purpose)) return true;
       const bool is_up = layout_.nodes[replica.node].is_up();
       const bool is_displaced = replica.conditions.Has(fitness::Condition::kDisplaced);
       is_any_up = is_any_up || is_up;
       had_points = had_points || replica.bytes.value_or(0) > 0 || is_displaced;
       if (is_up && (replica.bytes || is_displaced)) {
-        why_unfit = layout_.WhyUnfit(replica, fitness::Purpose::kSource);
+        why_unfit = layout_.WhyUnfit(replica, purpose);
       }
     }
     // A shard that no owner ever listed needs new owners too, for the points that may still come.

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "datanode/throttle.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/observation_commands.h"
 #include "model/lookups.h"
 #include "server/fitness/judge.h"
@@ -106,6 +107,8 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
       return "waiting for another copy or deletion on " + node;
     case OperationKind::kConfirm:
       return "checking that " + node + " responds";
+    case OperationKind::kIdentify:
+      return "checking the disks of the owners";
     case OperationKind::kRank:
       return "choosing the replica to copy";
     case OperationKind::kCreate:
@@ -149,6 +152,8 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
       seen = probes_.List(*node, at.task().shard, freshness.since, stop);
     } else if (kind == OperationKind::kWindow) {
       seen = Window(request);
+    } else if (kind == OperationKind::kIdentify) {
+      seen = IdentifyOwners(request);
     } else if (kind == OperationKind::kRank) {
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
@@ -160,12 +165,38 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
   return seen;
 }
 
-ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
+std::string ShardIo::WhyOtherDisk(const Request& request) const {
   for (const model::Node* node : {request.target, &request.node}) {
     if (node == nullptr || !env_.why_unconfirmed) continue;
-    if (std::string why = env_.why_unconfirmed(node->id); !why.empty()) {
-      return DownNode(request, true).value_or(Observed(OperationCode::kFailed, std::move(why)));
+    if (std::string why = env_.why_unconfirmed(node->id); !why.empty()) return why;
+  }
+  // This comes second, because the record of a changed disk also confirms that disk.
+  const NodeId changed = model::FindChangedDisk(*env_.store.cluster(), request.at.task(),
+                                                model::DisksAsOf(request.at.cluster));
+  return changed == NodeId() ? "" : "a data node has changed its disk";
+}
+
+ShardObservation ShardIo::IdentifyOwners(const Request& request) {
+  const TaskInCluster& at = request.at;
+  for (const model::ShardOwner& owner : OwnersOfTask(at.cluster, at.task().shard)) {
+    const model::Node* node = DataNodeWithId(at.cluster, owner.node_id);
+    if (node == nullptr || node == &request.node || !env_.why_unconfirmed ||
+        std::ranges::count(at.job.absent, node->id) > 0) {
+      continue;
     }
+    // A deletion also waits for an owner that has stopped since its proof.
+    const bool must_run = request.operation.purpose == ShardOperation::Purpose::kProof;
+    std::string why = env_.why_unconfirmed(node->id);
+    if (!why.empty() && (must_run || !probes_.FindDown(*node, request.stop))) {
+      return Observed(OperationCode::kFailed, std::move(why));
+    }
+  }
+  return {};
+}
+
+ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
+  if (std::string why = WhyOtherDisk(request); !why.empty()) {
+    return DownNode(request, true).value_or(Observed(OperationCode::kFailed, std::move(why)));
   }
   switch (request.operation.kind) {
     case OperationKind::kUpload:
@@ -199,8 +230,9 @@ ShardObservation ShardIo::Window(const Request& request) const {
 ShardObservation ShardIo::Fence(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
   // Commit a no-op step. Unlike a read barrier, it is ordered after any step still in flight.
-  const auto fenced = env_.store.Execute(
-      model::AdvanceTask{at.job.id, at.position, task.step, task.step, task.result});
+  model::AdvanceTask step{at.job.id, at.position, task.step, task.step, task.result};
+  step.disks_as_of = model::DisksAsOf(at.cluster);
+  const auto fenced = env_.store.Execute(step);
   if (!fenced) return Observed(OperationCode::kFailed, fenced.error().message);
   if (OwnersOfTask(*env_.store.cluster(), task.shard) == OwnersOfTask(at.cluster, task.shard)) {
     return {};
@@ -302,6 +334,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
     const std::lock_guard lock(mutex_);
     ++unaccepted_[key];
   }
+  if (env_.why_unconfirmed && !env_.why_unconfirmed(target.id).empty()) return seen;
   // Remove the partial upload at once, because it may fill the disk. It needs no removal window:
   // its files were never indexed, so the deletion drops no series.
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
@@ -315,6 +348,7 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
   if (PLANTED(MoveWithoutMerge)) return {.merge = {copies::Outcome::kDone}};
   if (auto down = DownNode(request, false)) return *down;
   const Purpose purpose = request.operation.purpose;
+  request.progress.why_not_write = [&] { return WhyOtherDisk(request); };
   copies::MergeReport report = env_.copies.Merge(
       {IdentityOfTask(request.at), request.node.tcp_address, request.target->tcp_address},
       {.mode = request.operation.mode,
@@ -327,6 +361,11 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
        .may_reopen = purpose == Purpose::kProof && !request.operation.is_own_copy,
        .distrusts_log = request.operation.distrusts_log},
       request.progress, request.stop);
+  request.progress.why_not_write = nullptr;
+  if (std::string why = WhyOtherDisk(request); !why.empty()) {
+    report = {
+        .reason = std::move(why), .has_created = report.has_created, .written = report.written};
+  }
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);
   return seen;
@@ -375,6 +414,9 @@ ShardObservation ShardIo::Remove(const Request& request) {
                           "node; restart the node first");
     }
   }
+  if (auto owners = IdentifyOwners(request); owners.code != OperationCode::kOk) return owners;
+  if (std::string why = WhyOtherDisk(request); !why.empty())
+    return failed({ErrorCode::kUnavailable, std::move(why)});
   if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
   const Status removed = env_.copies.Remove(address, request.at.task().shard, request.stop);
   return removed ? ShardObservation() : failed(removed.error());

@@ -57,8 +57,13 @@ class ShardIo {
   [[nodiscard]] std::string RepairIndex(const Request& request, const copies::ShardIdentity& shard);
   /// One of the operations that read or change a copy.
   [[nodiscard]] ShardObservation UseCopies(const Request& request, Instant landed_by);
+  /// Why the request's nodes may not be on the disks that the task has read; empty if they are.
+  [[nodiscard]] std::string WhyOtherDisk(const Request& request) const;
+  /// Performs kIdentify.
+  [[nodiscard]] ShardObservation IdentifyOwners(const Request& request);
   /// Data nodes cannot tell a deposed leader from the current one. This proves through the log that
-  /// this server leads, that the task is at its step, and that the owners have not changed.
+  /// this server leads, that the task is at its step, and that neither the owners nor their disks
+  /// have changed.
   [[nodiscard]] ShardObservation Fence(const TaskInCluster& at);
   /// A failure if either node is down. With `asks`, it probes nodes not yet known to be down.
   [[nodiscard]] std::optional<ShardObservation> DownNode(const Request& request, bool asks);

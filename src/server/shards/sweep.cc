@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "model/backups/restores.h"
+#include "model/conditions/evidence.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -25,6 +26,7 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, W
   using model::CopyOrigin;
   SweepPlan plan{{.kind = model::JobKind::kSweep, .description = "clean up after earlier jobs"},
                  {}};
+  plan.job.disks_as_of = model::DisksAsOf(cluster);
   const auto busy = model::BusyShards(model::JobsOf(cluster));
   // A node that is down may hold a queue for a former owner's copy.
   const bool are_all_up = std::ranges::all_of(report.nodes, &DataNodeReport::is_listed);
@@ -46,6 +48,14 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, W
     }
     const model::ShardView shard = model::FindShard(cluster, record.shard);
     const bool is_live = shard && shard.is_live;
+    if (is_live) {
+      // The copy may be the best one. It stays, unless a merge of it can fill an emptied owner.
+      const auto owners =
+          model::DisksOfOwners(model::DisksOf(cluster), record.shard, *shard.owners);
+      if (owners.are_all_displaced() &&
+          (owners.emptied.empty() || record.origin != CopyOrigin::kFormerOwner))
+        return;
+    }
     const ListedCopy* held = listing.Find(record.shard);
     const bool is_listed = held != nullptr;
     const auto add = [&](model::TaskKind kind, const char* reason) {

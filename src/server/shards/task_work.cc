@@ -117,6 +117,10 @@ void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
 
 std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
                                        const std::stop_token& stop) {
+  if (run.memory.ForgetIfDiskChanged(at)) {
+    run.freshness.since = run.freshness.landed_by = env_.clock.Now();
+    run.progress.memory = nullptr;
+  }
   TaskAction action = NextAction(at, run.memory, config_.move_grace, config_.capacity_percent);
   if (const auto* operation = std::get_if<ShardOperation>(&action)) {
     return Perform(at, run, *operation, stop);

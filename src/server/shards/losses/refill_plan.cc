@@ -10,6 +10,7 @@
 #include <tuple>
 #include <utility>
 
+#include "model/conditions/evidence.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/job_history.h"
@@ -63,6 +64,7 @@ class RefillPlanner {
   [[nodiscard]] model::SettleCopies Finish(WallTime now) && {
     std::vector<model::ShardTask>& tasks = plan_.job.tasks;
     SortRefills(now, &tasks);
+    plan_.job.disks_as_of = model::DisksAsOf(cluster_);
     tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
     plan_.sound.resize(std::min(plan_.sound.size(), model::kTasksPerJobMax));
     plan_.outdated.resize(std::min(plan_.outdated.size(), model::kTasksPerJobMax));
@@ -124,17 +126,14 @@ class RefillPlanner {
                           .reason = disk.may_hold_deleted_points()
                                         ? "the node runs on an old disk, which is not merged"
                                         : "the node has lost its copy"};
-    using enum fitness::Condition;
-    // Only an operator may refill from a copy that verification has faulted.
-    const fitness::Conditions doubts =
-        refiller_ == Refiller::kOperator
-            ? fitness::Conditions{kOtherDisk}
-            : fitness::Conditions{kOtherDisk, kIncomplete, kIncomparable};
+    const fitness::Purpose purpose = refiller_ == Refiller::kOperator
+                                         ? fitness::Purpose::kRefillSource
+                                         : fitness::Purpose::kAutoRefillSource;
     for (const fitness::JudgedCopy& copy : judge_.OfShard(shard).copies) {
       const NodeId id = copy.id();
       const std::optional<std::uint64_t> bytes = census_.BytesOf(id, shard);
-      if (id == disk.node || !bytes || *bytes < task.bytes || copy.conditions.HasAny(doubts) ||
-          !IsFit(copy.conditions, fitness::Purpose::kSource) || !IsListedSince(id, disk)) {
+      if (id == disk.node || !bytes || *bytes < task.bytes || !IsFit(copy.conditions, purpose) ||
+          !IsListedSince(id, disk)) {
         continue;
       }
       task.source = id;

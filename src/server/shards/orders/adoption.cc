@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/log.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
@@ -287,7 +288,8 @@ void Adopter::Commit(Decision decision, const Survey& survey) {
                                  .add = holder,
                                  .remove = i < empty.size() ? empty[i] : NodeId(),
                                  .required = std::exchange(required, Nodes{holder}),
-                                 .is_unknown_copy = i < empty.size()});
+                                 .is_unknown_copy = i < empty.size(),
+                                 .disks_as_of = model::DisksAsOf(*survey.cluster)});
   }
   const model::ShardNote* note = model::ObservationsOf(*current).notes.Find(shard);
   if (note != nullptr && note->presence == model::ShardPresence::kLost) {

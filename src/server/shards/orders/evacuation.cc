@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "model/conditions/evidence.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -250,7 +251,8 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
     tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
     const auto job = RunJob({.kind = model::JobKind::kRemove,
                              .description = "remove data node " + node.tcp_address,
-                             .tasks = tasks},
+                             .tasks = tasks,
+                             .disks_as_of = model::DisksAsOf(*survey->report->cluster)},
                             origin);
     if (!job) {
       return Annotate(WithDisownedShards(job.error(), *env_.store.view()->cluster, tasks),

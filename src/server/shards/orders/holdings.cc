@@ -44,12 +44,12 @@ class Surveyor {
     judged.RemoveCopiesOn(node_);
     if (judged.copies.empty()) unshared_.push_back(shard.id);
     // The copy of a running node is merged into the others, so they need not be complete.
-    if (is_listed) ForgiveNewDisks(&judged);
-    const bool is_covered =
-        exposure_.Check(judged, is_listed ? fitness::Purpose::kHeir : fitness::Purpose::kStandIn);
-    if (std::ranges::all_of(judged.copies, [](const fitness::JudgedCopy& copy) {
-          return copy.conditions.HasAny(
-              {fitness::Condition::kDown, fitness::Condition::kDisplaced});
+    const bool is_covered = exposure_.Check(
+        judged, is_listed ? fitness::Purpose::kRemovalHeir : fitness::Purpose::kStandIn);
+    if (std::ranges::all_of(judged.copies, [&](const fitness::JudgedCopy& copy) {
+          using enum fitness::Condition;
+          const fitness::Conditions is = copy.conditions;
+          return is.Has(kDown) || (is.Has(kDisplaced) && (!is_listed || is.Has(kOldDisk)));
         })) {
       out_.last_copies.push_back(shard.id);
     } else if (is_listed) {
@@ -69,15 +69,6 @@ class Surveyor {
   }
 
  private:
-  /// A copy on a new disk only lacks points. One on an old disk may also have deleted ones.
-  void ForgiveNewDisks(fitness::JudgedShard* shard) const {
-    for (fitness::JudgedCopy& copy : shard->copies) {
-      const model::NodeDisk* disk = model::DisksOf(judge_.cluster()).Find(copy.id());
-      if (disk == nullptr || disk->may_hold_deleted_points()) continue;
-      copy.conditions.Set(fitness::Condition::kDisplaced, false);
-    }
-  }
-
   [[nodiscard]] bool HasPoints(const fitness::JudgedShard& shard) const {
     return std::ranges::any_of(shard.copies, [&](const fitness::JudgedCopy& copy) {
       return IsFit(copy.conditions, fitness::Purpose::kSource) &&

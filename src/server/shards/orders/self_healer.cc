@@ -52,10 +52,7 @@ std::vector<NodeId> SelfHealer::Decide() {
   std::vector<placement::WatchedNode> nodes;
   const fitness::Judge judge(*report);
   for (const DataNodeReport& node : report->nodes) {
-    // Here, heal-after says how long a restart may take.
-    const bool is_spared =
-        !IsFit(judge.OfNode(node.node.id).Without({fitness::Condition::kJustDown}),
-               fitness::Purpose::kGiveUp);
+    const bool is_spared = !IsFit(judge.OfNode(node.node.id), fitness::Purpose::kAutoHeal);
     nodes.push_back(
         {node.node.id, node.node.tcp_address, is_spared ? std::nullopt : node.down_since});
   }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "datanode/fixed_texts.h"
+#include "model/conditions/evidence.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/census.h"
@@ -161,7 +162,8 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   }
   model::StartJob start{.kind = model::JobKind::kCopy,
                         .description = "copy " + ShardName(shard) + " from " + from + " to " + to,
-                        .tasks = {task}};
+                        .tasks = {task},
+                        .disks_as_of = model::DisksAsOf(*(*report)->cluster)};
   for (const DataNodeReport& node : (*report)->nodes) {
     const bool takes_part = node.node.id == plan->source || node.node.id == plan->destination;
     if (node.state == DataNodeState::kDown && !takes_part) start.absent.push_back(node.node.id);
@@ -308,7 +310,8 @@ Result<Completion> ShardMoves::Remove(const std::string& from, ShardId shard, Fo
   if (!task) return DeleteCopy(*node, shard, origin).map([] { return Completion{}; });
   const auto job = RunJob({.kind = model::JobKind::kRemove,
                            .description = "remove " + ShardName(shard) + " from " + from,
-                           .tasks = {*task}},
+                           .tasks = {*task},
+                           .disks_as_of = model::DisksAsOf(*env_.census.report()->cluster)},
                           origin);
   if (!job) return tl::unexpected(job.error());
   const model::ShardTask& done = *job->tasks.at(0);

@@ -250,8 +250,10 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
     return Finish(TaskResult::kNodeRemoved, "the source was removed; points may be missing");
   }
   if (task_.kind == TaskKind::kRepair) return Advance(TaskStep::kMerge);
+  const bool was_read = MayDonate(task_.source);
   if (task_.kind == TaskKind::kMove) {
-    const Owners leave = Disown(task_.source, {task_.destination}, source == Code::kUnlisted);
+    const Owners leave =
+        Disown(task_.source, {task_.destination}, was_read && source == Code::kUnlisted);
     if (source == Code::kOk || source == Code::kUnlisted) {
       return Release(TaskResult::kNone, "", leave);
     }
@@ -260,7 +262,12 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
   const Owners replace = task_.kind == TaskKind::kRefill
                              ? Owners()
                              : Disown(task_.replaced, {task_.destination}, !is_any_listed);
-  if (!is_any_listed) {
+  if (!is_any_listed && !was_read) {
+    Release(TaskResult::kDiffers,
+            "the new replica may lack the last writes before it joined, because " +
+                Address(task_.source) + " has changed its disk",
+            replace);
+  } else if (!is_any_listed) {
     Release(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
   } else if (!why_incomplete.empty()) {
     Release(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);

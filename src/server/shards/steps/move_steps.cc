@@ -79,8 +79,7 @@ void StepReplay::MergeWaitingCopy() {
 // deleted, unless the donor has changed its disk.
 void StepReplay::ReplaceWaitingCopy(NodeId donor) {
   const NodeId node = task_.destination;
-  if (model::DisksOf(cluster_).IsDisplaced(task_.shard, donor) ||
-      memory_.replaced_copies >= kReplacedCopiesMax) {
+  if (IsDisplaced(donor) || memory_.replaced_copies >= kReplacedCopiesMax) {
     // Not GiveUp, which would try to delete the copy.
     return Finish(TaskResult::kRefused, "the copy on " + Address(node) + " has values that " +
                                             Address(donor) + " lacks, so both are kept; " +
@@ -94,7 +93,7 @@ void StepReplay::JoinDatabase() {
   // they must be merged again.
   if (!memory_.is_merged) return Hold(TaskWait::kCopied);
   if (memory_.joins_alone) return Join();
-  for (const NodeId node : DestinationsOfMove(false)) {
+  for (const NodeId node : DestinationsOfMove()) {
     const ShardObservation* seen = Ask({Kind::kConfirm, node}, {Code::kFailed, Code::kNodeDown});
     if (seen == nullptr) return;
     if (seen->code != Code::kOk) return Hold(TaskWait::kCopied);
@@ -102,20 +101,40 @@ void StepReplay::JoinDatabase() {
   action_ = model::MoveDatabase{job_.id, task_.move, model::MovePhase::kJoined};
 }
 
-// Checks the destinations first, because a working source must not be replaced as an owner by a
-// destination that has failed.
+// Checks the heirs first, because a working source must not be replaced as an owner by a node that
+// has failed, or whose disk is not identified.
 void StepReplay::ReleaseDatabase() {
-  for (const NodeId node : DestinationsOfMove(true)) {
+  for (const NodeId node : HeirsOfMove()) {
     if (Ask({Kind::kConfirm, node}) == nullptr) return;
   }
   action_ = model::MoveDatabase{job_.id, task_.move, model::MovePhase::kEnded};
 }
 
-std::set<NodeId> StepReplay::DestinationsOfMove(bool only_of_leaving_sources) const {
+std::set<NodeId> StepReplay::HeirsOfMove() const {
+  std::set<NodeId> nodes;
+  std::set<std::pair<ShardId, NodeId>> keepers;
+  std::set<std::pair<ShardId, NodeId>> leaving;
+  job_.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    if (task.move != task_.move || !model::IsAwaitedByMove(task)) return false;
+    leaving.emplace(task.shard, model::LeavingNodeOf(task));
+    if (task.kind == TaskKind::kMove) nodes.insert(task.destination);
+    if (task.kind != TaskKind::kDrop) return false;
+    for (const NodeId node : model::InvolvedNodes(cluster_, task))
+      keepers.emplace(task.shard, node);
+    return false;
+  });
+  for (const auto& copy : keepers) {
+    if (!leaving.contains(copy) && std::ranges::count(job_.absent, copy.second) == 0)
+      nodes.insert(copy.second);
+  }
+  std::erase_if(nodes, [this](NodeId node) { return !Exists(node); });
+  return nodes;
+}
+
+std::set<NodeId> StepReplay::DestinationsOfMove() const {
   std::set<NodeId> nodes;
   job_.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
-    if (task.move == task_.move && model::IsAwaitedByMove(task) &&
-        (task.kind == TaskKind::kMove || !only_of_leaving_sources)) {
+    if (task.move == task_.move && model::IsAwaitedByMove(task)) {
       nodes.insert(task.destination);
     }
     return false;

@@ -54,7 +54,8 @@ struct ShardOperation {
     kIndex,
     /// Repairs the indexes of the shards of `databases` on `node` that took writes during the job.
     kIndexesAfterDeletion,
-    kConfirm,  ///< `node` responds, and runs on its recorded disk.
+    kConfirm,   ///< `node` responds, and runs on its recorded disk.
+    kIdentify,  ///< No owner apart from `node` runs on an unidentified disk.
   };
   /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
@@ -138,7 +139,11 @@ struct StepMemory {
   NodeId donor{};                ///< Sent the last upload.
   NodeId fuller{};  ///< Has so many more values that the next upload must come from it.
   bool has_uploaded_again = false;  ///< Catch-up has gone back to replace the destination's copy.
+  LogIndex disks_as_of{};  ///< The disks that all this was read from (model/conditions/evidence.h).
 
+  /// Call this before NextAction. If a disk of the task has changed, it forgets what was read, and
+  /// returns true.
+  bool ForgetIfDiskChanged(const TaskInCluster& at);
   /// Appends an observation.
   void Add(ShardObservation observation);
   /// What remains when the task goes from one step to another.

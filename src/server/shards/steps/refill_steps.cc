@@ -29,18 +29,6 @@ void StepReplay::DisownLostCopy() {
   Advance(TaskStep::kClear, Disown(node, {source}, false));
 }
 
-NodeId StepReplay::OwnerOnOldDisk() const {
-  const model::Disks& disks = model::DisksOf(cluster_);
-  NodeId old;
-  bool is_any_sound = false;
-  for (const NodeId owner : OwnersExcept(NodeId(), job_.absent)) {
-    const bool is_displaced = disks.IsDisplaced(task_.shard, owner);
-    is_any_sound = is_any_sound || !is_displaced;
-    if (is_displaced && disks.Find(owner)->may_hold_deleted_points()) old = owner;
-  }
-  return is_any_sound ? old : NodeId();
-}
-
 // A task repeats its upload at most once, and not from the node that sent the first, because the
 // same files would lack the same values. The step `clear` also requires that the source is an
 // owner, and the feature level kShardFiles for its copy records. A task of a move never repeats its
@@ -48,7 +36,8 @@ NodeId StepReplay::OwnerOnOldDisk() const {
 bool StepReplay::MayUploadAgainFrom(NodeId donor) const {
   return !memory_.has_uploaded_again && !IsInMove() &&
          donor != (memory_.donor == NodeId() ? task_.source : memory_.donor) &&
-         Owns(task_.source) && cluster_.feature_level() >= model::FeatureLevel::kShardFiles;
+         Owns(task_.source) && MayDonate(task_.source) &&
+         cluster_.feature_level() >= model::FeatureLevel::kShardFiles;
 }
 
 // First merges the values that only the destination has into the donor, so that queries still see

@@ -39,24 +39,28 @@ void StepReplay::Retire() {
   const NodeId node = task_.source;
   if (!Exists(node)) return Finish(TaskResult::kFilesKept, "the source was removed");
   // A stray may hold deleted points, which a merge would bring back. So it is only compared, unless
-  // the operator asked for `strays merge`, which is stored as a repair job.
+  // the operator asked for `strays merge`.
   const model::CopyRecord* record = model::CopyRecordsOf(cluster_).Find(task_.shard, node);
-  const bool is_stray = task_.kind == TaskKind::kRetire && job_.kind != model::JobKind::kRepair &&
+  const bool is_stray = task_.kind == TaskKind::kRetire && !MergesStray() &&
                         (record == nullptr || record->origin != model::CopyOrigin::kFormerOwner);
   std::string version;
   const Spare spare =
       ProveSpare(node, is_stray ? Mode::kCompare : Mode::kAddMissing, Reach::kAllNodes, &version);
   if (spare == Spare::kInProgress) return;
+  const std::string loss = PossibleLoss(spare == Spare::kProven);
   if (task_.step == TaskStep::kDelete) {
     // kUnlisted: an earlier attempt deleted the copy, but did not commit the end of the task.
-    if (spare == Spare::kUnlisted || Delete(node, version)) Finish(TaskResult::kDone, "");
+    if (spare == Spare::kUnlisted || Delete(node, version)) Finish(TaskResult::kDone, loss);
   } else if (spare == Spare::kProven) {
     Advance(TaskStep::kDelete);
   } else {
     Finish(TaskResult::kUnknownCopy,
            Address(node) + " does not list the shard: it was never written there, or failed to " +
-               "open; no file was deleted",
+               "open; no file was deleted" + (loss.empty() ? "" : "; " + loss),
            Disown(node, {}, task_.kind != TaskKind::kRetire));
+  }
+  if (auto* step = std::get_if<model::AdvanceTask>(&action_)) {
+    step->has_proof = spare == Spare::kProven && task_.retired == model::RetiredCopy::kSound;
   }
 }
 
@@ -98,6 +102,7 @@ void StepReplay::Withdraw() {
 
 bool StepReplay::DeleteUnfinished(NodeId node) {
   for (const NodeId owner : OwnersExcept(node, job_.absent)) {
+    if (IsDisplaced(owner)) continue;
     const ShardObservation* listed = Ask({Kind::kList, owner}, {Code::kUnlisted, Code::kFailed});
     if (listed == nullptr) return false;
     if (listed->code == Code::kOk) return TakeTurnToDelete(node) && Delete(node);
@@ -118,10 +123,10 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   }
   // Listing fails if the address reaches another node, whose copy must not be deleted instead.
   if (List(node) == nullptr) return Spare::kInProgress;
-  // The record of a former owner ends when its node returns on an old disk. Only `strays merge`,
-  // which is stored as a repair job, then merges the copy.
+  // The record of a former owner ends when its node returns on an old disk. Only `strays merge`
+  // then merges the copy.
   const model::NodeDisk* disk = model::DisksOf(cluster_).Find(node);
-  if (disk != nullptr && disk->may_hold_deleted_points() && job_.kind != model::JobKind::kRepair &&
+  if (disk != nullptr && disk->may_hold_deleted_points() && !MergesStray() &&
       model::CopyRecordsOf(cluster_).Find(task_.shard, node) == nullptr) {
     mode = Mode::kCompare;
   }
@@ -129,11 +134,22 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   merge.is_own_copy = memory_.created.contains(node);
   merge.distrusts_log = disk != nullptr && disk->kind == model::DiskKind::kNew &&
                         mode != Mode::kCompare &&
-                        (task_.step == TaskStep::kClear || job_.kind == model::JobKind::kSweep);
+                        (task_.step == TaskStep::kClear || job_.kind == model::JobKind::kSweep ||
+                         HasChangedSincePlan(node));
   // Merge now, so that queries see the copy's values during the waits below. A move skips this,
   // because its catch-up has just merged the source.
-  const bool has_caught_up = task_.kind == TaskKind::kMove && IsRetiring();
+  const model::OwnerDisks disks = OwnerDisks({});
+  const bool has_caught_up =
+      task_.kind == TaskKind::kMove && IsRetiring() && !disks.are_all_displaced();
   if (!has_caught_up && MergeIntoOwners(owners, merge, version) == Spare::kInProgress) {
+    return Spare::kInProgress;
+  }
+  // A proof shows only that the owners have each point. Old disks may have outdated values of them.
+  if (disks.are_all_displaced() && disks.emptied.empty() && job_.kind != model::JobKind::kRepair &&
+      task_.kind != TaskKind::kRepair) {
+    GiveUp(
+        TaskResult::kNodeFailed,
+        Address(node) + " keeps its files, because every owner runs on an old disk; see `status`");
     return Spare::kInProgress;
   }
   Checkpoint();

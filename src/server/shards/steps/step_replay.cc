@@ -65,6 +65,7 @@ StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
                   .fuller = fuller,
                   .has_uploaded_again =
                       has_uploaded_again || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
+  next.disks_as_of = disks_as_of;
   // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
   return next;
@@ -103,6 +104,12 @@ StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Durati
 TaskAction StepReplay::Run() && {
   if (!FindObstacle()) RunStep();
   CheckIndexesBeforeFinish();
+  CheckDisksBeforeDisowning();
+  std::visit(
+      [this]([[maybe_unused]] auto& action) {
+        if constexpr (requires { action.disks_as_of; }) action.disks_as_of = memory_.disks_as_of;
+      },
+      action_);
   return std::move(action_);
 }
 
@@ -147,9 +154,6 @@ bool StepReplay::FindObstacle() {
   const bool copies = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kAdd;
   const bool fills =
       step == TaskStep::kClear || step == TaskStep::kCopy || (copies && step == TaskStep::kQueued);
-  // A repair merges with the operator's consent, and the other two write nothing.
-  const bool allows_old_disk = task_.kind == TaskKind::kCompare || task_.kind == TaskKind::kErase ||
-                               task_.kind == TaskKind::kRepair;
   if (task_.result != TaskResult::kNone) {
     GiveUp(task_.result, task_.detail);
   } else if (!IsShardLive() && task_.kind != TaskKind::kErase) {
@@ -171,13 +175,8 @@ bool StepReplay::FindObstacle() {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.destination) + " no longer owns the shard");
   } else if (IsRetiring() && Owns(task_.source)) {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " owns the shard");
-  } else if (const NodeId old = allows_old_disk ? NodeId() : OwnerOnOldDisk(); old != NodeId()) {
-    GiveUp(TaskResult::kNodeFailed,
-           Address(old) + " runs on an old disk, which may hold deleted points; run `heal` first");
-  } else if (fills && task_.replaced != NodeId() &&
-             !model::DisksOf(cluster_).IsDisplaced(task_.shard, task_.replaced) &&
-             model::DisksOf(cluster_).IsDisplaced(task_.shard, task_.source)) {
-    GiveUp(TaskResult::kNodeFailed, Address(task_.source) + " has lost its copy too");
+  } else if (const std::string why = WhyDisksForbid(); !why.empty()) {
+    GiveUp(TaskResult::kNodeFailed, why);
   } else if (job_.kind == model::JobKind::kSweep && !IsRecordedForSweep()) {
     GiveUp(TaskResult::kFilesKept, "no job has recorded this copy; " + StrayAdvice(task_.source));
   } else {
@@ -200,6 +199,9 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
   if (IsRetiring() && result == TaskResult::kCancelled && has_disowned) {
     return Finish(result, "the source was already disowned; the sweep will delete its files");
   }
+  // The destination's copy may now be the best one. Apply() records it as a surplus copy.
+  if (task_.step == TaskStep::kCopy && OwnerDisks(job_.absent).are_all_displaced())
+    return Finish(result, why);
   if (model::HasWaitingCopy(task_) && result != TaskResult::kShardGone) {
     return Conclude(TaskStep::kWithdraw, result, why, {});
   }
@@ -339,6 +341,7 @@ StepReplay::Nodes StepReplay::SourceFirst() const {
   Nodes donors = OwnersExcept(task_.destination, job_.absent);
   std::erase(donors, task_.source);
   if (Owns(task_.source)) donors.insert(donors.begin(), task_.source);
+  std::erase_if(donors, [this](NodeId donor) { return !MayDonate(donor); });
   return donors;
 }
 

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "model/conditions/evidence.h"
 #include "model/lookups.h"
 #include "server/shards/steps/next_action.h"
 
@@ -70,7 +71,9 @@ class StepReplay {
   void ReplaceWaitingCopy(NodeId donor);
   void JoinDatabase();
   void ReleaseDatabase();
-  [[nodiscard]] std::set<NodeId> DestinationsOfMove(bool only_of_leaving_sources) const;
+  [[nodiscard]] std::set<NodeId> DestinationsOfMove() const;
+  /// The nodes that have got the points of the running sources that leave.
+  [[nodiscard]] std::set<NodeId> HeirsOfMove() const;
 
   // retire_steps.cc
   enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };
@@ -117,11 +120,24 @@ class StepReplay {
   [[nodiscard]] bool MayUploadAgainFrom(NodeId donor) const;
   void UploadAgainToDestination(NodeId donor);
 
+  // disk_steps.cc
+  [[nodiscard]] model::OwnerDisks OwnerDisks(const Nodes& absent) const;
+  [[nodiscard]] bool IsDisplaced(NodeId node) const;
+  [[nodiscard]] bool HasChangedSincePlan(NodeId node) const;
+  /// Whether the values of this owner may be written to other nodes.
+  [[nodiscard]] bool MayDonate(NodeId owner) const;
+  /// Why the owners' disks do not allow the task; empty if they do.
+  [[nodiscard]] std::string WhyDisksForbid() const;
+  /// If the action disowns a node, checks the disks of the owners that remain.
+  void CheckDisksBeforeDisowning();
+  /// For the detail of a task that has retired its source: the writes that a change of disk may
+  /// have cost. Mostly empty.
+  [[nodiscard]] std::string PossibleLoss(bool has_proof) const;
+
   // step_replay.cc
   void RunStep();
   /// Whether the task cannot continue as planned; then the action is set.
   [[nodiscard]] bool FindObstacle();
-  [[nodiscard]] NodeId OwnerOnOldDisk() const;
   void GiveUp(TaskResult result, const std::string& why);
   /// The observation, if its code is kOk or one of `accepted`.
   const ShardObservation* Ask(ShardOperation operation, Codes accepted = {});
@@ -165,6 +181,10 @@ class StepReplay {
   }
   [[nodiscard]] bool IsAdmitted() const {
     return task_.step == TaskStep::kAdmit || task_.step == TaskStep::kCatchUp;
+  }
+  /// The operator has asked for `strays merge`, which is stored as a repair job.
+  [[nodiscard]] bool MergesStray() const {
+    return task_.kind == TaskKind::kRetire && job_.kind == model::JobKind::kRepair;
   }
   [[nodiscard]] bool IsShardLive() const { return shard_ && shard_.is_live; }
   /// The nodes' own statistics: losing them is better than a node that cannot be emptied.

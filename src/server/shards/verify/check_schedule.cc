@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -115,9 +116,10 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
       if (verdict != nullptr) check.compared_at = verdict->compared_at;
+      check.disks_as_of = model::DisksAsOf(cluster);
       check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
-        return HasLostLogSince(cluster, owner.id, shard.id, check.compared_at);
+        return HasLostLogSince(cluster, owner.id, shard.id, verdict);
       });
       if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
         changed.push_back(std::move(check));

@@ -61,7 +61,8 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
       .missing_max = std::max(kCountedValuesMin, check.largest() / kShardBytesPerCountedValue),
       .counts_surplus = true,
       .since = check.listed_at};
-  model::ShardVerdict verdict{.shard = check.shard.id, .listings = check.listings};
+  model::ShardVerdict verdict{
+      .shard = check.shard.id, .listings = check.listings, .disks_as_of = check.disks_as_of};
   std::map<NodeId, std::uint64_t> missing;
   const std::size_t count = check.owners.size();
   std::set<std::pair<std::size_t, std::size_t>> counted;  // Counted by the reverse comparison.

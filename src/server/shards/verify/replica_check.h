@@ -48,6 +48,7 @@ struct ReplicaCheck {
   std::uint64_t listings = 0;          ///< CensusReport::ListingsOf(), from before the comparison.
   Instant listed_at = Instant::max();  ///< The oldest of those listings.
   std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
+  LogIndex disks_as_of{};              ///< The disks for which the check was planned.
   bool is_at_rest = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};

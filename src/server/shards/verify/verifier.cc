@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "server/census/activity.h"
@@ -111,8 +112,9 @@ void Verifier::CompareRound() {
   const auto report = env_.report();
   ForgetVerdicts(*report);
   if (!is_enabled()) return;
+  const LogIndex disks_as_of = model::DisksAsOf(*env_.store.cluster());
   if (std::vector<model::ShardTask> repairs = DueRepairs(*report); !repairs.empty()) {
-    Repair(std::move(repairs));
+    Repair(std::move(repairs), disks_as_of);
   }
   const Instant now = env_.clock.Now();
   DueChecks due = schedule_.Due(*env_.store.cluster(), *report, StatisticsTime(*report), now,

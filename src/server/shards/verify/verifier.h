@@ -100,7 +100,7 @@ class Verifier {
   [[nodiscard]] std::set<ShardId> ShardsWithUnrecordedFaults(const model::Cluster& cluster,
                                                              const CensusReport& report);
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
-  void Repair(std::vector<model::ShardTask> tasks);
+  void Repair(std::vector<model::ShardTask> tasks, LogIndex disks_as_of);
   void Dispatch(DueChecks due, const CensusReport& report);
   bool Commit(const model::Command& command);
   /// Blocks. The replicas of these databases may differ without a loss, and a merge would undo the

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -36,6 +37,18 @@ std::optional<model::ShardVerdict> WithoutQueuedDifferences(
     verdict.listings = 0;  // Matches no listing, so the shard is compared again.
   }
   return verdict.is_clean() ? std::nullopt : std::optional(std::move(verdict));
+}
+
+/// Whether the comparison may have read another disk than it was planned for. One such verdict
+/// would make Apply() reject the whole batch.
+bool MayHaveReadOtherDisk(const ReplicaCheck& check, const model::Cluster& cluster,
+                          const CensusReport& report) {
+  return model::FindChangedDisk(cluster, {.shard = check.shard.id}, check.disks_as_of) !=
+             NodeId() ||
+         std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
+           const DataNodeReport* node = report.Find(owner.id);
+           return node != nullptr && (node->is_starting || HasUnrecordedDisk(cluster, *node));
+         });
 }
 
 /// By shard, when an owner last failed to store a write, or a handoff queue dropped one.
@@ -87,6 +100,7 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   for (const Finished& one : finished) {
     const ShardId shard = one.check.shard.id;
     std::optional<model::ShardVerdict> result = one.verdict;
+    if (result && MayHaveReadOtherDisk(one.check, *cluster, *env_.report())) result.reset();
     if (result && !result->is_clean()) {
       const bool is_changing = busy.contains(shard) || deleting.contains(one.check.shard.database);
       result = is_changing ? std::nullopt : WithoutQueuedDifferences(one.check, *result, queued);

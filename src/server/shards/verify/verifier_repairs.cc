@@ -41,12 +41,7 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
   const Instant recently = env_.clock.Now() - tick_ * kTicksBetweenRepairs;
   const fitness::Judge judge(fitness::Evidence{report, *cluster, env_.clock.WallNow()});
   const auto is_unfit = [](const fitness::JudgedCopy& copy) {
-    using fitness::Condition;
-    using fitness::Purpose;
-    // Unlike the merge before a deletion, a repair also completes the index.
-    return !IsFit(copy.conditions.Without({Condition::kUnindexed}), Purpose::kHeir) ||
-           !IsFit(copy.conditions, Purpose::kChange) ||
-           copy.conditions.HasAny({Condition::kFull, Condition::kOtherDisk});
+    return !IsFit(copy.conditions, fitness::Purpose::kAutoRepair);
   };
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
     const bool has_flaw = !of.incomplete.empty() || !of.unindexed.empty();
@@ -72,7 +67,7 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
   return tasks;
 }
 
-void Verifier::Repair(std::vector<model::ShardTask> tasks) {
+void Verifier::Repair(std::vector<model::ShardTask> tasks, LogIndex disks_as_of) {
   const Instant now = env_.clock.Now();
   std::erase_if(repaired_at_, [&](const auto& entry) {
     return now - entry.second > tick_ * kTicksBetweenRepairs;
@@ -80,7 +75,8 @@ void Verifier::Repair(std::vector<model::ShardTask> tasks) {
   for (const model::ShardTask& task : tasks) repaired_at_[task.shard] = now;
   Commit(model::StartJob{.kind = model::JobKind::kRepair,
                          .description = "automatic repair",
-                         .tasks = std::move(tasks)});
+                         .tasks = std::move(tasks),
+                         .disks_as_of = disks_as_of});
 }
 
 void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& report,
