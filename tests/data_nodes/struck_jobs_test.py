@@ -26,8 +26,8 @@ class StruckJobs(VolumeCase):
     def place_on(self, nodes):
         self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in nodes))
 
-    def set_factor(self, node, copies):
-        node.query(f'ALTER RETENTION POLICY rp ON "{DATABASE}" REPLICATION {copies}')
+    def set_factor(self, copies):
+        self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=copies)
 
     def snapshot(self, node):
         """Returns a volume with the points 0 to 999. The owners then have 2000 points."""
@@ -80,7 +80,7 @@ class StruckJobs(VolumeCase):
         heir, leaving = self.begin_together(2, {**KEYS, **job_kit.SLOW})
         heir.write(DATABASE, job_kit.bulk(1), consistency="all")
         self.cluster.let_the_leader_see()
-        self.set_factor(heir, 1)
+        self.set_factor(1)
         job = self.start("rebalance")
         self.wait_job(job, "has a waiting task", lambda job: "other shards of its database" in str(job["tasks"]))
         self.strike(job, heir)
@@ -131,7 +131,7 @@ class StruckJobs(VolumeCase):
         (owner,) = self.begin_together(1, {"auto-refill": "true"})
         other = self.add()
         volume = self.snapshot(owner)
-        self.set_factor(owner, 2)
+        self.set_factor(2)
         self.swap(owner, volume)
         found = wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
         refused = self.cluster.ctl("heal", "-y", "-wait", "60s")
@@ -143,7 +143,7 @@ class StruckJobs(VolumeCase):
 
     def test_a_retired_copy_restores_an_owner_that_is_emptied(self):
         heir, _ = self.begin_together(2)
-        self.set_factor(heir, 1)
+        self.set_factor(1)
         job = self.start("rebalance")
         self.wait_step(job, "retire")
         self.swap(heir)

@@ -63,10 +63,4 @@ std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& clus
   return last;
 }
 
-std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster) {
-  std::map<ShardId, std::int64_t> started;
-  for (const auto& [shard, job] : LastRepairs(cluster)) started[shard] = job->started_at;
-  return started;
-}
-
 }  // namespace almanac::server

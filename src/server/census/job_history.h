@@ -28,7 +28,5 @@ namespace almanac::server {
 /// Maps each shard to the newest job that made its replicas equal or found them equal. The jobs
 /// live as long as `cluster`.
 [[nodiscard]] std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster);
-/// The same, with each job's start time in Unix nanoseconds.
-[[nodiscard]] std::map<ShardId, std::int64_t> LastRepairTimes(const model::Cluster& cluster);
 
 }  // namespace almanac::server

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "model/conditions/evidence.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -220,7 +221,7 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
         judged->is_written &&
             HasLostLogSince(cluster(), copy.id(), shard.id, is_clean ? verdict : nullptr) &&
             !(is_clean && census().ListingsOf(shard) == verdict->listings) &&
-            !WasRepairedSince(shard.id, model::DisksOf(cluster()).Find(copy.id())->log_lost_at));
+            !IsLogLossRepaired(shard.id, copy.id()));
   }
 }
 
@@ -245,13 +246,20 @@ bool Judge::HasDroppedHandoff(ShardId shard) const {
   const model::ShardNote* note = model::ObservationsOf(cluster()).notes.Find(shard);
   if (note == nullptr || !note->has_dropped_handoff) return false;
   const Duration led = census().taken_at - census().leads_since;
-  return !WasRepairedSince(shard, census().taken_at_wall.unix_nanos - led.count());
+  const model::ShardJob* repair = LastRepairOf(shard);
+  return repair == nullptr || repair->started_at <= census().taken_at_wall.unix_nanos - led.count();
 }
 
-bool Judge::WasRepairedSince(ShardId shard, std::int64_t unix_nanos) const {
-  if (!repairs_) repairs_ = LastRepairTimes(cluster());
+bool Judge::IsLogLossRepaired(ShardId shard, NodeId node) const {
+  const model::ShardJob* repair = LastRepairOf(shard);
+  return repair != nullptr && !IsLogLostAfter(*model::DisksOf(cluster()).Find(node),
+                                              repair->disks_as_of, repair->started_at);
+}
+
+const model::ShardJob* Judge::LastRepairOf(ShardId shard) const {
+  if (!repairs_) repairs_ = LastRepairs(cluster());
   const auto found = repairs_->find(shard);
-  return found != repairs_->end() && found->second > unix_nanos;
+  return found != repairs_->end() ? found->second : nullptr;
 }
 
 }  // namespace almanac::server::fitness

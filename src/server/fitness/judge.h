@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "model/jobs/shard_jobs.h"
 #include "server/census/census_report.h"
 #include "server/fitness/table.h"
 
@@ -87,7 +88,9 @@ class Judge {
   void AddDisks(JudgedShard* judged) const;
   void AddComparisons(const model::Shard& shard, JudgedShard* judged) const;
   void AddMissedWrites(JudgedShard* judged) const;
-  [[nodiscard]] bool WasRepairedSince(ShardId shard, std::int64_t unix_nanos) const;
+  [[nodiscard]] bool IsLogLossRepaired(ShardId shard, NodeId node) const;
+  /// Null if the history has none.
+  [[nodiscard]] const model::ShardJob* LastRepairOf(ShardId shard) const;
 
   const Evidence evidence_;
   std::vector<Conditions> nodes_;  ///< In the order of the census's nodes; without kRefilling.
@@ -96,7 +99,7 @@ class Judge {
   // Computing these two requires a pass over the tasks of all jobs, so they are computed on first
   // use.
   mutable std::optional<std::map<NodeId, std::size_t>> lacking_;
-  mutable std::optional<std::map<ShardId, std::int64_t>> repairs_;
+  mutable std::optional<std::map<ShardId, const model::ShardJob*>> repairs_;
 };
 
 }  // namespace almanac::server::fitness

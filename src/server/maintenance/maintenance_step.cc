@@ -59,9 +59,7 @@ class MaintenanceStep {
   void RenewMarker() {
     using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    const auto bar =
-        FindBarringCondition(judge.OfNode(request_.node).Without({kMaintenance, kDraining}),
-                             fitness::Purpose::kDestination);
+    const auto bar = FindBarringCondition(judge.OfNode(request_.node), fitness::Purpose::kService);
     const Status renewed = bar ? Fail(ErrorCode::kUnavailable, Describe(*bar, "it"))
                                : env_.renew_marker(request_.node);
     if (renewed) return;

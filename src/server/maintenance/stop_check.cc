@@ -145,8 +145,8 @@ StopObstacles CheckDataNodeStop(const Judge& judge, NodeId node) {
   const DataNodeReport* report = judge.census().Find(node);
   CHECK(report != nullptr);
   StopObstacles obstacles;
-  std::string why = WhyUnfit(judge.OfNode(node).Without(kUnreadQueues), fitness::Purpose::kStop,
-                             report->node.tcp_address);
+  std::string why =
+      WhyUnfit(judge.OfNode(node), fitness::Purpose::kOwnStop, report->node.tcp_address);
   if (!why.empty()) obstacles.push_back({ObstacleKind::kCatchingUp, std::move(why)});
   CheckShards(judge, report->node, &obstacles);
   CheckJobs(judge, report->node, &obstacles);

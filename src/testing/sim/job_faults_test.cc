@@ -13,7 +13,11 @@
 #include <gtest/gtest.h>
 
 #include "base/log.h"
+#include "model/conditions/evidence.h"
+#include "server/fitness/judge.h"
+#include "testing/kits/job_test_kit.h"
 #include "testing/sim/job_scenario.h"
+#include "testing/sim/sim_disks.h"
 
 namespace almanac::testing::sim {
 namespace {
@@ -69,6 +73,101 @@ TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
                   << cases.back();
   }
   if (count >= kSeedsForCoverage) ExpectFullCoverage(coverage);
+}
+
+using model::DiskKind;
+using server::job_test::InWorld;
+using server::job_test::kA;
+using server::job_test::kB;
+using server::job_test::kC;
+
+void RestartOn(ShardWorld& world, SimDisks& disks, NodeId node, DiskKind kind) {
+  disks.Restart(node, kind, Duration());
+  for (; !disks.is_settled(); disks.Tick()) world.RunFor(std::chrono::milliseconds(50));
+}
+
+// Before the level kEvidence, no change of disk ends a job. So the checks must find a violation.
+TEST(JobFaults, AreFoundWithoutTheRule) {
+  Violations found;
+  for (std::uint64_t seed = 1; seed <= 1000 && found.empty(); ++seed) {
+    found = RunJobScenario(seed, model::FeatureLevel::kDatabaseMoves, nullptr).violations;
+  }
+  EXPECT_FALSE(found.empty());
+}
+
+TEST(Evidence, IsRejectedOnlyAfterAChangeOfADiskThatItInvolves) {
+  for (const DiskKind kind :
+       {DiskKind::kSame, DiskKind::kLostLog, DiskKind::kNew, DiskKind::kOld}) {
+    for (const NodeId node : {kA, kC}) {
+      InWorld([&](ShardWorld& world) {
+        const ShardId shard = world.AddShard({kA, kB}, 5);
+        const model::StartJob start{
+            .tasks = {{.shard = shard, .source = kB, .destination = NodeId(9), .move = 1}},
+            .moves = {{"db1"}}};
+        const model::JobId job(world.Commit(start).value);
+        world.Commit(model::AdvanceTask{job, 0, model::TaskStep::kQueued, model::TaskStep::kCopy});
+        world.Commit(model::RecordDisk{node, 0, 1, kind});
+        for (const model::Command& command : std::vector<model::Command>{
+                 start, model::AdvanceTask{job}, model::HoldTask{job}, model::MoveDatabase{job, 1},
+                 model::RefillReplica{job}, model::SettleCopies{.sound = {{shard, kB}}},
+                 model::RecordVerdicts{{{shard}}}, model::ChangeShardOwners{shard}}) {
+          EXPECT_EQ(world.Commit(command).error.starts_with("1 has changed its disk"),
+                    node == kA && kind != DiskKind::kSame)
+              << Name(command);
+        }
+        EXPECT_EQ(world
+                      .Commit(model::ChangeShardOwners{
+                          .shard = shard, .disks_as_of = model::DisksAsOf(world.cluster())})
+                      .error,
+                  "");
+      });
+    }
+  }
+}
+
+TEST(Evidence, AnOrdinaryRestartCostsNoFinishedCopy) {
+  for (const NodeId node : {kA, kB}) {
+    InWorld([&](ShardWorld& world) {
+      SimDisks disks(world);
+      world.comparison_time = std::chrono::seconds(1);
+      bool is_uploaded = false;
+      world.on_uploaded = [&] { is_uploaded = true; };
+      const model::JobId job = server::job_test::StartMove(world, world.AddShard({kA}, 5));
+      for (int i = 0; i < 1000 && !is_uploaded; ++i) world.RunFor(std::chrono::milliseconds(50));
+      RestartOn(world, disks, node, DiskKind::kSame);
+      EXPECT_EQ(server::job_test::ResultOf(world, job), model::TaskResult::kDone);
+      EXPECT_EQ(world.uploads, 1U);
+    });
+  }
+}
+
+TEST(Evidence, OnlyALaterRepairEndsALostLogWhateverTheClockSays) {
+  InWorld([](ShardWorld& world) {
+    SimDisks disks(world);
+    const ShardId shard = world.AddShard({kA, kB}, 5);
+    const auto repair = [&] {
+      const model::JobId job(
+          world
+              .Commit(model::StartJob{.kind = model::JobKind::kRepair,
+                                      .tasks = {{shard, model::TaskKind::kRepair}},
+                                      .disks_as_of = model::DisksAsOf(world.cluster())})
+              .value);
+      EXPECT_EQ(server::job_test::ResultOf(world, job), model::TaskResult::kDone);
+    };
+    const auto is_marked = [&] {
+      return server::fitness::Judge(*world.TakeCensus())
+          .OfShard(shard)
+          .copies.front()
+          .conditions.Has(server::fitness::Condition::kLogLost);
+    };
+    repair();
+    world.JumpClock(-std::chrono::hours(1));
+    RestartOn(world, disks, kA, DiskKind::kLostLog);
+    EXPECT_TRUE(is_marked());
+    world.JumpClock(-std::chrono::hours(1));
+    repair();
+    EXPECT_FALSE(is_marked());
+  });
 }
 
 }  // namespace
