@@ -105,6 +105,7 @@ constexpr auto kVariants = std::to_array<Variant>({
     {kRepairSource, kSource, {kOldDisk}, {}},
     {kRefillSource, kSource, {}, {kOtherDisk}},
     {kAutoRefillSource, kSource, {}, {kOtherDisk, kIncomplete, kIncomparable}},
+    {kMarker, kDestination, {kMaintenance, kDraining}, {}},
     {kService, kClients, {kMaintenance, kDraining}, {}},
     {kOwnStop, kStop, {kQueuesUnknown, kQueuesHidden}, {}},
     {kAutoHeal, kGiveUp, {kJustDown}, {}},
@@ -114,7 +115,7 @@ constexpr auto kVariants = std::to_array<Variant>({
 constexpr auto kPurposeNames = std::to_array<std::string_view>(
     {"replica", "stand-in", "heir", "source", "change", "destination", "clients", "stop", "give-up",
      "sole-replica", "removal-heir", "auto-repair", "repair-source", "refill-source",
-     "auto-refill-source", "service", "own-stop", "auto-heal"});
+     "auto-refill-source", "marker", "service", "own-stop", "auto-heal"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {

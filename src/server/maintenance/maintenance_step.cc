@@ -57,9 +57,8 @@ class MaintenanceStep {
 
   /// Afterwards, a rollback to any earlier snapshot of the node's disk shows as an old disk.
   void RenewMarker() {
-    using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    const auto bar = FindBarringCondition(judge.OfNode(request_.node), fitness::Purpose::kService);
+    const auto bar = FindBarringCondition(judge.OfNode(request_.node), fitness::Purpose::kMarker);
     const Status renewed = bar ? Fail(ErrorCode::kUnavailable, Describe(*bar, "it"))
                                : env_.renew_marker(request_.node);
     if (renewed) return;

@@ -324,7 +324,8 @@ TEST(NextAction, CatchesUpUntilARoundWritesNothing) {
     const JobId id = StartMove(world, shard);
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kCatchUp});
     StepMemory memory;
-    ASSERT_THAT(Play(world, id, memory), ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge));
+    ASSERT_THAT(Play(world, id, memory),
+                ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge, kIdentify));
     EXPECT_EQ(memory.seen[3].operation, (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing,
                                                         ShardOperation::Purpose::kMergeOrUpload}));
     EXPECT_EQ(memory.seen[4].operation,

@@ -131,7 +131,7 @@ void JobChecker::CheckLifting(const model::Cluster& before, const model::Command
   if (IsUnrecorded(node)) return;  // Its record will mark the copy again.
   // The copy's own disk has returned, or the operator has accepted the copy as it is.
   const bool needs_proof = !std::holds_alternative<model::RecordDisk>(command) &&
-                           !std::holds_alternative<model::GiveUpShards>(command);
+                           !server::IsGivenUp(world_.cluster(), shard);
   bool is_proven =
       !IsOld(shard, node) || HasConsent(before, shard, node) || shards.at(shard).settled.empty();
   for (const model::ShardOwner& owner : *model::FindShard(before, shard).owners) {

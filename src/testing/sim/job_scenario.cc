@@ -126,7 +126,7 @@ class JobScenario {
     if (random_.Chance(0.2)) world_.large_gap = 3;
     if (random_.Chance(0.3)) world_.comparison_time = Milliseconds(600);
     if (random_.Chance(0.4)) world_.large_shard = AnyShard();
-    world_.Verify(random_.Chance(0.3), random_.Chance(0.3) ? std::chrono::seconds(10) : Duration());
+    world_.Verify(random_.Chance(0.3), random_.Chance(0.3) ? std::chrono::minutes(2) : Duration());
     world_.RunFor(std::chrono::seconds(2));  // The leader notes that the shards have points.
     world_.lost_outcome_chance = 0.02;
     Trace("replicas", replicas_, is_together_ ? "together" : "spread");

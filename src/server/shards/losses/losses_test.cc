@@ -3,6 +3,7 @@
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
 #include "datanode/marker.h"
+#include "model/conditions/evidence.h"
 #include "server/census/job_history.h"
 #include "server/shards/losses/refill_plan.h"
 #include "testing/kits/job_test_kit.h"
@@ -164,12 +165,14 @@ TEST(Refill, WithoutAutoRefillAVolumeThatWasLeftStaysOld) {
     world.node(kA).copies[shard].points.erase(1);
     leader.Restart(kB, volume);
     EXPECT_EQ(leader.Lacking(kB), 1U);
-    const model::Outcome move =
-        world.Commit(model::StartJob{.tasks = {{.shard = shard, .source = kA, .destination = kC}}});
+    const LogIndex as_of = model::DisksAsOf(world.cluster());
+    const model::Outcome move = world.Commit(model::StartJob{
+        .tasks = {{.shard = shard, .source = kA, .destination = kC}}, .disks_as_of = as_of});
     EXPECT_EQ(ResultOf(world, JobId(move.value)), TaskResult::kNodeFailed);
 
     model::StartJob heal{.kind = model::JobKind::kHeal,
-                         .tasks = {{.shard = shard, .kind = model::TaskKind::kRepair}}};
+                         .tasks = {{.shard = shard, .kind = model::TaskKind::kRepair}},
+                         .disks_as_of = as_of};
     AddRefills(world.cluster(), *world.TakeCensus(), world.wall_now(), &heal.tasks);
     EXPECT_EQ(ResultOf(world, JobId(world.Commit(model::SettleCopies{heal}).value)),
               TaskResult::kRefused);
