@@ -680,6 +680,39 @@ paths:
           headers: *answered
           content: {application/json: {schema: {$ref: "#/components/schemas/DataReady"}}}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /read-verdict:
+    get:
+      operationId: readVerdict
+      summary: Which reads a data node's gateway should refuse. The leader holds one request for each node, for at most 5 s.
+      x-right: internal
+      parameters:
+        - {name: node, in: query, required: true, description: The data node's TCP address or id., schema: {type: string}, example: "4"}
+        - name: start
+          in: query
+          required: true
+          description: The value of the header `Almanac-Gateway`, which the gateway adds to the node's responses.
+          schema: {type: integer, minimum: 0}
+          example: 1
+        - {name: known, in: query, description: The leader waits while the verdict has this id., schema: {type: string}}
+      responses:
+        "200":
+          description: Refuse a request that has a shard of `behind`, and only shards of `covered`.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, behind, covered]
+                properties:
+                  id: {type: string}
+                  behind: {type: array, items: {type: integer}}
+                  covered: {type: array, items: {type: integer}}
+                additionalProperties: false
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /add-data:
     post:
       operationId: addData
@@ -1252,6 +1285,7 @@ paths:
                 required: [default, databases]
                 properties:
                   default: {enum: [together, spread]}
+                  all-gateways: {type: boolean, description: Present if every data node answers through a gateway.}
                   databases:
                     type: array
                     items:
@@ -1863,6 +1897,7 @@ components:
               httpAddr: {type: string}
               state: {enum: [up, busy, hung, draining, full, refused, down]}
               draining: {type: boolean}
+              gateway: {type: boolean, description: Its last response to a ping came through a gateway.}
               last-contact: {type: [string, "null"], description: RFC 3339; null if there was none since this server started.}
               labels: {type: object}
               zone: {type: string, description: The value of the zone label; empty if there is none.}
@@ -2212,6 +2247,7 @@ components:
             properties:
               state: {enum: [up, busy, hung, draining, full, refused, down]}
               conditions: {type: array, items: {type: string}, description: As docs/conditions.md names them.}
+              gateway: {type: boolean, description: Present if its last response to a ping came through a gateway.}
               unfit_for_clients: {type: string, description: The worst of its conditions that bar clients. Absent if none does.}
               problem: {type: string}
               version: {type: string}

@@ -115,6 +115,7 @@ struct MetaNode::Parts {
   ReadParts reads;
   server::Leases leases;
   DataNodeParts data_nodes;
+  server::VerdictDesk verdicts;
   server::JobStarter job_starter;
   server::SelfHealer healer;
   server::Observer observer;
@@ -157,6 +158,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
              [this] { return data_nodes.census().report(); }),
       data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
                                env.look_up, config.shards, env.random}),
+      verdicts(store, data_nodes.census(), env.clock),
       job_starter({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock,
                    config.shards.capacity_percent, data_nodes.connection_probe()}),
       healer(config.shards.heal_after,
@@ -185,7 +187,8 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    data_nodes.census(), data_nodes.verifier(),
-                   std::bind_front(&server::ReturnWatch::RenewMarker, &data_nodes.losses())},
+                   std::bind_front(&server::ReturnWatch::RenewMarker, &data_nodes.losses()),
+                   verdicts},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
@@ -303,6 +306,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->data_nodes.deletes().Tick();
   parts_->data_nodes.losses().Tick();
   parts_->leases.Tick();
+  parts_->verdicts.Tick();
   parts_->healer.Tick();
   parts_->observer.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
@@ -348,6 +352,7 @@ void MetaNode::BeginStop() {
   parts_->api.BeginClosing();
   parts_->passwords.Close();
   parts_->reads.Close();
+  parts_->verdicts.Stop();
 }
 
 void MetaNode::EndCalls() {

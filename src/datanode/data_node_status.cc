@@ -7,9 +7,11 @@
 
 #include <boost/json.hpp>
 
+#include "base/numbers.h"
 #include "datanode/diagnosis.h"
 #include "http/json.h"
 #include "http/json_fields.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::datanode {
 namespace {
@@ -22,7 +24,8 @@ constexpr std::chrono::seconds kStatusTimeout{5};
 Pong PongOf(const http::ClientResponse& response) {
   const json::object fields = http::ParseJsonObject(response.body);
   return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
-              http::JsonTexts(fields, "metaAddrs").empty()};
+                  http::JsonTexts(fields, "metaAddrs").empty(),
+              ParseUnsigned(response.headers.Get(wire::kGatewayHeader).value_or(""))};
 }
 
 }  // namespace

@@ -6,7 +6,9 @@
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -24,6 +26,7 @@ struct DataNodeStatus {
 /// The response to a ping.
 struct Pong {
   bool is_detached = false;  ///< A data node that knows no meta server has responded.
+  std::optional<std::uint64_t> gateway_start{};  ///< Set if the response came through a gateway.
 };
 
 struct PingResult {

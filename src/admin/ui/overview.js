@@ -62,7 +62,7 @@ const dataTable = (nodes) => {
   /** @type {(node: DataNode) => number} */
   const rank = (node) => (['down', 'hung', 'refused', 'full'].includes(node.state) ? 0 : 1);
   const rows = [...nodes].sort((a, b) => rank(a) - rank(b)).map((node) => [
-    [name(node.tcpAddr), h('div.muted', {}, `id ${node.id}, HTTP `, name(node.httpAddr))],
+    [name(node.tcpAddr), h('div.muted', {}, `id ${node.id}, HTTP `, name(node.httpAddr), node.gateway && ', behind a gateway')],
     [state(node.state), node.state === 'down' && node['last-contact'] &&
       h('span.muted', {}, ` last contact ${ago(Date.parse(node['last-contact']))}`),
     node.problem && h('div.muted.problem', {}, name(node.problem))],

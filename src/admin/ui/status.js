@@ -12,7 +12,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
- *            unfit_for_clients?: string, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
+ *            unfit_for_clients?: string, gateway?: boolean, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
  */
 /**
  * @typedef {{shards: number, bytes: number, seconds?: number, shards_at_rest: number, verified_at_rest_percent: number,

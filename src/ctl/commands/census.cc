@@ -3,6 +3,7 @@
 //
 // influxd-ctl show -v and show-shards -m: the state of the data nodes, and the lost replicas.
 #include "ctl/commands/census.h"
+#include "base/text/lists.h"
 
 #include <algorithm>
 #include <ostream>
@@ -91,6 +92,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
   std::vector<TableRow> rows = {
       {"ID", "TCP Address", "Version", "State", "Last Contact", "Shards", "Size", "Labels"}};
   std::string problems;
+  std::vector<std::string> gateways;
   for (boost::json::value& item : nodes) {
     boost::json::object& node = item.get_object();
     const auto same = std::ranges::find(shown, http::JsonNumber(node, "id"), &ShownNode::id);
@@ -101,6 +103,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
     rows.push_back({CensusCell(node, "id"), CensusCell(node, "tcpAddr"),
                     CensusCell(node, "version"), CensusCell(node, "state"), contact,
                     CensusCell(node, "shards"), SizeCell(node), CensusCell(node, "labels")});
+    if (http::JsonFlag(node, "gateway")) gateways.push_back(CensusCell(node, "tcpAddr"));
     if (const std::string problem = http::JsonText(node, "problem"); !problem.empty()) {
       problems += PrintableText(CensusCell(node, "tcpAddr") + ": " + problem) + "\n";
     }
@@ -109,6 +112,9 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
   invocation.SetAnswer(boost::json::serialize(answer));
   invocation.out() << "Data Nodes\n==========\n";
   PrintSpaceTable(rows, invocation.out());
+  if (!gateways.empty()) {
+    invocation.out() << "Behind a gateway: " << PrintableText(FormatList(gateways)) << "\n";
+  }
   invocation.out() << problems;
   return {};
 }

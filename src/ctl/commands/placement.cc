@@ -47,7 +47,11 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
       spread.push_back(http::JsonText(database, "name"));
     }
   }
-  const auto split_note = [](const std::vector<std::string>& names) {
+  const auto split_note = [&](const std::vector<std::string>& names) {
+    if (http::JsonFlag(reply, "all-gateways")) {
+      return "Note: the limits in docs/gateway.md#limits apply to the split " +
+             NameList("database", names, kAdvisedDatabasesMax);
+    }
     return "Note: some queries on the split " + NameList("database", names, kAdvisedDatabasesMax) +
            " return nothing at random";
   };

@@ -107,6 +107,8 @@ const std::vector<Route>& Routes() {
       {"GET", "/shard-health", Right::kAuthenticated, WhenClosing::k503, kDebug,
        routes::ShowShardHealth},
       {"GET", "/data-ready", Right::kNone, WhenClosing::kServe, kDebug, routes::DataReady},
+      {"GET", "/read-verdict", Right::kInternal, WhenClosing::k503, kDebug,
+       routes::AwaitReadVerdict},
       {"POST", "/add-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::AddData},
       {"POST", "/remove-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::RemoveData},
       {"POST", "/update-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::UpdateData},

@@ -19,6 +19,7 @@
 #include "server/auth/authenticator.h"
 #include "server/census/inventory.h"
 #include "server/failover/failover.h"
+#include "server/gateways/verdict_desk.h"
 #include "server/health/gather.h"
 #include "server/leases/leases.h"
 #include "server/membership/join/admission.h"
@@ -78,6 +79,7 @@ struct DataServices {
   Census& census;
   Verifier& verifier;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
+  VerdictDesk& verdicts;
 };
 
 class JobStarter;

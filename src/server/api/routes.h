@@ -46,6 +46,9 @@ void GetEvents(const CallPtr& call);
 // routes_readiness.cc
 void DataReady(const CallPtr& call);
 
+// routes_gateways.cc
+void AwaitReadVerdict(const CallPtr& call);
+
 // routes_census.cc
 void ShowDataNodes(const CallPtr& call);
 void ShowShardHealth(const CallPtr& call);

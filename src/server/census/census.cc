@@ -261,6 +261,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   }
   out.run = contact.run;
   out.start = contact.start;
+  out.gateway_start = contact.gateway_start;
   out.is_start_checked = contact.is_start_checked;
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;

@@ -139,6 +139,7 @@ class Census {
     ProcessStart start;
     std::optional<Instant> linked_at;  ///< Since then, this server notices every restart.
     bool is_start_checked = false;
+    std::optional<std::uint64_t> gateway_start;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
@@ -181,6 +182,8 @@ class Census {
   /// On threads of calls_ and reads_.
   void Ask(const ContactPtr& contact, Instant stale_before);
   void Read(const ContactPtr& contact, Instant not_before);
+  /// Notes that the node's TCP port has refused a connection at `time`. It may call the node.
+  void NoteRefusal(Contact& contact, Instant time);
   /// Updates `start` from the statistics, and notices a restart that no link has shown. Needs
   /// mutex_.
   void NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const;

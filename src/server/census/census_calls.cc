@@ -137,13 +137,28 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
   if (listed) contact.listing = std::move(listing);
 }
 
+void Census::NoteRefusal(Contact& contact, Instant time) {
+  std::unique_lock lock(mutex_);
+  // The port also refuses if only the node's gateway has ended. No gateway serves the HTTP port.
+  if (contact.gateway_start) {
+    lock.unlock();
+    if (!env_.ping(contact.node.http_address).is_refused) return;
+    lock.lock();
+  }
+  contact.start.refused_at = time;
+  if (!env_.watches_activity) contact.start = {.after = time, .refused_at = time};
+}
+
 void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   if (is_stopped_) return;
   const Instant began = env_.clock.Now();
   const auto [pinged, is_refused] = env_.ping(contact->node.tcp_address);
+  if (is_refused) NoteRefusal(*contact, began);
   std::unique_lock lock(mutex_);
+  const bool has_new_start = pinged && pinged->gateway_start && contact->gateway_start &&
+                             pinged->gateway_start != contact->gateway_start;
   // A node that was down may have come back with an empty disk.
-  const bool was_down = !contact->has_responded.value_or(true);
+  const bool was_down = !contact->has_responded.value_or(true) || has_new_start;
   const bool has_stale_link = pinged && was_down && !HasRunEnded(*contact);
   lock.unlock();
   if (has_stale_link) env_.nodes.Unlink(contact->node.tcp_address);
@@ -160,8 +175,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
   contact->is_detached = pinged && pinged->is_detached;
-  if (is_refused) contact->start.refused_at = began;
-  if (is_refused && !env_.watches_activity) contact->start = {.after = began, .refused_at = began};
+  if (pinged) contact->gateway_start = pinged->gateway_start;
   bool has_restarted = false;
   if (run != datanode::NodeRun() && run != contact->run) {
     has_restarted = std::exchange(contact->run, run) != datanode::NodeRun();

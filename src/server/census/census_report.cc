@@ -114,6 +114,12 @@ std::set<std::pair<ShardId, NodeId>> CensusReport::QueuedCopies() const {
   return queued;
 }
 
+bool CensusReport::HasAllGateways() const {
+  return !nodes.empty() && std::ranges::all_of(nodes, [](const DataNodeReport& node) {
+    return node.gateway_start.has_value();
+  });
+}
+
 WallTime CensusReport::TimeOn(NodeId node, WallTime now) const {
   const DataNodeReport* found = Find(node);
   if (found == nullptr || !found->activity) return now;

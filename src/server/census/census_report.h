@@ -126,6 +126,8 @@ struct DataNodeReport {
   bool is_start_checked = false;
   /// On the leader: the entries that have ended, but are still in the replicated state.
   std::set<ShardId> recovered_writes{};
+  /// Set if its last response to a ping came through a gateway; see wire::kGatewayHeader.
+  std::optional<std::uint64_t> gateway_start{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -236,6 +238,8 @@ struct CensusReport {
 
   /// The owners' copies for which a running node lists a handoff queue that may hold points.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
+  /// Whether there are data nodes, and each answers through a gateway.
+  [[nodiscard]] bool HasAllGateways() const;
   /// What the node's clock shows when this server's shows `now`, as far as is known.
   [[nodiscard]] WallTime TimeOn(NodeId node, WallTime now) const;
   [[nodiscard]] const DataNodeReport* Find(NodeId node) const;

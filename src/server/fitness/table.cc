@@ -20,11 +20,11 @@ constexpr std::string_view kRunRepair = "run `influxd-ctl entropy repair SHARD`"
 // clang-format off
 constexpr auto kRows = std::to_array<Row>({
     {kDown, "down", "is down", "start it",
-     {kReplica, kStandIn, kHeir, kSource, kDestination, kClients}},
+     {kReplica, kStandIn, kHeir, kSource, kDestination, kClients, kRead}},
     {kDetached, "detached", "has lost its list of meta servers", "run `add-data NODE`",
      {kReplica, kStandIn, kDestination, kClients}},
     {kHung, "hung", "is hung", "restart it",
-     {kStandIn, kHeir, kSource, kDestination, kClients}},
+     {kStandIn, kHeir, kSource, kDestination, kClients, kRead}},
     {kRefilling, "refilling", "lacks shards until it is refilled", kFollowStatus,
      {kClients}},
     {kWritesFailing, "writes-failing", "fails writes", kFollowStatus,
@@ -32,9 +32,9 @@ constexpr auto kRows = std::to_array<Row>({
     {kMaintenance, "maintenance", "is in maintenance", "wait until that has ended",
      {kStandIn, kHeir, kDestination, kClients, kGiveUp}},
     {kStarting, "starting", "is starting", kWaitBriefly,
-     {kReplica, kStandIn, kHeir, kSource, kChange, kDestination, kClients, kStop}},
+     {kReplica, kStandIn, kHeir, kSource, kChange, kDestination, kClients, kRead, kStop}},
     {kCatchingUp, "catching-up", "is catching up", "wait until its handoff has arrived",
-     {kStandIn, kClients, kStop}},
+     {kStandIn, kClients, kRead, kStop}},
     {kDraining, "draining", "is draining", "to undo that, run `drain NODE -cancel`",
      {kDestination, kClients}},
     {kJustDown, "just-down", "may only be restarting", "start it",
@@ -62,22 +62,22 @@ constexpr auto kRows = std::to_array<Row>({
      {kStop}},
 
     {kUnreadable, "unreadable", "cannot read its copy", "check its log, and restart it",
-     {kReplica, kStandIn, kSource}},
+     {kReplica, kStandIn, kSource, kRead}},
     {kDisplaced, "displaced", "runs on a new or old disk",
      "start each owner that is down, and run `heal`",
-     {kReplica, kStandIn, kHeir, kSource}},
+     {kReplica, kStandIn, kHeir, kSource, kRead}},
     {kOldDisk, "old-disk", "runs on an old disk, which may hold deleted points",
      "start it on its newest disk, or follow the advice of `status`",
      {kHeir, kSource}},
     {kMissing, "missing", "has no copy", kRunHeal,
-     {kReplica, kStandIn, kSource}},
+     {kReplica, kStandIn, kSource, kRead}},
     {kOtherDisk, "other-disk", "runs on a new or old disk, and no owner has the earlier points",
      kFollowStatus,
      {}},
     {kIncomplete, "incomplete", "lacks points", kRunHeal,
      {kReplica, kStandIn}},
     {kBehind, "behind", "lacks the newest points", "wait until they have arrived",
-     {kReplica, kStandIn}},
+     {kReplica, kStandIn, kRead}},
     {kUnindexed, "unindexed", "has an index that lacks series", kRunHeal,
      {kReplica, kStandIn, kHeir}},
     {kQueued, "queued", "has not received its queued points", "wait until they have arrived",
@@ -113,8 +113,8 @@ constexpr auto kVariants = std::to_array<Variant>({
 // clang-format on
 
 constexpr auto kPurposeNames = std::to_array<std::string_view>(
-    {"replica", "stand-in", "heir", "source", "change", "destination", "clients", "stop", "give-up",
-     "sole-replica", "removal-heir", "auto-repair", "repair-source", "refill-source",
+    {"replica", "stand-in", "heir", "source", "change", "destination", "clients", "read", "stop",
+     "give-up", "sole-replica", "removal-heir", "auto-repair", "repair-source", "refill-source",
      "auto-refill-source", "marker", "service", "own-stop", "auto-heal"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.

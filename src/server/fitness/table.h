@@ -28,6 +28,7 @@ enum class Purpose : std::uint8_t {
   kChange,       ///< A new job may work on the shard that the copy belongs to.
   kDestination,  ///< The node may receive shards that it does not own.
   kClients,      ///< The node gets clients.
+  kRead,         ///< Other nodes may read the copy through its gateway.
   kStop,         ///< The node may stop for maintenance.
   kGiveUp,       ///< The node may be treated as lost, while it is down.
 

@@ -91,6 +91,12 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
                    .text = "the shards of " + placement::NameDatabases(split) +
                            " have different owners, so queries can return nothing at random",
                    .advice = "keep each database together, if it fits on one data node"});
+  if (facts.health.census->HasAllGateways()) {
+    note.text = "the shards of " + placement::NameDatabases(split) +
+                " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
+                "equal times can change their order, and Flux aggregates can fail";
+    note.advice = "if you need those, " + note.advice + "; see docs/gateway.md#limits";
+  }
   model::JobId job;
   for (const auto& [database, id] : placement::JobsChangingOwners(*facts.cluster)) {
     if (split.contains(database)) job = std::max(job, id);

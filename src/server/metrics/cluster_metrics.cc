@@ -54,6 +54,8 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   });
   by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
           [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
+  by_node("data_node_gateway", "1 if the data node has last answered through a gateway.",
+          [](const DataNodeReport& each) { return each.gateway_start ? 1.0 : 0.0; });
   by_node("data_node_maintenance", "1 while the data node is in maintenance.",
           [](const DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
   by_node("data_node_certificate_expiry_time_seconds",

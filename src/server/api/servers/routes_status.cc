@@ -69,6 +69,7 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
     if (const auto bar = FindBarringCondition(conditions, fitness::Purpose::kClients)) {
       one["unfit_for_clients"] = std::string(Name(*bar));
     }
+    if (node.gateway_start) one["gateway"] = true;
     if (node.is_refused) one["problem"] = "its cluster token is missing or refused";
     if (!node.problem.empty()) one["problem"] = node.problem;
     if (const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id)) {

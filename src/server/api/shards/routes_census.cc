@@ -38,6 +38,7 @@ boost::json::object DataNodesJson(const CensusReport& report) {
                                         {"httpAddr", node.node.http_address},
                                         {"state", std::string(node.state_name())},
                                         {"draining", node.is_draining},
+                                        {"gateway", node.gateway_start.has_value()},
                                         {"last-contact", last_contact},
                                         {"labels", labels},
                                         {"zone", zone},

@@ -182,6 +182,7 @@ void ShowPlacement(const CallPtr& call) {
   OnBulkWorker(call, [call, database = std::move(database)] {
     const auto cluster = call->context().store.view()->cluster;
     boost::json::object out = PlacementJson(*cluster, database);
+    if (call->context().data.census.report()->HasAllGateways()) out["all-gateways"] = true;
     out["possible-homes"] =
         PossibleHomesJson(*cluster, call->context().observed.health.capacity_percent);
     call->Json(boost::json::serialize(out));

@@ -1,0 +1,32 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which reads the gateway of a data node should refuse, so that another owner answers them.
+//
+// Layer: server/gateways. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "server/fitness/judge.h"
+
+namespace almanac::server {
+
+struct ReadVerdict {
+  std::vector<ShardId> covered{};  ///< The node's shards that have another owner fit for reads.
+  std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
+  std::uint64_t id = 0;            ///< A hash of both lists.
+};
+
+/// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
+/// starting. Visits every shard group.
+[[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
+                                                       const std::set<NodeId>& restarted);
+
+/// Whether a new leader has yet to learn if the node is still catching up.
+[[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node);
+
+}  // namespace almanac::server

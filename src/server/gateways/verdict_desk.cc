@@ -1,0 +1,99 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/gateways/verdict_desk.h"
+
+#include <utility>
+#include <vector>
+
+#include "wire/gateway_protocol.h"
+
+namespace almanac::server {
+
+void VerdictDesk::Hold(VerdictRequest request) {
+  Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
+  if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
+  if (other.request.done) {
+    other.request.done(Fail(ErrorCode::kUnavailable,
+                            "this server is stopping, or has a newer request for the node"));
+  }
+  Tick();
+}
+
+void VerdictDesk::Tick() {
+  if (const std::lock_guard lock(mutex_); held_.empty()) return;
+  static_cast<void>(worker_.Submit([this] { Answer(); }));  // It fails if a round is queued.
+}
+
+void VerdictDesk::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+  }
+  worker_.Stop();
+  EndAll("this server is stopping");
+}
+
+void VerdictDesk::EndAll(const std::string& why) {
+  std::unique_lock lock(mutex_);
+  const std::map<NodeId, Held> ended = std::exchange(held_, {});
+  lock.unlock();
+  for (const auto& [id, held] : ended) held.request.done(Fail(ErrorCode::kUnavailable, why));
+}
+
+void VerdictDesk::UpdateVerdicts(const CensusReport& report,
+                                 const std::map<NodeId, std::uint64_t>& starts) {
+  const auto cluster = store_.view()->cluster;
+  const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
+  std::set<NodeId> unfit;
+  for (const DataNodeReport& node : report.nodes) {
+    const NodeId id = node.node.id;
+    // After a power cut, the gateway can know of a new start before any connection has broken.
+    const bool has_new_start =
+        node.gateway_start && starts.contains(id) && node.gateway_start != starts.at(id);
+    if (has_new_start || census_.MayHaveRestarted(report, id) ||
+        !IsFit(judge.OfNode(id), fitness::Purpose::kRead)) {
+      unfit.insert(id);
+    }
+  }
+  Inputs inputs{report.shards, cluster->index(), unfit};
+  if (inputs == inputs_) return;
+  inputs_ = std::move(inputs);
+  verdicts_ = JudgeReads(judge, unfit);
+}
+
+bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
+  const DataNodeReport* node = report.Find(id);
+  if (node == nullptr || !report.is_current) return false;
+  return verdicts_.contains(id) || !census_.watches_activity() || !IsCatchUpUnknown(report, *node);
+}
+
+void VerdictDesk::Answer() {
+  const auto replica = store_.consensus();
+  if (!replica || !replica->leadership().is_serving) return EndAll("this server no longer leads");
+  std::unique_lock lock(mutex_);
+  std::map<NodeId, std::uint64_t> starts;
+  for (const auto& [id, held] : held_) starts[id] = held.request.start;
+  lock.unlock();
+  const auto report = census_.report();
+  UpdateVerdicts(*report, starts);
+  std::vector<Task> answers;
+  lock.lock();
+  for (const auto& [id, start] : starts) {
+    const auto found = held_.find(id);
+    if (found == held_.end() || found->second.request.start != start) continue;
+    const auto behind = verdicts_.find(id);
+    const bool can_judge = CanJudge(*report, id);
+    const std::uint64_t present = behind == verdicts_.end() ? 0 : behind->second.id;
+    const bool has_news = can_judge && found->second.request.known != present;
+    if (!has_news && clock_.Now() < found->second.until) continue;
+    answers.emplace_back([this, can_judge, behind, done = std::move(found->second.request.done)] {
+      if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
+      done(behind == verdicts_.end() ? ReadVerdict() : behind->second);
+    });
+    held_.erase(found);
+  }
+  lock.unlock();
+  for (const Task& answer : answers) answer();
+}
+
+}  // namespace almanac::server
