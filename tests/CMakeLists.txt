@@ -7,7 +7,7 @@ if(NOT ALMANAC_PYTHON)
   find_program(ALMANAC_PYTHON python3 REQUIRED)
 endif()
 
-foreach(suite tidy openapi packages https conformance contract sim cluster data_nodes influxdb console image deploy monitoring docs client mission chaos crash compat fuzz)
+foreach(suite tidy openapi packages https conformance contract sim cluster data_nodes gateway influxdb console image deploy monitoring docs client mission chaos crash compat fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt)
     add_subdirectory(${suite})
   endif()

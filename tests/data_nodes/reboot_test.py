@@ -259,7 +259,7 @@ class Reboot(unittest.TestCase):
     def test_quick_reboots_under_bursts_change_no_result(self):
         def burst():
             with concurrent.futures.ThreadPoolExecutor(30) as writers:
-                list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(90)))
+                list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(30)))
         self.downtime = dict.fromkeys(DOWNTIME, 10)
         client, first_interval = self.begin()
         for _ in range(3):

@@ -1,0 +1,156 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""A gateway whose caller, node and meta server are all played by the test."""
+import http.server
+import json
+import queue
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts" / "lib"))
+
+import process_cluster as pc  # noqa: E402
+from shard_rpc import encode  # noqa: E402
+
+PROGRAM = sys.argv.pop(1)
+
+
+def record(kind, message=b""):
+    return struct.pack(">BQ", kind, len(message)) + message
+
+
+def frame(point):
+    return struct.pack(">I", len(point)) + point
+
+
+READ = record(21, encode((1, 1), (2, encode((1, "db"))), (3, encode((1, "count(v::float)")))))
+TYPED = record(22, encode((2, 2)))
+TRACE = frame(encode((1, ""), (2, ""), (3, 0), (4, 0), (13, "trace")))
+PROBE = b"\2" + record(27, encode((2, ""), (3, "")))
+
+
+def take(connection, size):
+    data = b""
+    while len(data) < size and (more := connection.recv(size - len(data))):
+        data += more
+    return data
+
+
+def rest(connection):
+    """The remaining bytes, and whether the connection then ends cleanly."""
+    data = bytearray()
+    try:
+        while more := connection.recv(2**20):
+            data += more
+    except (ConnectionResetError, ssl.SSLError):
+        return bytes(data), False
+    return bytes(data), True
+
+
+def close_cleanly(connection):
+    if isinstance(connection, ssl.SSLSocket):
+        connection.settimeout(10)
+        try:
+            connection.unwrap()
+        except OSError:
+            pass   # The gateway does not answer a close_notify.
+    connection.close()
+
+
+def reset(connection):
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.close()
+
+
+class Verdicts(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests.put((self.path, self.headers["Authorization"]))
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps({"id": "1", "behind": self.server.behind, "covered": [1]}).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class GatewayCase(unittest.TestCase):
+    uses_tls = False
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.node_port, self.port, self.metrics = pc.free_port(), pc.free_port(), f"127.0.0.1:{pc.free_port()}"
+        self.meta = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Verdicts))
+        self.meta.requests, self.meta.behind, self.meta.handle_error = queue.Queue(), [], lambda *_: None
+        threading.Thread(target=self.meta.serve_forever, args=(0.02,)).start()
+        self.addCleanup(self.meta.shutdown)
+        servers = [f"127.0.0.1:{port}" for port in (pc.free_port(), self.meta.server_port)]
+        (self.root / "client.json").write_text(json.dumps({"MetaServers": servers}))
+        self.config, pem = self.root / "influxdb.conf", self.root / "node.pem"
+        self.config.write_text(f'hostname = "data1"\nbind-address = ":{self.node_port}"\n[Meta]\ndir = "{self.root}"\n'
+                               f'meta-auth-enabled = true\n[coordinator]\nhttps-certificate = "{pem}"\n')
+        if self.uses_tls:
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                            "-subj", "/CN=data1", "-out", pem, "-keyout", pem], check=True, capture_output=True)
+            self.as_node = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            self.as_caller = ssl.create_default_context(cafile=pem)
+            self.as_node.load_cert_chain(pem)
+            for context in (self.as_node, self.as_caller):
+                context.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
+        self.gateway = self.enterContext(subprocess.Popen(
+            [PROGRAM, "run", "-config", self.config, "-listen", f"127.0.0.1:{self.port}", "-metrics", self.metrics],
+            stderr=self.enterContext((self.root / "log").open("w")),
+            env={"INFLUXDB_COORDINATOR_HTTPS_ENABLED": str(self.uses_tls),
+                 "INFLUXDB_META_META_INTERNAL_SHARED_SECRET": "the secret"}))
+        self.addCleanup(self.stop_gateway)
+        self.start_node()
+
+    def stop_gateway(self):
+        if self.gateway.returncode is None:
+            self.gateway.terminate()
+            self.assertEqual(self.gateway.wait(20), 0, self.log())
+        self.assertNotIn("the secret", self.log())
+
+    def log(self):
+        return (self.root / "log").read_text()
+
+    def metric(self, name):
+        lines = pc.request(self.metrics, "GET", "/metrics")[2].decode().splitlines()
+        return next(int(line.split()[1]) for line in lines if line.startswith(f"almanac_gateway_{name} "))
+
+    def start_node(self):
+        self.listener = self.enterContext(socket.create_server(("127.0.0.1", self.node_port)))
+        self.listener.settimeout(30)
+        self.link = self.accept()
+        self.assertEqual(take(self.link, len(PROBE)), PROBE)
+        self.link.sendall(record(28, encode((1, 0))))
+        pc.wait_for("the gateway has a verdict", lambda: self.metric("node_up") and self.metric("has_verdict"), 30)
+
+    def accept(self):
+        connection = self.listener.accept()[0]
+        connection.settimeout(30)
+        if self.uses_tls:
+            connection = self.as_node.wrap_socket(connection, server_side=True, suppress_ragged_eofs=False)
+        return self.enterContext(connection)
+
+    def connect(self, first=b"\2", receive_buffer=0):
+        """Returns the caller's end and the node's, after the node has got the bytes `first`."""
+        caller = socket.socket()
+        if receive_buffer:
+            caller.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+            caller.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
+        caller.settimeout(30)
+        caller.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        caller.connect(("127.0.0.1", self.port))
+        node = self.accept()
+        if self.uses_tls:
+            caller = self.as_caller.wrap_socket(caller, server_hostname="data1", suppress_ragged_eofs=False)
+        self.enterContext(caller).sendall(first)
+        self.assertEqual(take(node, len(first)), first)
+        return caller, node

@@ -1,0 +1,104 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""How the gateway opens and ends connections. Its rules have unit tests in src/gateway."""
+import concurrent.futures
+import os
+import socket
+import subprocess
+import unittest
+
+from scripted_kit import PROGRAM, READ, TRACE, TYPED, GatewayCase, close_cleanly, encode, frame, pc, record, reset, rest
+from scripted_kit import take
+
+
+class Plain(GatewayCase):
+    def test_only_the_nodes_clean_close_is_a_clean_close(self):
+        for end, is_clean in ((close_cleanly, True), (reset, False), (socket.socket.close, not self.uses_tls)):
+            caller, node = self.connect(b"\2" + record(31, b"backup"))
+            node.sendall(b"tar")
+            self.assertEqual(take(caller, 3), b"tar")
+            end(node)
+            self.assertEqual(rest(caller), (b"", is_clean), end)
+        caller, node = self.connect(b"\3upload")
+        reset(caller)
+        self.assertEqual(rest(node), (b"", False))
+        ends = self.connect(b"\3upload")
+        self.gateway.kill()
+        self.gateway.wait()
+        self.assertEqual([rest(end) for end in ends], [(b"", False)] * 2)
+
+    def test_a_large_write_and_a_large_stream_arrive_whole(self):
+        data = os.urandom(12 * 2**20)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            caller, node = self.connect()
+            pool.submit(lambda: (caller.sendall(record(1, data)), close_cleanly(caller)))
+            self.assertTrue(rest(node) == (record(1, data), True))
+            node.close()
+            reader, source = self.connect(b"\2" + READ)
+            pool.submit(lambda: (source.sendall(TYPED + frame(data) + TRACE), close_cleanly(source)))
+            self.assertTrue(rest(reader) == (TYPED + frame(data) + TRACE, True))
+        pc.wait_for("nothing is left", lambda: self.metric("connections") + self.metric("queued_bytes") == 0)
+
+    def test_replies_are_mended_or_refused_and_counted(self):
+        for reply, result in ((record(22, encode((2, 0))), (TYPED, True)), (TYPED + frame(b"point"), (b"", False)),
+                              (record(22, encode((1, "too many\nseries"), (2, 0))), (b"", False))):
+            caller, node = self.connect(b"\2" + READ)
+            node.sendall(reply)
+            close_cleanly(node)
+            self.assertEqual(rest(caller), result)
+        for name in ("mended_replies_total", 'refusals_total{reason="cut"}', 'refusals_total{reason="node-error"}'):
+            self.assertEqual(self.metric(name), 1)
+        pc.wait_for("the node's error is logged", lambda: r"too many\nseries" in self.log())
+        caller, _ = self.connect(b"")
+        caller.sendall(b"GET /metrics HTTP/1.1\r\n\r\n")
+        self.assertIn(b"\nalmanac_gateway_reads_total 3\n", rest(caller)[0])
+
+    def test_the_port_and_a_link_end_with_the_node_and_a_pooled_connection_does_not(self):
+        target, token = self.meta.requests.get()
+        self.assertRegex(f"{target} {token}", rf"node=data1%3A{self.node_port}&start=\d+&known= Bearer ")
+        (link, linked), (pooled, node) = self.connect(), self.connect(b"\2" + record(7))
+        node.sendall(record(8))
+        self.assertEqual(take(pooled, 9), record(8))
+        self.meta.behind = [1]
+        for end in (self.listener, linked, node, self.link):
+            reset(end)
+        self.assertEqual(rest(link), (b"", False))
+        pc.wait_for("the gateway notices", lambda: self.metric("node_up") == 0)
+        self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", self.port))
+
+        self.start_node()
+        pooled.sendall(record(7) + READ)
+        node = self.accept()
+        self.assertEqual(take(node, 10), b"\2" + record(7))
+        node.sendall(record(8))
+        self.assertEqual((rest(pooled)[1], rest(node)), (False, (b"", False)))
+        self.assertEqual(self.metric('refusals_total{reason="behind"}'), 1)
+
+
+class WithTls(Plain):
+    uses_tls = True
+
+    def test_a_frozen_node_completes_no_handshake(self):
+        with socket.create_connection(("127.0.0.1", self.port), 0.5) as caller:
+            self.assertRaises(TimeoutError, self.as_caller.wrap_socket, caller, server_hostname="data1")
+
+
+class Mistakes(GatewayCase):
+    def test_each_gets_a_message(self):
+        free = f"127.0.0.1:{pc.free_port()}"
+        for words, variables, status, text in (
+                (["-listen", f"127.0.0.1:{self.port}"], {}, 1, "already in use"),
+                (["-node", "8088"], {}, 1, "-node: expected HOST:PORT"),
+                (["-node", free], {}, 1, "cannot both listen"),
+                (["-config", self.root / "missing"], {}, 1, "missing"),
+                ([], {"INFLUXDB_COORDINATOR_HTTPS_ENABLED": "yes"}, 1, "must be true or false"),
+                ([], {"INFLUXDB_COORDINATOR_HTTPS_ENABLED": "true"}, 1, "node.pem"),
+                (["-lsten"], {}, 2, "not defined: -lsten")):
+            done = subprocess.run([PROGRAM, "run", "-config", self.config, "-listen", free, *words], env=variables,
+                                  capture_output=True, text=True, timeout=30)
+            self.assertEqual(done.returncode, status, done.stderr)
+            self.assertIn(text, done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
