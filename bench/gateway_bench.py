@@ -1,0 +1,97 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Times writes and queries on real data nodes with and without gateways, in alternating pairs.
+
+One cluster has a node that takes the requests and owns nothing, two bare owners, and two owners behind gateways. Each
+pair has a database with two replicas, so every write and every read crosses the network.
+"""
+import argparse
+import contextlib
+import os
+import statistics
+import subprocess
+import sys
+import time
+import urllib.parse
+from collections.abc import Callable
+
+from move_bench import verdict
+
+import data_node  # isort: skip
+import gated_node  # isort: skip
+import process_cluster as pc  # isort: skip
+
+DATABASES = ("bare", "gated")
+BATCH, BATCHES = 5000, 8
+START = 1_700_000_000 * 10**9
+
+
+def start_nodes(stack: contextlib.ExitStack, bin_dir: str, program: data_node.Program,
+                uses_tls: bool) -> tuple[data_node.DataNode, list[gated_node.GatedNode]]:
+    cluster = stack.enter_context(pc.Cluster(bin_dir, 1, {"data-use-tls": uses_tls, "data-insecure-tls": True}))
+    cluster.form()
+    pem = os.path.join(cluster.root, "node.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=node", "-out", pem, "-keyout", pem], check=True, capture_output=True)
+    settings = data_node.Settings(tcp_tls=(pem, pem) if uses_tls else None, announce_interval="3s", index="tsi1")
+    asker, *bare = (data_node.DataNode(program, f"{cluster.root}/data{n}", settings) for n in range(3))
+    gated = [gated_node.GatedNode(bin_dir, program, f"{cluster.root}/gated{n}", settings) for n in range(2)]
+    for owner in gated:
+        stack.callback(owner.gateway.remove)
+    for node in (asker, *bare, *gated):
+        stack.callback(node.kill)
+        cluster.ctl("add-data", node.start().tcp).check_returncode()
+    for database, homes in zip(DATABASES, ([node.tcp for node in bare], [node.tcp for node in gated]), strict=True):
+        asker.query(f"CREATE DATABASE {database} WITH REPLICATION 2")
+        cluster.ctl("placement", "together", "-db", database, "-on", ",".join(homes)).check_returncode()
+    pc.wait_for("the leader marks the disks", lambda: all(node.markers() for node in (*bare, *gated)), 60, 0.5)
+    return asker, gated
+
+
+def compare(label: str, goal: float, pairs: int, action: Callable[[str], object]) -> None:
+    seconds: dict[str, list[float]] = {database: [] for database in DATABASES}
+    for number in range(pairs):
+        for database in DATABASES[::1 if number % 2 else -1]:
+            began = time.perf_counter()
+            action(database)
+            seconds[database].append(time.perf_counter() - began)
+    ratios = [gated / bare for bare, gated in zip(*seconds.values(), strict=True)]
+    low, median, high = statistics.quantiles(ratios)
+    print(f"{label}: bare {1000 * statistics.median(seconds['bare']):.1f} ms; with gateways {median:.2f} times as long "
+          f"(quartiles {low:.2f} and {high:.2f} of {pairs} pairs), goal {goal}: {verdict(median <= goal)}", flush=True)
+
+
+def measure(asker: data_node.DataNode, name: str, rounds: int) -> None:
+    def query(database: str, statement: str) -> None:
+        status, body = asker.request("GET", "/query?" + urllib.parse.urlencode({"db": database, "q": statement}))
+        if status != 200 or b'"values"' not in body:
+            raise pc.ClusterError(f"{statement}: {status} {body[:200]!r}")
+    for database in DATABASES:
+        asker.write(database, data_node.points(BATCH * BATCHES, START, 10**6), consistency="all")
+        asker.write(database, data_node.points(100, START, measurement="small"), consistency="all")
+    batch = "\n".join(data_node.points(BATCH, START, 10**6, "written"))
+    compare(f"{name}, count of 100 points", 1.25, 50 * rounds, lambda db: query(db, "SELECT count(v) FROM small"))
+    compare(f"{name}, query of {BATCH * BATCHES} points", 1.1, rounds, lambda db: query(db, "SELECT v FROM m"))
+    compare(f"{name}, write of {BATCH} points", 1.1, 10 * rounds, lambda db: asker.write(db, batch, consistency="all"))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("-bin", required=True)
+    parser.add_argument("-rounds", type=int, default=12, choices=range(2, 1000), metavar="N")
+    options = parser.parse_args()
+    program = data_node.real_program()
+    if program is None:
+        sys.exit(f"set {data_node.VARIABLE} to the reference's influxd")
+    if problem := gated_node.enter_namespace():
+        sys.exit(problem)
+    for name in ("plain", "TLS"):
+        with contextlib.ExitStack() as stack:
+            asker, gated = start_nodes(stack, os.path.abspath(options.bin), program, name == "TLS")
+            measure(asker, name, options.rounds)
+            if sum(node.gateway.metrics()["reads_total"] for node in gated) < 50 * options.rounds:
+                sys.exit("the queries did not pass through the gateways")
+
+
+if __name__ == "__main__":
+    main()
