@@ -79,11 +79,10 @@ void DataNode::CountSeries(const std::string& message, const Answered& done) {
 }
 
 void DataNode::CountForPeer(const std::string& message, const Answered& done) {
-  CountHere(ShardId(ParseUnsigned(TextIn(message, 1)).value_or(0)),
-            {"", "", TextIn(message, 2), TextIn(message, 3)},
-            [done](const Result<std::uint64_t>& count) {
-              done({std::to_string(count.value_or(0)), {}});
-            });
+  CountHere(
+      ShardId(ParseUnsigned(TextIn(message, 1)).value_or(0)),
+      {"", "", TextIn(TextIn(message, 2), 3), TextIn(TextIn(message, 3), 2)},
+      [done](const Result<std::uint64_t>& count) { done({CountResponse(count.value_or(0)), {}}); });
 }
 
 void DataNode::CountHere(ShardId id, const PointSelection& selection, const Counted& done) {

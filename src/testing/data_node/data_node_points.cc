@@ -5,7 +5,6 @@
 #include <map>
 #include <utility>
 
-#include "base/numbers.h"
 #include "model/lookups.h"
 #include "testing/data_node/data_node.h"
 #include "testing/data_node/protocol/peer_records.h"
@@ -101,12 +100,12 @@ void DataNode::CountNext(const std::shared_ptr<Counting>& counting, std::size_t 
     counting->done(count);
   };
   if (shard.owners.Contains(view_.own_id())) return CountHere(shard.id, selection, add);
-  const std::string record = TextsRecord(
-      kCountRecord, {std::to_string(shard.id.value()), selection.measurement, selection.field});
+  const std::string record =
+      CountRequest(shard.id, selection.database, selection.measurement, selection.field);
   effects_.Dial(view_.TcpAddressOf(shard.owners[owner].node_id), PeerCall(record),
                 [add](const Result<std::string>& text) {
                   if (!text) return add(tl::unexpected(text.error()));
-                  if (const auto count = ParseUnsigned(*text)) return add(*count);
+                  if (const auto count = CountIn(*text)) return add(*count);
                   add(Fail(ErrorCode::kUnavailable, "the owner sent no count"));
                 });
 }

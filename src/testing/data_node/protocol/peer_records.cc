@@ -5,10 +5,27 @@
 #include <algorithm>
 #include <array>
 
+#include "base/numbers.h"
 #include "wire/protobuf/backward_writer.h"
 #include "wire/protobuf/field_reader.h"
 
 namespace almanac::testing {
+namespace {
+
+/// A response of the type integer, and the first three bytes of a frame's length.
+constexpr std::string_view kBeforeCount("\x16\0\0\0\0\0\0\0\x02\x10\x02\0\0\0", 14);
+/// The frame with an empty trace, which ends a stream.
+constexpr std::string_view kAfterCount("\0\0\0\x0a\x0a\0\x12\0\x18\0\x20\0\x6a\0", 14);
+
+std::string PeerRecord(wire::data_node::RecordType type, std::string_view message) {
+  std::string record(1, static_cast<char>(type));
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    record += static_cast<char>(std::uint64_t{message.size()} >> shift & 0xFF);
+  }
+  return record.append(message);
+}
+
+}  // namespace
 
 std::string PeerCall(std::string_view record) {
   return wire::data_node::kHeaderByte + std::string(record) + '\0';
@@ -19,11 +36,7 @@ std::string TextsRecord(wire::data_node::RecordType type, const std::vector<std:
   for (auto field = static_cast<std::uint32_t>(texts.size()); field > 0; --field) {
     out.BytesField(field, texts[field - 1]);
   }
-  std::string record(1, static_cast<char>(type));
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    record += static_cast<char>(std::uint64_t{out.size()} >> shift & 0xFF);
-  }
-  return record.append(out.view());
+  return PeerRecord(type, out.view());
 }
 
 std::string TextIn(std::string_view message, std::uint32_t number) {
@@ -50,6 +63,31 @@ std::string FieldTypeRecord(std::optional<tsm::ValueType> type) {
           2,
           1 << 3,
           number};
+}
+
+std::string CountRequest(ShardId shard, std::string_view database, std::string_view measurement,
+                         std::string_view field) {
+  wire::BackwardWriter out;
+  out.BytesField(2, field);
+  out.CloseMessage(3, 0);
+  const std::size_t mark = out.size();
+  out.BytesField(3, measurement);
+  out.BytesField(1, database);
+  out.CloseMessage(2, mark);
+  out.VarintField(1, shard.value());
+  return PeerRecord(kCountRecord, out.view());
+}
+
+std::string CountResponse(std::uint64_t count) {
+  const std::string digits = std::to_string(count);
+  return std::string(kBeforeCount) + static_cast<char>(digits.size()) + digits +
+         std::string(kAfterCount);
+}
+
+std::optional<std::uint64_t> CountIn(std::string_view response) {
+  const std::size_t framing = kBeforeCount.size() + 1 + kAfterCount.size();
+  if (response.size() <= framing || !response.ends_with(kAfterCount)) return std::nullopt;
+  return ParseUnsigned(response.substr(kBeforeCount.size() + 1, response.size() - framing));
 }
 
 std::string OutcomeRecord(wire::data_node::RecordType request, const Status& outcome) {

@@ -19,8 +19,7 @@ namespace almanac::testing {
 
 /// ExecuteStatement, as on real nodes: the statement and the database.
 inline constexpr auto kStatementRecord = static_cast<wire::data_node::RecordType>(3);
-/// In place of the iterators of real nodes: the shard, the measurement and the field. The response
-/// is the count as text.
+/// CreateIterator, which the fake uses only for counts.
 inline constexpr auto kCountRecord = static_cast<wire::data_node::RecordType>(21);
 
 /// All that a node sends for one request. The last byte is no record type, so the other node closes
@@ -33,6 +32,14 @@ inline constexpr auto kCountRecord = static_cast<wire::data_node::RecordType>(21
 [[nodiscard]] std::string TextIn(std::string_view message, std::uint32_t number);
 /// The response to MapType, with InfluxQL's number for the type; 0 means unknown.
 [[nodiscard]] std::string FieldTypeRecord(std::optional<tsm::ValueType> type);
+
+/// A count's request and response have enough of a real node's form to pass a gateway. The request
+/// has the shard in field 1, the measurement in field 2.3, and the counted field in field 3.2.
+[[nodiscard]] std::string CountRequest(ShardId shard, std::string_view database,
+                                       std::string_view measurement, std::string_view field);
+[[nodiscard]] std::string CountResponse(std::uint64_t count);
+/// Empty unless the response is whole.
+[[nodiscard]] std::optional<std::uint64_t> CountIn(std::string_view response);
 
 /// The response to WriteShard or ExecuteStatement.
 [[nodiscard]] std::string OutcomeRecord(wire::data_node::RecordType request, const Status& outcome);
