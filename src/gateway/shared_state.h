@@ -31,7 +31,7 @@ enum class Refusal : std::uint8_t {
 [[nodiscard]] std::string_view Name(Refusal refusal);
 
 /// With the buffers of TLS, these two keep 1,000 connections below 128 MB.
-inline constexpr std::size_t kQueuedBytesMax = std::size_t{24} << 20U;
+inline constexpr std::size_t kQueuedBytesMax = std::size_t{12} << 20U;
 inline constexpr std::size_t kLargeMessagesBytesMax = std::size_t{8} << 20U;
 
 /// Confined to the gateway's loop.
