@@ -113,9 +113,11 @@ constexpr auto kVariants = std::to_array<Variant>({
 // clang-format on
 
 constexpr auto kPurposeNames = std::to_array<std::string_view>(
-    {"replica", "stand-in", "heir", "source", "change", "destination", "clients", "read", "stop",
-     "give-up", "sole-replica", "removal-heir", "auto-repair", "repair-source", "refill-source",
-     "auto-refill-source", "marker", "service", "own-stop", "auto-heal"});
+    {"replica",     "stand-in",      "heir",          "source",
+     "change",      "destination",   "clients",       "read",
+     "stop",        "give-up",       "sole-replica",  "removal-heir",
+     "auto-repair", "repair-source", "refill-source", "auto-refill-source",
+     "marker",      "service",       "own-stop",      "auto-heal"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {
