@@ -1,7 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# What is installed where, and the Debian packages: almanac-meta (server), almanac-ctl (tool), libalmanac-dev (client).
+# What is installed where, and the Debian packages: almanac-meta (server), almanac-ctl (tool), almanac-gateway,
+# libalmanac-dev (client).
 # `./dev install` installs below a prefix, and `./dev package` puts the packages into build/release/packages/.
 
 include(GNUInstallDirs)
@@ -49,7 +50,7 @@ add_custom_command(
 add_custom_target(almanac_notices ALL DEPENDS ${crate_licences})
 # Everything that an installation needs, and no test or benchmark.
 add_custom_target(almanac_installable)
-add_dependencies(almanac_installable influxd-meta influxd-ctl almanac_bundle almanac_notices)
+add_dependencies(almanac_installable influxd-meta influxd-ctl influxd-gateway almanac_bundle almanac_notices)
 
 set(ALMANAC_INCLUDE_DIR ${CMAKE_INSTALL_INCLUDEDIR})
 set(ALMANAC_LIBRARY_DIR ${CMAKE_INSTALL_LIBDIR})
@@ -93,6 +94,13 @@ install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl ${CMAKE_BINARY_DIR}/share/in
         DESTINATION share/bash-completion/completions COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/_influxd-ctl DESTINATION share/zsh/vendor-completions COMPONENT tool)
 
+install(TARGETS influxd-gateway RUNTIME COMPONENT gateway)
+install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/gateway-redirect DESTINATION libexec/almanac COMPONENT gateway)
+configure_file(${CMAKE_SOURCE_DIR}/packaging/install_gateway.cmake.in ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake @ONLY)
+install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake COMPONENT gateway)
+install(FILES ${CMAKE_SOURCE_DIR}/docs/gateway.md ${CMAKE_SOURCE_DIR}/docs/gateway_setup.md
+        DESTINATION share/doc/almanac-gateway COMPONENT gateway)
+
 install(FILES ${CMAKE_BINARY_DIR}/bundle/libalmanac.a DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/almanac DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
 install(FILES ${CMAKE_BINARY_DIR}/bundle/almanac-config.cmake ${CMAKE_BINARY_DIR}/bundle/almanac-config-version.cmake
@@ -101,7 +109,7 @@ install(FILES ${CMAKE_BINARY_DIR}/bundle/almanac.pc DESTINATION ${CMAKE_INSTALL_
 install(FILES ${CMAKE_SOURCE_DIR}/docs/client.md ${CMAKE_SOURCE_DIR}/apps/almanac_example/main.cc
         DESTINATION share/doc/libalmanac-dev COMPONENT client)
 
-foreach(pair server:almanac-meta tool:almanac-ctl client:libalmanac-dev)
+foreach(pair server:almanac-meta tool:almanac-ctl gateway:almanac-gateway client:libalmanac-dev)
   string(REPLACE ":" ";" pair ${pair})
   list(GET pair 0 component)
   list(GET pair 1 package)
@@ -118,7 +126,7 @@ set(CPACK_PACKAGE_VENDOR "The Almanac Authors")
 set(CPACK_PACKAGE_CONTACT "The Almanac Authors <almanac@localhost>")
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
-set(CPACK_COMPONENTS_ALL server tool client)
+set(CPACK_COMPONENTS_ALL server tool gateway client)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_STRIP_FILES ON)
@@ -140,6 +148,12 @@ set(CPACK_DEBIAN_TOOL_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_TOOL_PACKAGE_CONFLICTS influxdb-meta)
 set(CPACK_DEBIAN_TOOL_PACKAGE_CONTROL_EXTRA ${debian}/ctl/preinst ${debian}/ctl/prerm ${debian}/ctl/postrm)
+
+set(CPACK_COMPONENT_GATEWAY_DESCRIPTION "Gateway for a data node of a clustered InfluxDB 1.x\n Corrects or refuses the node's replies to the reads of other nodes.")
+set(CPACK_DEBIAN_GATEWAY_PACKAGE_SECTION database)
+set(CPACK_DEBIAN_GATEWAY_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_GATEWAY_PACKAGE_DEPENDS "passwd, nftables, iproute2")
+set(CPACK_DEBIAN_GATEWAY_PACKAGE_CONTROL_EXTRA ${debian}/gateway/postinst ${debian}/gateway/prerm ${debian}/gateway/postrm)
 
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION "Client library of the metadata plane of a clustered InfluxDB 1.x\n Headers, a static library, CMake and pkg-config files.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)

@@ -31,6 +31,7 @@ constexpr const char* kUsage =
     R"(Stands in front of a data node's TCP port, so that other nodes read right answers from it.
 
 Usage: influxd-gateway run [flags]
+       influxd-gateway bind-address [flags]   prints the address that the data node binds
        influxd-gateway version
 
   -config PATH      the data node's configuration file; its INFLUXDB_* variables apply too
@@ -160,6 +161,17 @@ int Run(const Flags& flags) {
   return served ? 0 : 1;
 }
 
+int PrintBindAddress(const Flags& flags) {
+  PosixFileSystem files;
+  const auto address = LoadNodeConfig(flags, files).and_then(gateway::ResolveBindAddress);
+  if (!address) {
+    log::Failure("Cannot find the node's address", {{"error", address.error().message}});
+    return 1;
+  }
+  std::puts(address->c_str());
+  return 0;
+}
+
 int Main(const std::vector<std::string>& arguments) {
   log::DetectJournal(Variable("JOURNAL_STREAM"));
   log::Configure({});
@@ -177,13 +189,15 @@ int Main(const std::vector<std::string>& arguments) {
     std::fputs(kUsage, stdout);
     return 0;
   }
-  if (!parsed || at < arguments.size() || (command != "run" && command != "version")) {
+  if (!parsed || at < arguments.size() ||
+      (command != "run" && command != "bind-address" && command != "version")) {
     log::Failure("Wrong usage; see influxd-gateway help",
-                 {{"error", parsed ? "expected the command run or version, and then only flags"
+                 {{"error", parsed ? "expected run, bind-address or version, and then only flags"
                                    : parsed.error().message}});
     return 2;
   }
   if (command == "run") return Run(flags);
+  if (command == "bind-address") return PrintBindAddress(flags);
   std::printf("influxd-gateway v%s (git: %s %s)\n", apps::kVersion, apps::kBranch, apps::kCommit);
   return 0;
 }

@@ -40,11 +40,13 @@ Result<std::vector<HostPort>> FindListenAddresses(const std::string& list) {
   return addresses;
 }
 
+bool BindsAllAddresses(const HostPort& address) {
+  return address.host.empty() || address.host == "0.0.0.0" || address.host == "::";
+}
+
 /// Of a name's addresses, a data node binds the first one of IPv4.
 Result<SocketAddress> FindNodeAddress(HostPort address) {
-  if (address.host.empty() || address.host == "0.0.0.0" || address.host == "::") {
-    address.host = "127.0.0.1";
-  }
+  if (BindsAllAddresses(address)) address.host = "127.0.0.1";
   return Resolve(address).map([](const std::vector<SocketAddress>& found) {
     const auto first = std::ranges::find(found, AF_INET, &SocketAddress::family);
     return first == found.end() ? found.at(0) : *first;
@@ -79,6 +81,14 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
   options.node.tls = std::move(*client);
   options.node.name = ParseHostPort(its.TcpAddress()).value_or(target).host;
   return options;
+}
+
+Result<std::string> ResolveBindAddress(const server::NodeConfig& config) {
+  const Result<HostPort> address = ParseFixedAddress(config.bind_address);
+  if (address && BindsAllAddresses(*address)) return ":" + std::to_string(address->port);
+  const Result<SocketAddress> found = address.and_then(FindNodeAddress);
+  if (!found) return Annotate(found.error(), "bind-address");
+  return found->ToString();
 }
 
 }  // namespace almanac::gateway

@@ -19,4 +19,7 @@ namespace almanac::gateway {
                                                     const std::string& listen,
                                                     const std::string& node, const Clock& clock);
 
+/// The address that the node binds, in numbers, or ":PORT" if it binds all addresses.
+Result<std::string> ResolveBindAddress(const server::NodeConfig& config);
+
 }  // namespace almanac::gateway

@@ -103,8 +103,9 @@ def with_image() -> Iterator[Podman]:
 def fingerprint(bin_dir: Path, is_from_source: bool) -> str:
     """Changes with the programs and the packaging."""
     source = Path(harness.ROOT)
-    inputs = [bin_dir / "influxd-meta", bin_dir / "influxd-ctl", source / "cmake/packages.cmake",
-              source / "conf/influxd-meta.conf", *sorted((source / "packaging").rglob("*"))]
+    inputs = [bin_dir / "influxd-meta", bin_dir / "influxd-ctl", bin_dir / "influxd-gateway",
+              source / "cmake/packages.cmake", source / "conf/influxd-meta.conf",
+              *sorted((source / "packaging").rglob("*"))]
     stamps = [(str(path), path.stat().st_mtime_ns, path.stat().st_size) for path in inputs]
     return hashlib.sha256(repr((stamps, is_from_source)).encode()).hexdigest()[:16]
 

@@ -10,7 +10,7 @@ add_test(NAME installed_test
          COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py
                  --bin $<TARGET_FILE_DIR:influxd-meta> --cmake ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR}
                  --compiler ${CMAKE_CXX_COMPILER}
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
+                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>
                  ${bundled})
 set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240)
 add_test(NAME release_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
@@ -21,6 +21,7 @@ function(almanac_package_test name labels timeout script)
   add_test(NAME ${name}
            COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN} --bin $<TARGET_FILE_DIR:influxd-meta>
                    --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
+                   $<TARGET_FILE:influxd-gateway>
                    ${CMAKE_BINARY_DIR}/bundle/libalmanac.a ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
 endfunction()

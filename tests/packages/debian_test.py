@@ -18,7 +18,7 @@ from scratch_root import CONFIG  # noqa: E402
 
 SHARED = ("usr/bin/influxd-meta", "usr/bin/influxd-ctl", CONFIG)
 DATA_NODE = ("usr/bin/influxd", "etc/influxdb/influxdb.conf")
-OURS = ("almanac-meta", "almanac-ctl")
+OURS = ("almanac-meta", "almanac-ctl", "almanac-gateway")
 
 
 def reference_files(version):
@@ -47,7 +47,8 @@ class Packages(unittest.TestCase):
         self.assertIn("C++20", scratch_root.run(self.root.path / "usr/bin/influxd-meta", "version"))
         self.assertIn("restore", scratch_root.run(self.root.path / "usr/bin/influxd-ctl", "help"))
         self.assertEqual(self.root.dpkg("--get-selections").split(),
-                         ["almanac-ctl", "install", "almanac-meta", "install", "influxdb-cluster", "install"])
+                         ["almanac-ctl", "install", "almanac-gateway", "install", "almanac-meta", "install",
+                          "influxdb-cluster", "install"])
 
     def test_alone_they_ship_everything_and_run_a_cluster(self):
         self.root.dpkg("-i", *self.ours)

@@ -63,7 +63,8 @@ class Installed(unittest.TestCase):
     def test_everything_is_there(self):
         lib = self.libraries
         for path in ("bin/influxd-meta", "bin/influxd-ctl", "bin/influxd_ctl", "lib/systemd/system/influxd-meta.service",
-                     "lib/systemd/system/influxd-backup.timer",
+                     "lib/systemd/system/influxd-backup.timer", "bin/influxd-gateway", "libexec/almanac/gateway-redirect",
+                     "lib/systemd/system/influxd-gateway-redirect.service",
                      "share/man/man8/influxd-meta.8.gz", "share/man/man1/influxd-ctl.1.gz",
                      "share/man/man1/influxd_ctl.1.gz", "share/bash-completion/completions/influxd-ctl",
                      "share/bash-completion/completions/influxd_ctl", "share/zsh/vendor-completions/_influxd-ctl",
@@ -96,6 +97,8 @@ class Installed(unittest.TestCase):
             self.assertIn('ExecStart="/opt/there/bin/influxd-meta" run -config "/opt/there/etc/influxdb/influxdb-meta.conf"', f.read())
         with open(self.path("lib/systemd/system/influxd-backup.service"), encoding="utf-8") as f:
             self.assertIn('ExecStart="/opt/there/bin/influxd-ctl" ', f.read())
+        with open(self.path("lib/systemd/system/influxd-gateway.service"), encoding="utf-8") as f:
+            self.assertIn('="+/opt/there/libexec/almanac/gateway-redirect" add "/opt/there/bin/influxd-gateway" ', f.read())
 
     def test_a_configuration_that_is_there_stays(self):
         with tempfile.TemporaryDirectory(dir=self.root) as root:

@@ -11,7 +11,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = re.search(r"project\(almanac VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
 ARCHITECTURE = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-FILES = {"almanac-meta": "bin/influxd-meta", "almanac-ctl": "bin/influxd-ctl", "libalmanac-dev": "lib/libalmanac.a"}
+FILES = {"almanac-meta": "bin/influxd-meta", "almanac-ctl": "bin/influxd-ctl", "libalmanac-dev": "lib/libalmanac.a",
+         "almanac-gateway": "bin/influxd-gateway"}
 
 
 class Release(unittest.TestCase):

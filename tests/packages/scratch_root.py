@@ -36,11 +36,12 @@ def base_archive() -> str:
 
 
 def build_almanac(bin_dir: str, folder: Path, with_dependencies: bool = False) -> list[Path]:
-    """The server's and the tool's packages. Computing their dependencies takes seconds, and a `Root` ignores them."""
+    """The three programs' packages. Computing their dependencies takes seconds, and a `Root` ignores them."""
     computed = "ON" if with_dependencies else "OFF"
     run("cpack", "--config", Path(bin_dir).parent / "CPackConfig.cmake", "-B", folder,
-        "-D", "CPACK_COMPONENTS_ALL=server;tool", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=gzip",
+        "-D", "CPACK_COMPONENTS_ALL=server;tool;gateway", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=gzip",
         "-D", f"CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS={computed}",
+        "-D", f"CPACK_DEBIAN_GATEWAY_PACKAGE_SHLIBDEPS={computed}",
         "-D", f"CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS={computed}")
     return sorted(folder.glob("almanac-*.deb"))
 
