@@ -195,8 +195,9 @@ def damage_shard(world):
 
 
 def mend_shard(world):
-    manifest = os.path.join(world.last.data_dir, DATABASE, "rp", "1", "index", "0", "MANIFEST")
-    disk_kit.restart(world.last, lambda: [os.remove(manifest), os.removedirs(os.path.dirname(manifest))])
+    """If any part of the directory remains, the node opens the inmem shard with an empty tsi1 index."""
+    index = os.path.join(world.last.data_dir, *SHARD_DIRECTORY, "index")
+    disk_kit.restart(world.last, lambda: shutil.rmtree(index))
 
 
 def take_away(world, *place):
