@@ -1301,6 +1301,7 @@ paths:
                         split: {type: boolean}
                         job: {type: integer, description: The newest job that will change its owners. Absent without one.}
                         needs-rebalance: {type: boolean, description: "It is kept together, but is split or not on its homes."}
+                        lacks-replicas: {type: boolean, description: "Present if it is split, a shard has too few owners, and no job is changing its owners."}
                       additionalProperties: false
                   possible-homes:
                     type: array

@@ -64,6 +64,37 @@ TEST_F(CtlNextStep, NamesTheAdminServiceByItsOwnFlag) {
             "to list the nodes, run: influxd_ctl -admin " + node_.address() + " show\n");
 }
 
+TEST_F(CtlNextStep, ListsTheDatabasesIfAGrantNamesAMissingOne) {
+  Refuse("/user", 400, "any wording");
+  node_.Set("/placement", 200, R"({"databases":[{"name":"db"}]})");
+  const auto grant = [&](const std::string& database) {
+    return NextOf(Call("influxd-ctl", {"-bind", node_.address(), "user", "grant", "ann", "ReadData",
+                                       "-database", database}));
+  };
+  EXPECT_EQ(grant("typo"), "to see the databases, run: influxd-ctl" + at_ + " placement\n");
+  EXPECT_EQ(grant("db"), "to see the users, run: influxd-ctl" + at_ + " user list\n");
+}
+
+TEST_F(CtlNextStep, IsNoRebalanceForADatabaseThatLacksReplicas) {
+  node_.Set("/placement", 200, R"({"default":"together","databases":[{"name":"db",
+      "rule":"together","split":true,"needs-rebalance":true,"lacks-replicas":true}]})");
+  const Ran ran = Call("influxd-ctl", {"-bind", node_.address(), "placement"});
+  EXPECT_NE(ran.out.find("`status`"), std::string::npos) << ran.out;
+  EXPECT_EQ(ran.out.find("`rebalance`"), std::string::npos) << ran.out;
+}
+
+TEST(CtlLeases, ShowsExpiredClaimsOnlyInJson) {
+  testing::AnsweringNode node;
+  node.Set("/leases", 200, R"({"leases":[{"name":"continuous_querier","held":false},
+      {"name":"merge/0/ended","held":false},{"name":"merge/0/running","held":true}]})");
+  const std::string table = Call("influxd-ctl", {"-bind", node.address(), "leases"}).out;
+  EXPECT_NE(table.find("continuous_querier"), std::string::npos) << table;
+  EXPECT_NE(table.find("merge/0/running"), std::string::npos) << table;
+  EXPECT_EQ(table.find("merge/0/ended"), std::string::npos) << table;
+  const Ran as_json = Call("influxd-ctl", {"-bind", node.address(), "leases", "-o", "json"});
+  EXPECT_NE(as_json.out.find("merge/0/ended"), std::string::npos) << as_json.out;
+}
+
 TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
   Refuse("/show-cluster", 400, "must create admin user first");
   const std::string next = NextOf(CallAsPerson("influxd-ctl", {"-bind", node_.address(), "show"}));

@@ -63,12 +63,31 @@ NodeStatistics Unread(HandoffQueues::State state, const std::string& address,
   return {{state, {}, "cannot read /debug/vars of " + address + ": " + why}};
 }
 
+/// A cluster that uses TLS never sends the password without it.
+bool MaySendPassword(const HandoffAccess& access, bool use_tls) {
+  return !access.user.empty() && (use_tls || !access.use_tls);
+}
+
+/// Explains a 401 or 403 to a request with that scheme.
+std::string_view WhyUnauthorized(const HandoffAccess& access, bool use_tls) {
+  if (access.user.empty()) {
+    return "the node requires an admin; set [shards] debug-user and debug-password";
+  }
+  if (MaySendPassword(access, use_tls)) {
+    return "the node rejects the user or the password; for an admin of the data nodes, set "
+           "[shards] debug-user and debug-password";
+  }
+  return "the node requires an admin, and its TCP port uses TLS, so the password is sent only "
+         "over HTTPS; set [http] https-enabled on the node";
+}
+
 }  // namespace
 
 /// The outcome of one request. The request can outlive its caller, so it shares the parser.
 struct HandoffProbe::Page {
   Result<http::ClientResponse> response;
   std::shared_ptr<StatisticsParser> parser;
+  std::string_view why_unauthorized;
 
   [[nodiscard]] bool HasStatus(int status) const { return response && response->status == status; }
   [[nodiscard]] bool is_unreachable() const {
@@ -81,8 +100,7 @@ struct HandoffProbe::Page {
       return Unread(kUnreachable, address, response.error().message);
     }
     if (HasStatus(401) || HasStatus(403)) {
-      return Unread(kHidden, address,
-                    "the node requires an admin; set [shards] debug-user and debug-password");
+      return Unread(kHidden, address, std::string(why_unauthorized));
     }
     if (response && response->status != 200) {
       return Unread(response->status >= 500 ? kUnreachable : kHidden, address,
@@ -131,14 +149,13 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
   request.url = UrlOnNode(address, use_tls, "/debug/vars");
   request.deadline = clock_.Now() + patience;
   request.on_body = [parser](std::string_view piece) { return parser->Add(piece); };
-  return {Get(std::move(request), use_tls, stop), parser};
+  return {Get(std::move(request), use_tls, stop), parser, WhyUnauthorized(access_, use_tls)};
 }
 
 Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,
                                                const std::stop_token& stop) const {
   auto response = FetchUnlessStopped(sender_, request, stop);
-  const bool may_send_password = !access_.user.empty() && (use_tls || !access_.use_tls);
-  if (!response || response->status != 401 || !may_send_password) return response;
+  if (!response || response->status != 401 || !MaySendPassword(access_, use_tls)) return response;
 
   request.headers.Set(
       "Authorization",

@@ -225,11 +225,15 @@ TEST_F(ListQueuesTest, SendsThePasswordOnlyWhenAskedAndNeverAfterADowngrade) {
   options_.password = "pw";
   options_.use_tls = true;
   EXPECT_EQ(List().state, State::kHidden);
+  EXPECT_THAT(List().reason, ::testing::HasSubstr("https-enabled"));
+  EXPECT_THAT(List().reason, ::testing::Not(::testing::HasSubstr("debug-user")));
   options_.use_tls = needs_admin_ = false;
   EXPECT_EQ(List().state, State::kListed);
   EXPECT_FALSE(has_seen_password_);
   needs_admin_ = true;
   EXPECT_EQ(List().state, State::kListed);
+  options_.password = "wrong";
+  EXPECT_THAT(List().reason, ::testing::HasSubstr("rejects the user or the password"));
 }
 
 TEST_F(ListQueuesTest, ReturnsAtAStopWithoutTheResponse) {

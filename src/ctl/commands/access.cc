@@ -14,6 +14,7 @@
 #include "ctl/command_line/new_password.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/output/access_tables.h"
+#include "http/json_fields.h"
 #include "http/url.h"
 #include "model/access/permissions.h"
 
@@ -114,6 +115,17 @@ class AccessRun {
     return NewError(Failed(invocation_, refusal, std::move(next)).value());
   }
 
+  /// Whether the server lists its databases, and the one that -database names is not among them.
+  bool IsDatabaseMissing() {
+    if (flags_.database.empty()) return false;
+    const auto body = invocation_.Get(invocation_.flags().bind, "/placement");
+    if (!body) return false;
+    return std::ranges::none_of(http::JsonObjects(http::ParseJsonObject(*body), "databases"),
+                                [&](const boost::json::object& database) {
+                                  return http::JsonText(database, "name") == flags_.database;
+                                });
+  }
+
   /// Asks for a role that cannot exist, because its name exceeds the limit. A server with roles
   /// responds with 404, and one without them with 200.
   Answer AskAbsentRole() {
@@ -207,6 +219,11 @@ class AccessRun {
     Question question{"POST", invocation_.flags().bind, "/" + kind_, {}};
     question.body = boost::json::serialize(request);
     const auto response = invocation_.Send(question);
+    if (!response && response.error().status == 400 && IsDatabaseMissing()) {
+      return NewError(Failed(invocation_, response.error(),
+                             "to see the databases, run: " + invocation_.RunHere("placement"))
+                          .value());
+    }
     if (!response) return Refused(response.error());
     if (const auto warning = response->headers.Get("Almanac-Warning")) invocation_.Warn(*warning);
     std::string report =

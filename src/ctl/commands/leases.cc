@@ -21,6 +21,8 @@ CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
   invocation.SetAnswer(*body);
   std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires", "Address"}};
   for (const ShownLease& lease : *leases) {
+    // The claim of a finished `restore -merge` has no effect, and its owner is not a data node.
+    if (!lease.is_held && lease.name.starts_with("merge/")) continue;
     rows.push_back({lease.name, std::to_string(lease.owner), std::to_string(lease.token),
                     lease.is_held ? "held" : "expired", lease.expiration, lease.address});
   }

@@ -35,12 +35,15 @@ std::string ListOrDash(const boost::json::object& object, std::string_view key) 
 void PrintPlacementNotes(Invocation& invocation, const boost::json::object& reply) {
   std::vector<std::string> misplaced;
   std::vector<std::string> spread;
+  std::vector<std::string> lacking;
   std::vector<std::string> moving;
   std::vector<std::string> moving_split;
   for (const boost::json::object& database : http::JsonObjects(reply, "databases")) {
     if (database.contains("job")) {
       moving.push_back(http::JsonText(database, "name"));
       if (http::JsonFlag(database, "split")) moving_split.push_back(moving.back());
+    } else if (http::JsonFlag(database, "lacks-replicas")) {
+      lacking.push_back(http::JsonText(database, "name"));
     } else if (http::JsonFlag(database, "needs-rebalance")) {
       misplaced.push_back(http::JsonText(database, "name"));
     } else if (http::JsonFlag(database, "split")) {
@@ -59,6 +62,10 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
   if (!moving.empty()) {
     PrintWrapped("Note: a job is changing the owners of " +
                      NameList("database", moving, kAdvisedDatabasesMax) + "; see `jobs`",
+                 invocation.out());
+  }
+  if (!lacking.empty()) {
+    PrintWrapped(split_note(lacking) + "; restore the missing replicas first, as `status` advises",
                  invocation.out());
   }
   if (!misplaced.empty()) {

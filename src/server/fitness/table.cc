@@ -58,7 +58,7 @@ constexpr auto kRows = std::to_array<Row>({
      {kStop}},
     {kQueuesHidden, "queues-hidden", "hides its handoff queues",
      "on the meta servers, correct [shards] debug-user and debug-password, or [meta] "
-     "https-ca-certificate",
+     "https-ca-certificate; or enable HTTPS on the node",
      {kStop}},
 
     {kUnreadable, "unreadable", "cannot read its copy", "check its log, and restart it",

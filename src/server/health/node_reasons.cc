@@ -288,19 +288,16 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
   // The HTTP port closes first when a node stops, and opens last.
   if (node.is_in_maintenance && !node.hides_statistics) return;
   if (!node.activity_problem.empty()) {
-    return out->Add(
-        node.node.id,
-        {.code = "handoff-unknown",
-         .text = node.activity_problem,
-         .advice =
-             std::string(node.has_too_many_statistics
-                             ? kFewerShardsAdvice
-                             : "open the node's HTTP port to the meta servers, or set [shards] "
-                               "debug-user and "
-                               "debug-password; restart the node if the port is open and hangs") +
-             "; until then, "
-             "failed writes and stalled handoff go unnoticed, and moves keep the source's "
-             "files"});
+    std::string advice =
+        "open the node's HTTP port to the meta servers; restart the node if the port is open and "
+        "hangs";
+    if (node.hides_statistics) advice = "correct the setting or certificate that causes this error";
+    if (node.has_too_many_statistics) advice = kFewerShardsAdvice;
+    return out->Add(node.node.id,
+                    {.code = "handoff-unknown",
+                     .text = node.activity_problem,
+                     .advice = advice + "; until then, failed writes and stalled handoff go "
+                                        "unnoticed, and moves keep the source's files"});
   }
   const std::string lack = StalenessText(
       node, node.activity ? std::optional(node.activity->asked_at) : std::nullopt, now);

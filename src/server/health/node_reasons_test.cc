@@ -53,6 +53,14 @@ TEST_F(NodeReasonsTest, ADetachedNodeGetsNoAdviceOnItsStatistics) {
   EXPECT_EQ(CodesNow(), Codes{"data-node-detached"});
 }
 
+TEST_F(NodeReasonsTest, HiddenStatisticsGetNoAdviceThatContradictsTheirCause) {
+  node_.activity_problem = "set [http] https-enabled on the node";
+  node_.hides_statistics = true;
+  const HealthReason reason = Assessed().reasons.at(0);
+  EXPECT_EQ(reason.text, node_.activity_problem);
+  EXPECT_EQ(reason.advice.find("debug-user"), std::string::npos) << reason.advice;
+}
+
 TEST_F(NodeReasonsTest, OldOrMissingProofIsAReasonUnlessOurUploadBlocksTheNode) {
   EXPECT_EQ(CodesNow(), Codes{});
   facts_.instant += 2min;

@@ -107,6 +107,14 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
     note.commands = {"influxd-ctl jobs show " + id};
     return;
   }
+  const auto lacks_replicas = [&](const std::string& name) {
+    const model::Database* database = model::FindDatabase(*facts.cluster, name);
+    return database != nullptr && placement::LacksReplicas(*facts.cluster, *database);
+  };
+  if (std::ranges::any_of(split, lacks_replicas)) {
+    note.advice = "restore the missing replicas first, as advised for the shards that lack them";
+    return;
+  }
   const model::PlacementRules& rules = model::RulesOf(*facts.cluster);
   const std::string command = "influxd-ctl placement together";
   bool needs_cluster_rule = false;

@@ -156,6 +156,8 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
     world.Commit(model::SetPlacementRule{name, model::PlacementRule::kSpread});
     EXPECT_THAT(commands(),
                 ElementsAre("influxd-ctl placement together -db " + name, "influxd-ctl rebalance"));
+    world.Commit(model::UpdateRetentionPolicy{name, "rp", {}, {}, 3U, {}});
+    EXPECT_THAT(commands(), ::testing::IsEmpty()) << "a replica is missing";
     StartTask(world, {shard, TaskKind::kRepair, kA, kC, kC});
     EXPECT_THAT(commands(), ElementsAre("influxd-ctl jobs show 1"));
   });

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/placement/plan_notes.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -80,6 +81,19 @@ std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& clu
     });
   }
   return jobs;
+}
+
+bool LacksReplicas(const model::Cluster& cluster, const model::Database& database) {
+  const std::size_t nodes = cluster.public_state().data_nodes->nodes.size();
+  bool lacks = false;
+  database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    const std::size_t wanted = std::min<std::size_t>(policy.replica_n, nodes);
+    policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+      if (lacks || !group->is_live()) return;
+      for (const model::Shard& shard : group->shards) lacks = lacks || shard.owners.size() < wanted;
+    });
+  });
+  return lacks;
 }
 
 std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,

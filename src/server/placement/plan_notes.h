@@ -23,6 +23,10 @@ namespace almanac::server::placement {
 /// For each database in which a job will still change an owner, the newest such job.
 [[nodiscard]] std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& cluster);
 
+/// Whether a shard of the database has fewer owners than its replication factor and the number of
+/// data nodes allow, as after a refused refill.
+[[nodiscard]] bool LacksReplicas(const model::Cluster& cluster, const model::Database& database);
+
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
 /// SHOW statements will wait for an upload. It assumes that the active jobs succeed, and visits
 /// every shard group of the databases whose owners change.

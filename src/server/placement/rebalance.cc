@@ -197,11 +197,10 @@ Plan PlanFreeShards(const Layout& layout, const RebalanceOptions& options) {
   return plan;
 }
 
-/// Refuses the shards that would move if no condition of their copies forbade a change.
+/// Refuses the shards that would move if no job or condition of their copies held them.
 void RefuseHeldShards(const Layout& layout, const RebalanceOptions& options, Plan* plan) {
   std::map<ShardId, std::string> held;
   for (const Shard& shard : layout.shards) {
-    if (shard.job != 0) continue;
     if (std::string why = WhyHeld(layout, shard); !why.empty()) held[shard.id] = std::move(why);
   }
   if (held.empty()) return;
@@ -212,6 +211,8 @@ void RefuseHeldShards(const Layout& layout, const RebalanceOptions& options, Pla
   Layout freed = layout;
   for (Node& node : freed.nodes) node.conditions = node.conditions.Without(holding);
   for (Shard& shard : freed.shards) {
+    shard.job = 0;
+    shard.job_waits_for = kNoNode;
     for (Replica& replica : shard.owners) replica.conditions = replica.conditions.Without(holding);
   }
   for (const Move& move : PlanFreeShards(freed, options).moves) {

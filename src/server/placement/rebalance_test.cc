@@ -303,6 +303,22 @@ TEST(Rebalance, RefusesHeldShardsOnlyIfTheyWouldMove) {
   }
 }
 
+TEST(Rebalance, NamesTheJobThatHoldsShardsWhichWouldMove) {
+  for (const bool is_even : {false, true}) {
+    Layout layout{{{NodeId(1), "a"}, {NodeId(2), "b"}}, {}};
+    for (std::uint64_t id = 1; id <= 4; ++id) {
+      layout.shards.push_back({ShardId(id), 1, {Replica{is_even ? id % 2 : 0, 1'000'000}}});
+      layout.shards.back().job = 7;
+    }
+    const Plan plan = PlanRebalance(layout);
+    EXPECT_TRUE(plan.moves.empty());
+    EXPECT_EQ(plan.refusals.size(), is_even ? 0U : 2U);
+    for (const Refusal& refusal : plan.refusals) {
+      EXPECT_NE(refusal.reason.find("job 7 is working on it"), std::string::npos);
+    }
+  }
+}
+
 TEST(Rebalance, InLimitedRunsEndsAndMovesNoReplicaTwice) {
   for (std::uint64_t seed = 0; seed < kLayouts / 5; ++seed) {
     SCOPED_TRACE(seed);

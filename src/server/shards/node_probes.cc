@@ -200,7 +200,10 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
         return Probed(ProbeCode::kQueued, std::move(reason));
       }
       // The node will never remove an empty queue that it has not used, so waiting cannot help.
-      reason += "; set [shards] debug-user and debug-password, or " + write;
+      reason +=
+          "; check [shards] debug-user and debug-password (with TLS on the node's TCP port, they "
+          "need HTTPS), or " +
+          write;
       result = Probed(ProbeCode::kHidden, std::move(reason));
     }
     if (found->state != State::kListed) {

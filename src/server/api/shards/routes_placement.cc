@@ -88,6 +88,8 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
     boost::json::object entry = DatabasePlacementJson(rules, addresses, database);
     if (const auto job = jobs.find(database.name); job != jobs.end()) {
       entry["job"] = job->second.value();
+    } else if (entry["split"] == true && placement::LacksReplicas(cluster, database)) {
+      entry["lacks-replicas"] = true;
     }
     databases.push_back(std::move(entry));
   });
