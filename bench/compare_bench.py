@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import dataclasses
 import functools
+import http.client
 import os
 import re
 import resource
@@ -24,6 +25,8 @@ from compare_systems import SERVERS, Etcd, Meta, System
 import process_cluster as pc  # isort: skip
 
 WATCHERS = 1000
+#: What a system causes when it hangs, dies or sends an unexpected response.
+FAILURES = (pc.ClusterError, OSError, http.client.HTTPException, subprocess.SubprocessError, ValueError, LookupError)
 ETCD = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "almanac-etcd-server", "etcd")
 
 
@@ -51,6 +54,8 @@ def write_rate(generator: str, connections: int, milliseconds: int, system: Syst
     port = system.http[leader].split(":")[1]
     writes, seconds = map(float, subprocess.check_output(
         [generator, "window", system.protocol, port, str(connections), str(milliseconds)], timeout=120).split())
+    if not writes:
+        raise pc.ClusterError(f"{system.name} acknowledged no write")
     if (applied := system.index(leader) - before) < writes:
         raise pc.ClusterError(f"{system.name} acknowledged {writes:.0f} writes and applied {applied}")
     return writes / seconds
@@ -111,26 +116,43 @@ def running(contenders: list[Contender], groups: int) -> Iterator[list[System]]:
             if not groups or each.kind is Meta:
                 systems.append(each.kind(each.name, each.program, f"{root}/{number}"))
                 stack.callback(systems[-1].close)
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda system: system.form(), systems))
-        for system in systems:
-            if groups and isinstance(system, Meta):
-                system.fill(groups)
-            system.settle()
         yield systems
 
 
 def measure(row: Row, contenders: list[Contender]) -> dict[str, list[float]]:
+    """A system that fails is stopped, so that it cannot disturb the others. Its list of figures is empty."""
     with running(contenders, row.groups) as systems:
         figures: dict[str, list[float]] = {system.name: [] for system in systems}
+
+        def attempt(step: Callable[[System], None], system: System) -> None:
+            try:
+                if system.name in figures:
+                    step(system)
+            except FAILURES as error:
+                print(f"{row.title}: {system.name} failed: {error}", file=sys.stderr)
+                del figures[system.name]
+                system.close()
+
+        def prepare(system: System) -> None:
+            if row.groups and isinstance(system, Meta):
+                system.fill(row.groups)
+            system.settle()
+
+        def run_round(system: System) -> None:
+            figures[system.name].append(row.measure(system))
+            system.settle()
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(functools.partial(attempt, lambda system: system.form()), systems))
+        for system in systems:
+            attempt(prepare, system)
         # An extra first round fills the event history, so that each later write also drops an event.
         warm_up = 0 if row.unit or row.groups else 1
         for number in range(warm_up + row.rounds):
             for system in systems[::-1 if number % 2 else 1]:
-                figures[system.name].append(row.measure(system))
-                system.settle()
+                attempt(run_round, system)
             print(f"{row.title}:", *(f"{name} {each[-1]:.2f};" for name, each in figures.items()), file=sys.stderr)
-        return {name: each[warm_up:] for name, each in figures.items()}
+        return {system.name: figures.get(system.name, [])[warm_up:] for system in systems}
 
 
 def rounded(number: float) -> str:
@@ -149,19 +171,25 @@ def machine() -> str:
     return f"{os.cpu_count()} cores ({models[0]}), Linux {kernel}, load average {os.getloadavg()[0]:.1f} at the start"
 
 
-def report(rows: list[Row], contenders: list[Contender]) -> None:
+def report(rows: list[Row], contenders: list[Contender]) -> bool:
+    """Returns whether Almanac completed every row."""
     almanac, *others = contenders
     lines = [f"One run on {machine()}:", "",
              f"| measurement | {almanac.name} | " + " | ".join(f"against {each.name}" for each in others) + " |",
              "|---|" + "---:|" * len(contenders)]
     goals = []
+    is_complete = True
     for row in rows:
         figures = measure(row, contenders)
         ours = figures[almanac.name]
-        cells = [row.title, f"{rounded(statistics.median(ours))} {row.unit}".strip()]
+        is_complete = is_complete and bool(ours)
+        cells = [row.title, f"{rounded(statistics.median(ours))} {row.unit}".strip() if ours else "failed"]
         for other in others:
             ratios = [b / a if row.unit else a / b for a, b in zip(ours, figures.get(other.name, []))]
-            cells.append(f"{rounded(statistics.median(ratios))} ×" if ratios else "")
+            if not ratios:
+                cells.append("failed" if figures.get(other.name) == [] else "")
+                continue
+            cells.append(f"{rounded(statistics.median(ratios))} ×")
             if row is rows[0] and row.part == "writes" and other.goal:
                 verdict = "met" if statistics.median(ratios) >= other.goal else "MISSED"
                 goals.append(f"{row.title}, against {other.name}: {cells[-1]}, rounds from {min(ratios):.2f} to "
@@ -169,6 +197,7 @@ def report(rows: list[Row], contenders: list[Contender]) -> None:
         lines.append("| " + " | ".join(cells) + " |")
     print(*lines, sep="\n", flush=True)
     print("", *goals, sep="\n", file=sys.stderr)
+    return is_complete
 
 
 def main() -> None:
@@ -200,7 +229,7 @@ def main() -> None:
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    report([row for row in rows if options.only in (None, row.part)], contenders)
+    sys.exit(0 if report([row for row in rows if options.only in (None, row.part)], contenders) else 1)
 
 
 if __name__ == "__main__":
