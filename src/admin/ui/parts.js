@@ -81,7 +81,9 @@ let [bindFlag, accessFlags] = ['', ''];
 /** @type {(address: string, user: string) => void} Makes every command address this server, as this user. */
 export const aimCommands = (address, user) => {
   bindFlag = address && ` -bind ${shellWord(address)}`;
-  accessFlags = (location.protocol === 'https:' ? ' -bind-tls' : '') + (user && ` -user ${shellWord(user)}`);
+  // Without -auth-type, the secret of the operator's profile would sign a token for this user, which servers refuse.
+  const credentials = user && ` -auth-type basic -user ${shellWord(user)}`;
+  accessFlags = (location.protocol === 'https:' ? ' -bind-tls' : '') + credentials;
 };
 
 /** @type {(text: string) => HTMLElement} On a line of its own. A command that names a server keeps it. */
