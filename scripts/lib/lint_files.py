@@ -12,6 +12,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build" / "lint"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "almanac-lint"
 EXEMPT_LIST = "scripts/lint_exempt.txt"
+COLLECTION = "deploy/ansible/"
 RELEASE = "3d936577852550015c79eeb17d06ea779f354fb1"
 TOOL_TIMEOUT_SECONDS = 1800
 
@@ -43,6 +44,8 @@ def language_of(path: str) -> str | None:
     file = ROOT / path
     if file.is_symlink() or not file.is_file():
         return None
+    if path.startswith(COLLECTION) and file.suffix == ".yml":
+        return "ansible"
     if file.suffix in SUFFIXES:
         return SUFFIXES[file.suffix]
     with file.open("rb") as stream:

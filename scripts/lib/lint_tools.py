@@ -1,17 +1,20 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs shellcheck, flake8, ESLint, tsc, mypy and clippy. The last two keep their own caches; the others are fast."""
+"""Runs shellcheck, flake8, ESLint, tsc, ansible-lint, mypy and clippy. The last two keep their own caches."""
 import functools
 import json
 import os
 import re
+import shutil
+import tempfile
 from pathlib import Path
 
-from lint_files import BUILD, ROOT, Job, LintError, run_tool
+from lint_files import BUILD, COLLECTION, ROOT, Job, LintError, run_tool
 
 TEST = re.compile(r"(^|/)tests/|_test\.py$")
 #: A Node.js that is not Debian's does not find Debian's modules by itself.
 ESLINT = ["env", "NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs", "eslint"]
+ANSIBLE_LINT = ["env", "LC_ALL=C.UTF-8", "ansible-lint", "--offline"]
 
 
 def findings_of(*command: str | Path) -> list[str]:
@@ -37,6 +40,16 @@ def tsc_jobs(paths: list[str]) -> list[Job]:
     """Checks the JSDoc types of each folder, by its tsconfig.json."""
     folders = sorted({Path(path).parent for path in paths if not TEST.search(path)})
     return [functools.partial(findings_of, "tsc", "--project", folder) for folder in folders]
+
+
+def ansible_jobs(_paths: list[str]) -> list[Job]:
+    """Checks the whole collection, in a copy at the path where Ansible looks for its plugins."""
+    def job() -> list[str]:
+        with tempfile.TemporaryDirectory() as home:
+            copy = shutil.copytree(ROOT / COLLECTION, Path(home, "ansible_collections/almanac/cluster"))
+            return findings_of("env", f"--chdir={copy}", f"HOME={home}", f"XDG_CACHE_HOME={home}",
+                               f"ANSIBLE_COLLECTIONS_PATH={home}", *ANSIBLE_LINT, "-qq", "--parseable", "--nocolor")
+    return [job]
 
 
 def mypy_jobs(paths: list[str]) -> list[Job]:

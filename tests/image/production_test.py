@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs docs/production.md as written, on hosts with systemd and SSH, and then checks the cluster that it leaves.
+"""Runs docs/production_shell.md as written, on hosts with systemd and SSH, and then checks the cluster that it leaves.
 
 ALMANAC_DATA_NODE must name influxd. ALMANAC_TELEGRAF may name Telegraf; otherwise a script stands in for it.
 """
@@ -80,11 +80,11 @@ def follow(page, admin, hosts, heading="Steps"):
     return outputs
 
 
-def main():
+def main(setup=SETUP):
     if not data_node.real_program():
         print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
         sys.exit(77)
-    nspawn.main(SETUP)
+    nspawn.main(setup)
 
 
 class Production(unittest.TestCase):
@@ -96,7 +96,7 @@ class Production(unittest.TestCase):
         cls.hosts = boot(cls.enterClassContext(contextlib.ExitStack()), names)
         cls.admin = cls.hosts[cls.ADMIN]
         supply_downloads(cls.admin)
-        cls.outputs = follow("production.md", cls.admin, cls.hosts)
+        cls.outputs = follow("production_shell.md", cls.admin, cls.hosts)
 
     def query(self, node, statement):
         response = self.admin.shell(f'{CURL} --fail --user "admin:$(cat admin.secret)" https://{node}:8086/query '
@@ -127,11 +127,13 @@ class Production(unittest.TestCase):
         def balanced():
             return self.hosts[BALANCER].shell("systemctl is-active haproxy; grep '^  server' /etc/haproxy/influxdb.cfg")
         before = balanced()
-        follow("production.md", self.admin, self.hosts, "Add a data node later")
+        # With Flux, the node's TCP port opens long before it responds.
+        self.admin.shell(r"sed -i 's/^\[http\]/&\n  flux-enabled = true/' /root/cluster/data1/influxdb.conf")
+        follow("production_shell.md", self.admin, self.hosts, "Add a data node later")
         self.assertIn("server data3:8088 data3:8086 verifyhost data3\n", balanced())
         pc.wait_for("a query through the new node counts points", lambda: self.count(LATER) > 0, 30, 0.5)
         self.wait_for_ok()
-        follow("production.md", self.admin, self.hosts, "Retire a data node")
+        follow("production_shell.md", self.admin, self.hosts, "Retire a data node")
         self.assertNotIn(LATER, self.admin.shell("influxd-ctl show"))
         self.assertEqual((balanced(), self.hosts[LATER].attempt("systemctl is-active influxdb").stdout),
                          (before, "inactive\n"))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Sets up a cluster by docs/production.md, loses every host, and follows docs/rebuild.md as written on new hosts.
+"""Sets up a cluster by docs/production_shell.md, loses every host, and follows docs/rebuild.md on new hosts.
 
 The new cluster has another size. The backups are in a bucket of SeaweedFS, or of a fake if that is not installed. The
 clients are outside the hosts, and keep their CA, addresses and passwords.
@@ -42,12 +42,13 @@ ADMIN_READS = ["SHOW CONTINUOUS QUERIES", "SHOW SUBSCRIPTIONS", "SHOW GRANTS FOR
 
 
 class Client:
-    def __init__(self, authority, user, password):
+    def __init__(self, authority, user, password, port=8086):
+        self.port = port
         self.context = ssl.create_default_context(cadata=authority)
         self.headers = {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()}
 
     def post(self, host, path, body="", **parameters):
-        with contextlib.closing(http.client.HTTPSConnection(host, 8086, timeout=60, context=self.context)) as link:
+        with contextlib.closing(http.client.HTTPSConnection(host, self.port, timeout=60, context=self.context)) as link:
             link.request("POST", f"{path}?{urllib.parse.urlencode(parameters)}", body, self.headers)
             response = link.getresponse()
             return response.status, response.read().decode()
@@ -98,7 +99,7 @@ class Rebuild(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             hosts = production.boot(stack, ["admin", *METAS, *production.DATAS, BALANCER])
             production.supply_downloads(hosts["admin"])
-            production.follow("production.md", hosts["admin"], hosts)
+            production.follow("production_shell.md", hosts["admin"], hosts)
             cls.use_old_cluster(hosts["admin"], subscriber)
             with (hosts["admin"].root / SAVED[1]).open("a") as file:
                 file.writelines(f"{name}={value}\n" for name, value in settings.items())

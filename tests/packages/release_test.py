@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """scripts/release, with small stand-ins for the packages. debian_test.py checks the real ones."""
+import json
 import re
 import subprocess
 import tarfile
@@ -41,13 +42,18 @@ class Release(unittest.TestCase):
         self.assertEqual(self.release().stderr, "")
         name = f"almanac-{VERSION}-linux-{ARCHITECTURE}"
         (chart,) = self.folder.glob("*.tgz")
-        files = {chart.name, name + ".tar.gz", *(f"{package}_{VERSION}_{ARCHITECTURE}.deb" for package in FILES)}
+        collection = f"almanac-cluster-{VERSION}.tar.gz"
+        files = {chart.name, collection, name + ".tar.gz",
+                 *(f"{package}_{VERSION}_{ARCHITECTURE}.deb" for package in FILES)}
         self.assertEqual({path.name for path in self.folder.iterdir()}, files | {"SHA256SUMS"})
         checked = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=self.folder, text=True)
         self.assertEqual(set(checked.splitlines()), {f"{file}: OK" for file in files})
         with tarfile.open(self.folder / f"{name}.tar.gz") as archive:
             for path in FILES.values():
                 self.assertEqual(archive.extractfile(f"{name}/{path}").read().decode(), VERSION)
+        with tarfile.open(self.folder / collection) as archive:
+            self.assertEqual(json.load(archive.extractfile("MANIFEST.json"))["collection_info"]["version"], VERSION)
+            self.assertIn("playbooks/site.yml", archive.getnames())
         with tarfile.open(chart) as archive:
             for path in ("Chart.yaml", "values.yaml", "files/alerts.yml"):
                 self.assertTrue(archive.getmember("almanac/" + path).isfile(), path)

@@ -1,0 +1,71 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The steps that check the site and prepare the admin host. They do not change the cluster."""
+import datetime
+import os
+import secrets
+
+from ..module_utils import network
+from ..module_utils.common import CONFIGS, Failure, Json, fail_on, has_package, install_packages, write
+from ..module_utils.survey import boot_id
+from ..plugin_utils import backups, certificates, checks, rendering
+from ..plugin_utils.step import Step
+
+
+class ActionModule(Step):
+    def check_inventory(self, installs: bool = False) -> None:
+        if os.geteuid() != 0:
+            raise Failure("run the playbook as root: it keeps the secrets, the tool and the backups on this host")
+        fail_on(backups.profile_problems(self.site))
+        if installs:
+            for service in CONFIGS:
+                self.site.packages(service)
+            if not self.site.program.is_file() or not os.access(self.site.program, os.X_OK):
+                raise Failure(f"{self.site.program} is not an executable file; put the data node's program there and "
+                              "run chmod +x on it, or set almanac_influxd")
+
+    def check_members(self, installs: bool = False) -> None:
+        surveys = self.registered("surveyed")
+        own_name = next((host for host, found in surveys.items() if found["boot_id"] == boot_id()), "")
+        fail_on(f"the admin host: {problem}" for problem in network.name_problems(self.site.hosts, own_name))
+        fail_on(checks.membership_problems(self.site, surveys))
+        if installs:
+            fail_on(checks.history_problems(self.site, is_new=not self.servers()))
+        elif not self.servers():
+            raise Failure("these hosts belong to no cluster; run almanac.cluster.site first")
+
+    def probe(self) -> Json:
+        own = network.port_problems(checks.targets(self.site, self.registered("surveyed"), None))
+        found = {**self.registered("probed"), "the admin host": {"problems": own}}
+        return {"problems": [f"{host}: {problem}" for host, each in found.items() for problem in each["problems"]]}
+
+    def prepare(self) -> None:
+        site = self.site
+        site.directory.mkdir(parents=True, exist_ok=True)
+        site.directory.chmod(0o700)
+        if not has_package(tool := site.package("almanac-ctl")):
+            install_packages(tool["path"])
+            self.report(f"installed almanac-ctl {tool['version']}")
+        for name in ("internal", "almanac"):
+            if not site.secret_file(name).exists():
+                self.report(f"created {name}.secret", write(site.secret_file(name), secrets.token_hex(32) + "\n"))
+            elif not site.secret(name) or not site.secret(name).isprintable():
+                raise Failure(f"{site.secret_file(name)} must have one line of UTF-8 text")
+        self.hidden = site.hidden()
+        self._prepare_certificates()
+        for warning in {warning for service in CONFIGS for host in site.groups[service]
+                        for warning in rendering.try_settings(site, host, service)}:
+            self.warn(warning)
+        if site.options["restore"] and (not self.servers() or (site.directory / "restoring").exists()):
+            backups.begin_restore(site)
+
+    def _prepare_certificates(self) -> None:
+        folder, now = self.site.directory, datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
+        self.report("created the CA", certificates.ensure_authority(folder, now))
+        for host in self.site.hosts:
+            self.report(f"issued a certificate for {host}",
+                        certificates.ensure_certificate(folder, host, now, self.site.options["certificate_days"]))
+            certificates.verify(folder, host)
+        for path in (folder / "authority.pem", *(folder / host / "host.crt" for host in self.site.hosts)):
+            if certificates.is_due(path, now):
+                self.warn(f"{path} has less than a third of its time left, and the playbook cannot renew it")

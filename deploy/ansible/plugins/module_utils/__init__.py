@@ -1,0 +1,2 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0

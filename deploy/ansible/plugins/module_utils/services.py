@@ -1,0 +1,140 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Brings the services of one host to the state that the admin host has described."""
+import contextlib
+import hashlib
+import http.client
+import shutil
+import ssl
+from collections.abc import Iterator
+from pathlib import Path
+
+from . import configs
+from .common import (BALANCER_CONFIG, CONFIGS, DATA_PROGRAM, DATA_UNIT, Failure, Json, attempt, has_package,
+                     install_packages, installed_version, journal, read, run, wait_until, write)
+from .survey import UNITS, is_running, membership, settings_of, unit_property
+
+GATEWAY = "influxd-gateway.service"
+#: Has a file for each service that has not been restarted since its files changed, so that a later run restarts it.
+_PENDING = Path("/var/lib/almanac-ansible")
+_PROBES = {"meta": [(8091, "/live")], "data": [(8088, "/status"), (8086, "/ping")]}
+
+
+def digest(path: str | Path) -> str:
+    with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+    return ""
+
+
+def _responds(port: int, path: str) -> bool:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # The request has no secret, and stays here.
+    try:
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, timeout=5, context=context)) as link:
+            link.request("GET", path)
+            return link.getresponse().status < 500
+    except (OSError, http.client.HTTPException):
+        return False
+
+
+class Service:
+    def __init__(self, name: str, all_wanted: dict[str, Json]) -> None:
+        """`all_wanted` describes each service of the host, because they share the certificate."""
+        self.name, self.wanted, self.all_wanted = name, all_wanted[name], all_wanted
+        self.units = [GATEWAY, UNITS[name]] if self.wanted.get("has_gateway") else [UNITS[name]]
+
+    def compare(self) -> Json:
+        uploads = [package["path"] for package in self.wanted["packages"] if not has_package(package)]
+        if (program := self.wanted.get("program")) and digest(DATA_PROGRAM) != program["digest"]:
+            uploads.append(program["path"])
+        changes = [Path(path).name for path in (*uploads, *self._changed_files())]
+        if not changes and (_PENDING / self.name).exists():
+            changes = ["the restart that an earlier run left open"]
+        is_member = self.name in CONFIGS and bool(membership(self.name))
+        return {"changes": changes, "uploads": uploads, "problems": list(self._problems(is_member)),
+                "is_serving": is_member and is_running(UNITS[self.name]),
+                "is_started": all(is_running(unit) and unit_property(unit, "UnitFileState") == "enabled"
+                                  for unit in self.units)}
+
+    def update(self, uploads: dict[str, str], seconds: int) -> None:
+        """Installs and restarts. `uploads` maps paths on the admin host to their copies here."""
+        write(_PENDING / self.name, "")
+        if self.name == "balancer":
+            self._update_balancer()
+        else:
+            self._install(uploads)
+            run("systemctl", "stop", *self.units)
+            self.start(seconds)
+        (_PENDING / self.name).unlink()
+
+    def start(self, seconds: int) -> None:
+        """Starts the units that do not run, and waits until the service responds."""
+        attempt("systemctl", "reset-failed", *self.units)
+        run("systemctl", "enable", *self.units)
+        run("systemctl", "start", "--no-block", *self.units)  # A server's start lasts until it has a quorum.
+
+        def is_up() -> bool:
+            for unit in self.units:
+                if unit_property(unit, "Result") != "success" or unit_property(unit, "NRestarts") != "0":
+                    # A unit that keeps restarting could look like a working one to the next run.
+                    run("systemctl", "stop", unit)
+                    raise Failure(f"{unit} has failed:", *journal(unit))
+            return all(map(is_running, self.units)) and all(_responds(*probe) for probe in _PROBES.get(self.name, []))
+        if not wait_until(is_up, seconds):
+            raise Failure(f"{UNITS[self.name]} did not respond within {seconds} s:", *journal(UNITS[self.name]))
+
+    def _changed_files(self) -> list[str]:
+        return [path for path, text in self.wanted["files"].items() if read(path) != text]
+
+    def _problems(self, is_member: bool) -> Iterator[str]:
+        if is_member:
+            path, variable = CONFIGS[self.name], f"almanac_{self.name}_settings"
+            current, wanted = settings_of(self.name), configs.parse(self.wanted["files"][path], path)
+            if keys := configs.changed_permanent_keys(current, wanted):
+                yield f"{', '.join(keys)} of a member cannot change; give the inventory the values in {path}"
+            if configs.is_edited(read(path)) and (keys := configs.lost_edits(current, wanted, self.wanted["chosen"])):
+                yield f"{path} has its own values for {', '.join(keys)}; set them in {variable}, or undo the edit"
+        if self.name == "data" and configs.is_edited(read(DATA_UNIT)):
+            if keys := list(configs.lost_directives(read(DATA_UNIT), self.wanted["files"][DATA_UNIT])):
+                yield f"{DATA_UNIT} has its own {', '.join(keys)}; move that to a drop-in with systemctl edit influxdb"
+
+    def _write_files(self, group: str) -> None:
+        for path in self._changed_files():
+            for name, wanted in self.all_wanted.items():
+                if path in wanted["files"]:
+                    write(_PENDING / name, "")
+            if path in (*CONFIGS.values(), BALANCER_CONFIG) and configs.is_edited(read(path)):
+                write(path + ".before-ansible", read(path))
+            write(path, self.wanted["files"][path], 0o644 if path.startswith("/etc/systemd/") else 0o640, group)
+        run("systemctl", "daemon-reload")
+
+    def _install(self, uploads: dict[str, str]) -> None:
+        if attempt("getent", "passwd", "influxdb").returncode != 0:
+            run("useradd", "--system", "--user-group", "--home-dir", "/var/lib/influxdb", "--shell",
+                "/usr/sbin/nologin", "influxdb")
+        self._write_files("influxdb")
+        for key, value in settings_of(self.name).items():
+            if key.endswith((".dir", ".wal-dir")) and not value.startswith("/var/lib/influxdb/"):
+                with contextlib.suppress(FileExistsError):
+                    Path(value).mkdir(0o700, parents=True)
+                    shutil.chown(value, "influxdb", "influxdb")
+        if packages := [uploads[each["path"]] for each in self.wanted["packages"] if each["path"] in uploads]:
+            install_packages(*packages)
+        if (program := self.wanted.get("program")) and program["path"] in uploads:
+            write(DATA_PROGRAM, Path(uploads[program["path"]]).read_bytes(), 0o755)
+
+    def _update_balancer(self) -> None:
+        unit = UNITS["balancer"]
+        if not installed_version("haproxy"):
+            install_packages("haproxy")
+        self._write_files("root")
+        run("haproxy", "-c", "-f", "/etc/haproxy/haproxy.cfg", "-f", BALANCER_CONFIG)
+        has_our_file = BALANCER_CONFIG in read(f"/proc/{unit_property(unit, 'MainPID')}/cmdline")
+        run("systemctl", "enable", unit)
+        run("systemctl", "reload" if has_our_file else "restart", unit)
+
+
+def disable(services: list[str]) -> None:
+    units = [UNITS[service] for service in services] + ([GATEWAY] if "data" in services else [])
+    if present := [unit for unit in units if unit_property(unit, "LoadState") == "loaded"]:
+        run("systemctl", "disable", "--now", *present)

@@ -1,0 +1,104 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Makes each host's files from the examples in the package almanac-ctl. The collection has no templates of them."""
+import re
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from ..module_utils import configs
+from ..module_utils.common import AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, Failure, Json, attempt, read, write
+from ..module_utils.services import digest
+from .site import Site, address, host_of
+
+EXAMPLES = Path("/usr/share/almanac/examples")
+
+_GATEWAY_DROP_IN = f"[Service]\nEnvironment=SSL_CERT_FILE={AUTHORITY}\n"
+_BALANCER_DROP_IN = f"""\
+[Unit]
+# HAProxy takes every node for fit until its first check, so a node on this host starts after that check.
+Before=influxdb.service
+
+[Service]
+Environment="EXTRAOPTS=-S /run/haproxy-master.sock -f {BALANCER_CONFIG}"
+ExecStartPost=/bin/sleep 2
+# Finishes the open requests at a stop.
+KillSignal=SIGUSR1
+"""
+
+
+def example(site: Site, name: str, host: str = "") -> str:
+    values = {"HOST": host, "META_SERVERS": [address(server, "meta") for server in site.groups["meta"]],
+              "DATA_URLS": site.client_urls(), "INTERNAL_SECRET": site.secret("internal"),
+              "ALMANAC_PASSWORD": site.secret("almanac"), "TELEGRAF_PASSWORD": site.secret("telegraf")}
+    text = (EXAMPLES / name).read_text(encoding="utf-8").replace("/root/cluster", str(site.directory))
+    text = re.sub(r"(?m)^# Replace .* between @ signs.*\n", "", text)
+    return re.sub(r"@([A-Z_]+)@", lambda match: configs.literal(values[match[1]]), text)
+
+
+def settings(site: Site, host: str, service: str) -> Json:
+    name = Path(CONFIGS[service]).name
+    return configs.parse(example(site, name, host), name) | site.settings(host, service)
+
+
+def node(site: Site, host: str, service: str) -> Json:
+    """What a meta server or a data node must have."""
+    files = {AUTHORITY: read(site.directory / "authority.pem"),
+             **{f"/etc/influxdb/{name}": read(site.directory / host / name) for name in ("host.crt", "host.key")},
+             CONFIGS[service]: configs.stamped(configs.dump(settings(site, host, service)))}
+    wanted: Json = {"files": files, "packages": site.packages(service), "chosen": list(site.settings(host, service))}
+    if service == "data":
+        files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
+        if site.options["gateways"]:
+            files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = _GATEWAY_DROP_IN
+        wanted |= {"program": {"path": str(site.program), "digest": digest(site.program)},
+                   "has_gateway": site.options["gateways"]}
+    return wanted
+
+
+def balancer(site: Site, host: str, members: dict[str, list[str]]) -> Json:
+    """What a load balancer must have. `members` has the addresses of the cluster's nodes."""
+    def servers(match: re.Match[str]) -> str:
+        return "".join(match[1].replace(match[2] + "1", host_of(each)) for each in sorted(members[match[2]]))
+    text = re.sub(r"(  server (data|meta)1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
+    return {"packages": [], "files": {
+        BALANCER_CONFIG: configs.stamped(text.replace("bind :8086 ", f"bind :{site.client_port} ")),
+        "/etc/haproxy/authority.pem": read(site.directory / "authority.pem"),
+        "/etc/haproxy/host.pem": "\n".join(read(site.directory / host / name) for name in ("host.crt", "host.key")),
+        "/etc/systemd/system/haproxy.service.d/almanac.conf": _BALANCER_DROP_IN}}
+
+
+def scrape_file(site: Site, servers: list[str]) -> str:
+    return f"""\
+# For Prometheus. Copy authority.pem and prometheus.secret next to this file. See monitoring.md in the manual.
+scrape_configs:
+  - job_name: almanac
+    scrape_interval: 15s
+    scheme: https
+    tls_config: {{ca_file: authority.pem}}
+    basic_auth: {{username: prometheus, password_file: {site.secret_file("prometheus").name}}}
+    static_configs:
+      - targets: {configs.literal(sorted(servers))}
+"""
+
+
+def try_settings(site: Site, host: str, service: str) -> Iterator[str]:
+    """Lets the service's own parser judge the settings, here on the admin host. Yields warnings."""
+    chosen, variable = site.settings(host, service), f"almanac_{service}_settings"
+    with tempfile.TemporaryDirectory(dir=site.directory) as folder:
+        file = Path(folder, Path(CONFIGS[service]).name)
+        if service == "meta":
+            write(file, configs.dump(settings(site, host, service) | {
+                "meta.dir": folder, "meta.https-ca-certificate": f"{site.directory}/authority.pem",
+                "meta.https-certificate": f"{site.directory}/{host}/host.crt",
+                "meta.https-private-key": f"{site.directory}/{host}/host.key"}))
+            done = attempt("influxd-ctl", "check-config", file)
+        else:
+            write(file, configs.dump(settings(site, host, service)))
+            done = attempt(site.program, "config", "-config", file)
+    if done.returncode != 0:
+        raise Failure(f"{host}: the configuration is not valid; check {variable}:",
+                      *(done.stdout + done.stderr).replace(folder + "/", "").splitlines())
+    if service == "data":  # A data node ignores unknown keys, but does not print quite all known ones.
+        for key in sorted(chosen.keys() - configs.parse(done.stdout, "the output of influxd config").keys()):
+            yield f"{variable} has {key}, which `influxd config` does not list; check its spelling"

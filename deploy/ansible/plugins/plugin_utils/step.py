@@ -1,0 +1,63 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The base of the collection's actions. A task's `step` names the method to run.
+
+Secrets never become Ansible variables: a step reads them from their files, and sends them in a `no_log` argument.
+"""
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+
+from ..module_utils.common import Failure, Json
+from . import checks
+from .cluster import Cluster
+from .site import Site
+
+
+class Step(ActionBase):  # type: ignore[misc]
+    def run(self, tmp: None = None, task_vars: Any = None) -> Json:
+        super().run(tmp, task_vars)
+        if self._task.check_mode:
+            return {"skipped": True, "msg": "--check runs only the checks"}
+        self.variables, self.host = task_vars, str(task_vars["inventory_hostname"])
+        self.changes: list[str] = []
+        self.hidden: list[str] = []
+        arguments = dict(self._task.args)
+        try:
+            if task_vars.get("ansible_limit"):
+                raise Failure("--limit is not supported, because the checks and the order of restarts need all hosts")
+            self.site = Site(task_vars["groups"], task_vars["hostvars"])
+            self.hidden = self.site.hidden()
+            result = getattr(self, arguments.pop("step"))(**arguments) or {}
+        except Failure as error:
+            # One problem on each line, instead of one line of JSON.
+            result = {"failed": True, "msg": list(map(self._masked, error.args)), "_ansible_verbose_always": True}
+        except OSError as error:
+            result = {"failed": True, "msg": self._masked(str(error))}
+        finally:
+            self._remove_tmp_path(self._connection._shell.tmpdir)
+        return {"changed": bool(self.changes), **result}
+
+    def report(self, change: str, has_happened: bool = True) -> None:
+        if has_happened:
+            self.changes.append(change)
+            self._display.display(f"  {self._masked(change)}")
+
+    def warn(self, text: str) -> None:
+        self._display.warning(self._masked(text), formatted=True)
+
+    def registered(self, name: str) -> dict[str, Json]:
+        return {host: self.site.variables[host][name] for host in self.site.hosts}
+
+    def servers(self) -> list[str]:
+        """The hosts whose servers were members when the run began."""
+        return checks.members(self.registered("surveyed"), "meta")
+
+    def cluster(self) -> Cluster:
+        servers = [host for host in self.servers() if not self.site.mark(host, "retired").exists()]
+        return Cluster(self.site, servers or self.site.groups["meta"][:1], self.warn)
+
+    def _masked(self, text: str) -> str:
+        for secret in self.hidden:
+            text = text.replace(secret, "********")
+        return text

@@ -1,0 +1,185 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Hosts on which the playbooks run, and a client that writes and counts meanwhile."""
+import contextlib
+import json
+import re
+import shutil
+import subprocess
+import sys
+import threading
+import time
+import unittest
+
+import nspawn
+import production_test as production
+from nspawn import pc, run
+from rebuild_test import Client
+from secured_cluster import data_node, shell_blocks
+
+ROOT = shell_blocks.ROOT
+#: The playbook installs HAProxy, from apt's cache.
+SETUP = f"""{production.SETUP}
+{nspawn.INSTALL} ansible-core nftables
+apt-get -q purge -y haproxy
+apt-get -q install -y --download-only haproxy
+"""
+UNITS = "influxd-meta influxdb influxd-gateway haproxy"
+#: The exit status of systemd-nspawn when its host asks for a reboot.
+REBOOT = 133
+
+
+@contextlib.contextmanager
+def repeating(work, pause):
+    """Calls `work` in a thread, and fails at the end if it has raised anything."""
+    errors, ended = [], threading.Event()
+
+    def repeat():
+        while not ended.wait(pause):
+            try:
+                work()
+            except Exception as error:
+                errors.append(f"{time.strftime('%T')} {error!r}")
+    thread = threading.Thread(target=repeat)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+    assert not errors, f"{len(errors)} errors: {errors[:10]}"
+
+
+class Traffic:
+    """Like Telegraf, it turns to the next load balancer if one refuses the connection. It repeats nothing else."""
+
+    def __init__(self, admin, balancers, port, reader):
+        files = admin.root / "root/cluster"
+        self.writer, self.reader = (Client((files / "authority.pem").read_text(), user,
+                                           (files / f"{user}.secret").read_text().strip(), port)
+                                    for user in ("telegraf", reader))
+        self.balancers, self.written, self.first = balancers, 0, int(time.time()) - 40000
+
+    def through_a_balancer(self, request):
+        for balancer in self.balancers[:-1]:
+            with contextlib.suppress(ConnectionRefusedError):
+                return request(balancer)
+        return request(self.balancers[-1])
+
+    def count(self, end=40000):
+        statement = f"SELECT count(v) FROM telegraf..counted WHERE time < {self.first + end}s"
+        series = self.through_a_balancer(lambda host: self.reader.query(statement, host))
+        return series[0]["values"][0][1] if series else 0
+
+    def write(self):
+        line = f"counted,s={self.written % 7} v=1i {self.first + self.written}"
+        response = self.through_a_balancer(lambda host: self.writer.post(
+            host, "/write", line, db="telegraf", precision="s", consistency="one"))
+        assert response[0] == 204, response
+        self.written += 1
+
+    def count_and_write(self):
+        """The pause before the next count lets the second replica store the point."""
+        counted, expected = self.count(), self.written
+        self.write()
+        assert counted == expected, f"counted {counted} of {expected} points"
+
+
+class SiteTest(unittest.TestCase):
+    maxDiff = None
+
+    def boot(self, stack, names, admin="admin"):
+        self.hosts = production.boot(stack, names)
+        self.admin = self.hosts[admin]
+        self.files = self.admin.root / "root/cluster"
+
+    def supply_downloads(self):
+        self.admin.shell("mkdir -p /root/cluster/release; cp /packages/*.deb /root/cluster/release")
+        run(ROOT / "scripts/pack_collection", self.files / "release")
+        shutil.copy(data_node.real_program().path, self.files / "influxd")
+
+    def follow(self, heading, blocks=slice(None)):
+        """Runs commands of the production page."""
+        with shell_blocks.shell({}) as shell:
+            steps = shell_blocks.extract((ROOT / "docs/production.md").read_text(), heading)[blocks]
+            output = shell.run(steps, timeout=1800, prefix=[*self.admin.prefix(), "LC_ALL=C.UTF-8"])[-1]
+        self.assert_no_secret(output)
+        return output
+
+    def write_inventory(self, meta, data, balancer, **variables):
+        groups = {f"almanac_{name}": {"hosts": dict.fromkeys(hosts.split())}
+                  for name, hosts in (("meta", meta), ("data", data), ("balancer", balancer))}
+        (self.files / "inventory.yml").write_text(json.dumps({**groups, "all": {"vars": variables}}))
+
+    def start_play(self, playbook, *options):
+        with open(self.admin.root / "root/play.log", "w") as log:
+            return subprocess.Popen(
+                [*self.admin.prefix(), "LC_ALL=C.UTF-8", "ansible-playbook", "-i", "/root/cluster/inventory.yml",
+                 "-vvv", "--diff", f"almanac.cluster.{playbook}", *options],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def output(self):
+        return (self.admin.root / "root/play.log").read_text()
+
+    def play(self, playbook="site", *options, failure=""):
+        """Returns the lines in which the playbook reports its changes."""
+        status = self.start_play(playbook, *options).wait(1800)
+        output = self.output()
+        self.assert_no_secret(output)
+        output = re.sub(r"(?m)^<.*\n", "", output)  # The details of SSH.
+        self.assertTrue(bool(status) == bool(failure) and re.search(failure, output), output[-4000:])
+        changes = re.findall(r"(?m)^  (\S.*)", output[output.index("PLAY ["):])
+        print(playbook, *options, failure, *changes, sep="\n  ", file=sys.stderr)
+        return changes
+
+    def assert_no_secret(self, text):
+        keys = [file.read_text().splitlines()[2] for file in self.files.rglob("*.key")]
+        for secret in (*keys, *(file.read_text().strip() for file in self.files.glob("*.secret"))):
+            self.assertFalse(secret in text, "a secret is visible")
+
+    def ask(self, command):
+        return json.loads(self.admin.shell(f"influxd-ctl -o json {command}"))
+
+    def members(self):
+        shown = self.ask("show")
+        return [" ".join(sorted(node["tcpAddr"].split(":")[0] for node in shown[kind])) for kind in ("meta", "data")]
+
+    def querier(self):
+        def holder():
+            return [each["address"] for each in self.ask("leases")["leases"] if each["name"] == "continuous_querier"]
+        return pc.wait_for("a node runs the continuous queries", holder, 60, 1)[0]
+
+    def state(self, names=None):
+        """Differs after any restart, and after any change of a file."""
+        script = (f"systemctl show -p InvocationID {UNITS}; find /etc/influxdb /etc/haproxy /etc/systemd/system "
+                  "/usr/local/bin /var/lib/dpkg/status -type f -printf '%p %C@\\n' || true")
+        return {name: self.hosts[name].shell(script) for name in names or self.hosts}
+
+    @contextlib.contextmanager
+    def unchanged(self, *names):
+        before = self.state(names)
+        yield
+        self.assertEqual(self.state(names), before)
+
+    def assert_settled(self, *options):
+        with self.unchanged():
+            self.assertEqual(self.play("site", *options), [])
+        self.assertEqual(set(re.findall(r" changed=(\d+)", self.output())), {"0"})
+        status = self.ask("status")
+        self.assertEqual((status["verdict"], status["unchecked"]), ("ok", []))
+        self.assertNotIn("maintenance", [note["code"] for note in status["notes"]])
+
+    def assert_gateways(self, *names):
+        for name in names:
+            self.assertIn("almanac_gateway_node_up 1",
+                          self.admin.shell(f"{production.CURL} https://{name}:8088/metrics"))
+
+    def boot_rebooting_hosts(self):
+        for host in self.hosts.values():
+            if host.process.poll() == REBOOT:
+                host.power_on().wait_booted()
+
+
+def stopped(changes):
+    """The nodes that were put in maintenance, in order."""
+    return re.findall(r"You may stop \w+ node (\S+);", changes if isinstance(changes, str) else "\n".join(changes))

@@ -1,0 +1,248 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the Ansible collection as docs/production.md says, on hosts with systemd and SSH, and with real data nodes."""
+import contextlib
+import os
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import ansible_kit as kit
+import production_test as production
+from ansible_kit import ROOT, Client, Traffic, repeating, run, shell_blocks, stopped
+from nspawn import pc
+
+import released  # isort: skip
+
+THREE, FOUR, BALANCERS = "db1 db2 db3", "db1 db2 db3 db4", "db1 db2"
+SETTINGS = {"almanac_data_settings": {"http": {"flux-enabled": True}}}
+#: Replaces each certificate in the cluster's directory with one that was issued 250 days ago.
+AGE_CERTIFICATES = """PYTHONPATH=/root/.ansible/collections python3 -c '
+import datetime, pathlib
+from ansible_collections.almanac.cluster.plugins.plugin_utils.certificates import ensure_certificate
+for file in list(pathlib.Path("/root/cluster").glob("*/host.crt")):
+    file.unlink()
+    ensure_certificate(file.parents[1], file.parent.name, datetime.datetime.now() - datetime.timedelta(250), 365)'"""
+
+
+class Life(kit.SiteTest):
+    def test_from_empty_hosts_to_a_rebuild(self):
+        with contextlib.ExitStack() as stack:
+            self.boot(stack, ["admin", *FOUR.split()])
+            self.supply_downloads()
+            self.refuse_unfit_hosts()
+            self.install()
+            for stage in (self.assert_settled, self.refuse_mistakes, self.change_a_setting, self.renew_certificates,
+                          self.reboot, self.add_a_host, self.retire):
+                with repeating(self.traffic.count_and_write, 0.5):
+                    stage()
+                print(f"{stage.__name__}: {self.traffic.written} writes and counts so far", file=sys.stderr)
+            self.check_logs_and_files()
+            saved = self.save()
+        with contextlib.ExitStack() as stack:
+            self.boot(stack, THREE.split(), admin="db1")
+            self.rebuild(saved)
+
+    def refuse_unfit_hosts(self):
+        self.follow("Steps", slice(2))
+        names = self.hosts["db2"].root / "etc/hosts"
+        known = names.read_text()
+        with self.unchanged():
+            names.write_text(re.sub(r".* db3\n", "", known))
+            self.play(failure="db2: cannot resolve the name db3")
+            names.write_text(known)
+            self.hosts["db3"].shell("nft 'table ip wall { chain in { type filter hook input priority 0; "
+                                    "ip saddr db1 tcp dport 8089 drop; }; }'")
+            self.play(failure=r"db1: cannot connect to db3:8089 \(timed out\)")
+            self.hosts["db3"].shell("nft delete table ip wall")
+            self.play("site", "--check")
+        self.assertEqual(list(self.files.glob("*.secret")), [])
+
+    def install(self):
+        self.assertRegex(self.follow("Steps"), '"OK')
+        self.traffic = Traffic(self.admin, BALANCERS.split(), 9086, "reader")
+        self.client("admin").query("CREATE CONTINUOUS QUERY sums ON telegraf BEGIN "
+                                   "SELECT sum(v) INTO sums FROM counted GROUP BY time(10s) END", "db1")
+        self.assertEqual(self.traffic.reader.post("db1", "/write", "m v=1i", db="telegraf")[0], 403)
+        self.assertEqual(self.traffic.writer.post("db1", "/query", q="SELECT * FROM telegraf..m")[0], 403)
+        self.assertEqual((self.members(), self.ask("placement")["default"]), ([THREE, THREE], "together"))
+        self.admin.shell(f'{production.CURL} --fail --user "prometheus:$(cat prometheus.secret)" '
+                         "https://db3:8091/metrics; systemctl is-active influxd-backup.timer\n"
+                         "influxd-ctl backup -verify /var/backups/influxdb")
+        run("promtool", "check", "config", self.files / "prometheus.yml")
+        self.assert_gateways(*THREE.split())
+
+    def client(self, user):
+        return Client((self.files / "authority.pem").read_text(), user,
+                      (self.files / f"{user}.secret").read_text().strip())
+
+    def refuse_mistakes(self):
+        with self.unchanged():
+            (self.files / "internal.secret").rename(self.files / "mislaid.secret")
+            self.play(failure="db1: it belongs to a cluster whose meta.internal-shared-secret is not in")
+            self.assertFalse((self.files / "internal.secret").exists())
+            (self.files / "mislaid.secret").rename(self.files / "internal.secret")
+            self.write_inventory(THREE, THREE, BALANCERS, almanac_meta_settings={"shards": {"heal-afer": "30m"}})
+            self.play(failure="(?s)check almanac_meta_settings.*heal-afer")
+            self.write_inventory("db1 db2", "db1 db2", BALANCERS)
+            self.assertEqual(self.play(), [])
+            self.assertIn("the inventory lacks the data node db3:8088", self.output())
+        self.assertEqual(self.members(), [THREE, THREE])
+
+    def change_a_setting(self):
+        """The first value passes the node's parser, but stops the node at its start."""
+        querier = self.querier()
+        self.write_inventory(THREE, THREE, BALANCERS, almanac_data_settings={
+            "http": {"unix-socket-enabled": True, "bind-socket": "/usr/influxdb.sock"}})
+        (broken,) = stopped(self.play(failure="influxdb.service has failed"))
+        self.write_inventory(THREE, THREE, BALANCERS, **SETTINGS)
+        rest = stopped(self.play())
+        self.assertEqual((sorted([broken, *rest]), rest[-1]), ([f"{name}:8088" for name in THREE.split()], querier))
+        for name in THREE.split():
+            self.assertNotIn("disabled", self.client("admin").post(name, "/api/v2/query")[1])
+
+    def renew_certificates(self):
+        """The first run is killed between two nodes that share a certificate, with one of them in maintenance."""
+        def served():
+            return [ssl.get_server_certificate((name, port)) for name, port in listeners]
+        listeners = [("db1", 9086), ("db2", 9086), *((name, port) for name in THREE.split()
+                                                     for port in (8086, 8088, 8091))]
+        before, authority = served(), (self.files / "authority.pem").read_text()
+        self.admin.shell(AGE_CERTIFICATES)
+        with self.start_play("site") as process:
+            try:
+                pc.wait_for("a server has restarted", lambda: "started the meta node" in self.output(), 600, 0.05)
+            finally:
+                os.killpg(process.pid, signal.SIGKILL)
+        self.assertEqual(self.output().count("issued a certificate"), 3)
+        self.assertEqual(len(stopped(self.play())), 5)
+        self.assertEqual(served(), [(self.files / name / "host.crt").read_text() for name, _ in listeners])
+        self.assertEqual((set(served()) & set(before), (self.files / "authority.pem").read_text()), (set(), authority))
+        self.assert_settled()
+
+    def reboot(self):
+        querier, before = self.querier(), {name: host.init for name, host in self.hosts.items()}
+        with repeating(self.boot_rebooting_hosts, 0.2):
+            output = self.follow("Reboot the hosts")
+        self.assertEqual([name for name, host in self.hosts.items() if host.init != before[name]], THREE.split())
+        self.assertEqual(stopped(output)[-2], querier)
+        self.assert_gateways(*THREE.split())
+
+    def add_a_host(self):
+        self.write_inventory(FOUR, FOUR, BALANCERS, **SETTINGS)
+        with self.unchanged("db3"):
+            self.assertEqual(stopped(self.play()), [])
+        self.assertEqual(self.members(), [FOUR, FOUR])
+        self.assertIn("server db4:8088 db4:8086", self.hosts["db2"].shell("cat /etc/haproxy/influxdb.cfg"))
+        self.assert_gateways("db4")
+
+    def retire(self):
+        admin, remaining = self.client("admin"), "db1 db2 db4"
+        admin.query("CREATE DATABASE leaving WITH REPLICATION 2", "db1")
+        self.admin.shell("influxd-ctl placement -db leaving -on db2:8088,db3:8088 together")
+        admin.write(["m v=1i 1"], "db1", db="leaving")
+        self.follow("Retire a data node")
+        self.assertEqual(self.members(), [remaining, remaining])
+        self.assertEqual(len(admin.query("SELECT * FROM leaving..m", "db4")), 1)
+        self.assertEqual(self.hosts["db3"].attempt("systemctl is-active influxd-meta influxdb influxd-gateway").stdout,
+                         3 * "inactive\n")
+        self.play("retire", "-e", "almanac_retire=db3")
+        self.play(failure="db3 was retired")
+        self.write_inventory(remaining, remaining, BALANCERS, **SETTINGS)
+        self.assert_settled()
+        self.assertNotIn("db3", self.hosts["db1"].shell("cat /etc/haproxy/influxdb.cfg"))
+
+    def check_logs_and_files(self):
+        for host in self.hosts.values():
+            seen = host.shell("journalctl; setpriv --reuid nobody --regid nogroup --clear-groups grep -rshI '' "
+                              "/etc/influxdb /etc/haproxy /etc/default /etc/systemd /root /tmp /var/tmp || true")
+            self.assertIn("Startup finished", seen)
+            self.assert_no_secret(seen)
+
+    def save(self):
+        self.admin.shell("systemctl start influxd-backup.service")
+        return subprocess.check_output(["tar", "-C", self.admin.root, "-c", "root/cluster",
+                                        "etc/default/influxd-backup", "var/backups/influxdb"])
+
+    def rebuild(self, saved):
+        """Without an admin host, and without the CA's key, as with an operator's own certificates."""
+        subprocess.run(["tar", "-C", self.admin.root, "-x"], input=saved, check=True)
+        self.admin.shell("rm /root/cluster/{authority.key,db3/retired}")
+        self.follow("Steps", slice(2))
+        self.play(failure="set almanac_restore to rebuild it")
+        self.follow("Rebuild a lost cluster")
+        self.traffic.count_and_write()
+        self.assertIn("sums", str(self.client("admin").query("SHOW CONTINUOUS QUERIES", "db3")))
+        self.assertRegex(self.admin.shell('. /etc/default/influxd-backup; echo "$BACKUP_DIRECTORY"\n'
+                                          'influxd-ctl backup -verify "$BACKUP_DIRECTORY"'), "^/var/backups/influxdb-2")
+        self.assert_settled("-e", "almanac_restore=/var/backups/influxdb")
+
+
+def released_file(path):
+    return run("git", "-C", ROOT, "show", f"{released.LEVEL_8}:{path}")
+
+
+def pack_released(packages, folder):
+    """Makes packages of 0.5.0 from this build's, with that release's programs, examples and server unit."""
+    for name in ("meta", "ctl"):
+        with tempfile.TemporaryDirectory() as work:
+            tree = Path(work, "tree")
+            run("dpkg-deb", "--raw-extract", *packages.glob(f"almanac-{name}_*.deb"), tree)
+            run("strip", "-o", tree / f"usr/bin/influxd-{name}",
+                Path(released.programs(released.LEVEL_8), f"influxd-{name}"))
+            for path in run("git", "-C", ROOT, "ls-tree", "--name-only", released.LEVEL_8, "conf/examples/",
+                            "deploy/haproxy.cfg").split():
+                for file in tree.glob(f"usr/share/almanac/examples/{Path(path).name}"):
+                    file.write_text(released_file(path))
+            for file in tree.rglob("influxd-meta.service"):
+                file.write_text(released_file("packaging/influxd-meta.service"))
+            (tree / "DEBIAN/md5sums").unlink()
+            run("sed", "-i", "s/^Version: .*/Version: 0.5.0/", tree / "DEBIAN/control")
+            run("dpkg-deb", "-Znone", "--build", tree, folder)
+
+
+class TakeOver(kit.SiteTest):
+    GROUPS = ("meta1 meta2 meta3", "data1 data2", "lb")
+
+    def test_a_cluster_from_the_shell_steps_of_0_5_0_is_upgraded(self):
+        self.boot(self.enterContext(contextlib.ExitStack()), " ".join(self.GROUPS).split(), admin="meta1")
+        self.follow_the_old_steps()
+        self.take_over()
+
+    def follow_the_old_steps(self):
+        self.supply_downloads()
+        production.supply_telegraf(self.admin)
+        pack_released(self.files / "release", self.files)
+        with shell_blocks.shell({}) as shell:
+            shell.run(shell_blocks.extract(released_file("docs/production.md"), "Steps"), timeout=900,
+                      prefix=self.admin.prefix())
+        self.hosts["data2"].shell(r"sed -i 's/^\[data\]/&\nmax-values-per-tag = 0/' /etc/influxdb/influxdb.conf")
+
+    def take_over(self):
+        kept = {file: file.read_text() for pattern in ("*.secret", "authority.*", "*/host.*")
+                for file in self.files.glob(pattern)}
+        self.follow("Steps", slice(1))
+        self.write_inventory(*self.GROUPS)
+        with self.unchanged("meta2", "data1", "data2", "lb"):
+            self.play(failure="data2: /etc/influxdb/influxdb.conf has its own values for data.max-values-per-tag;")
+        self.write_inventory(*self.GROUPS, almanac_data_settings={"data": {"max-values-per-tag": 0}})
+        traffic = Traffic(self.admin, ["lb"], 8086, "admin")
+        with repeating(traffic.count_and_write, 0.5):
+            self.assertEqual([node[:4] for node in stopped(self.play())], 3 * ["meta"] + 2 * ["data"])
+            self.assert_settled()
+        print(f"{traffic.written} writes and counts", file=sys.stderr)
+        self.assertTrue(kept == {file: file.read_text() for file in kept})
+        for name in production.METAS:
+            self.hosts[name].shell("dpkg-deb --fsys-tarfile /packages/almanac-meta_*.deb | "
+                                   "tar -xO ./usr/bin/influxd-meta | "
+                                   "cmp - /proc/$(systemctl show --value -p MainPID influxd-meta)/exe")
+        self.assert_gateways(*production.DATAS)
+        self.admin.shell("systemctl start influxd-backup.service")
+
+
+if __name__ == "__main__":
+    production.main(kit.SETUP)
