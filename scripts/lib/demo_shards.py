@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The demo's act with shard jobs: under writes, a rebalance fills a new fake data node, and a heal replaces one.
+"""The demo's act with shard jobs: under writes, a rebalance fills a new data node, and a heal replaces one.
 Then a backup brings back a dropped database. Each database is kept together, as the manual recommends."""
 import json
 import os
@@ -28,6 +28,7 @@ class Story(Protocol):
 class Act:
     def __init__(self, cluster: pc.Cluster, story: Story) -> None:
         self.cluster, self.story = cluster, story
+        self.program = data_node.real_program() or data_node.fake_program(cluster.bin_dir)
         self.nodes: list[data_node.DataNode] = []
 
     def operate(self, *words: str) -> None:
@@ -36,8 +37,7 @@ class Act:
         print("".join(f"        {line}\n" for line in (done.stdout + done.stderr).splitlines()), end="")
 
     def add_node(self) -> data_node.DataNode:
-        node = data_node.DataNode(data_node.fake_program(self.cluster.bin_dir),
-                                  os.path.join(self.cluster.root, f"data{len(self.nodes) + 1}"),
+        node = data_node.DataNode(self.program, os.path.join(self.cluster.root, f"data{len(self.nodes) + 1}"),
                                   data_node.Settings(quick_handoff=True, announce_interval="300ms"))
         self.nodes.append(node)
         self.operate("add-data", node.start().tcp)
@@ -61,7 +61,8 @@ class Act:
         self.story.check(bool(load.acknowledged), f"all {len(load.acknowledged)} acknowledged points have 2 replicas")
 
     def play(self) -> None:
-        self.story.step("two fake data nodes, three databases with two replicas, and a writer of old and new points")
+        self.story.step(f"two {'real' if self.program.is_real else 'fake'} data nodes, three databases with two "
+                        "replicas, and a writer of old and new points")
         first, second = self.add_node(), self.add_node()
         self.operate("placement", "together")
         today = time.time_ns() // shard_load.DAY * shard_load.DAY

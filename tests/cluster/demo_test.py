@@ -12,7 +12,7 @@ import harness
 
 def run_demo(*args):
     command = [sys.executable, "-B", os.path.join(harness.ROOT, "scripts", "demo"), "--bin", harness.BIN, *args]
-    return subprocess.run(command, capture_output=True, text=True, timeout=120)
+    return subprocess.run(command, capture_output=True, text=True, timeout=120, env={**os.environ, "ALMANAC_DATA_NODE": ""})
 
 
 class DemoTest(unittest.TestCase):

@@ -45,7 +45,11 @@ class QuickStart(unittest.TestCase):
             # This ends only if the last step has stopped every process.
             stopped = Block("for address in 127.0.0.{1,2,3}:8091 127.0.0.1:8086; do\n"
                             "  while curl -s -o /dev/null $address/ping; do sleep 0.1; done\ndone")
-            outputs = shell.run([*blocks, stopped], timeout=90)
+            start, removal, write = blocks
+            outputs = shell.run([start, Block("curl -fsS 127.0.0.2:8091/status"), removal, write, stopped], timeout=90)
+        self.assertIn('"leader":"127.0.0.1:8089"', outputs[1])
+        members = outputs[2].partition("Meta Nodes")[2]
+        self.assertEqual([f"127.0.0.{n}:8091" in members for n in (1, 2, 3)], [False, True, True], outputs[2])
         self.assertRegex("".join(outputs), r"demo\s+month\s.*127\.0\.0\.1:8088")
 
 

@@ -159,6 +159,20 @@ class Installed(unittest.TestCase):
             shell.run([block], {"PKG_CONFIG_PATH": environment["PKG_CONFIG_PATH"]})
             self.assertIn("example", harness.names_in(harness.state_of(node)))
 
+    def test_the_client_of_the_readme_follows_changes(self):
+        page = (shell_blocks.ROOT / "README.md").read_text()
+        build = re.search(r"`(c\+\+ .*?)`", page)[1].replace(WARNINGS[0], " ".join(WARNINGS))
+        with shell_blocks.shell({"c++": SETTINGS["compiler"]}) as shell, harness.Cluster(1) as cluster:
+            node, = cluster.form().nodes
+            (shell.directory / "watch.cc").write_text(re.search(r"```cpp\n(.*?)```", page, re.S)[1])
+            output = shell.directory / "watch.log"
+            output.touch()
+            shell.run([shell_blocks.Block(f"{build}\n./watch {node.http} >watch.log &")],
+                      {"PKG_CONFIG_PATH": self.path(self.libraries, "pkgconfig")})
+            pc.wait_for("it prints its own database", lambda: "databases: 1" in output.read_text())
+            pc.Writer([node]).write(harness.wire.encode_command(harness.wire.command("CreateDatabase", Name="other")))
+            pc.wait_for("it prints the change", lambda: "databases: 2" in output.read_text())
+
     def use(self, program):
         with harness.Cluster(1) as cluster:
             node = cluster.nodes[0].start(args=("-single-server",), wait=False)
