@@ -92,6 +92,7 @@ class Host:
         self._command = [*NSPAWN, "--console=pipe", f"--directory={self.root}",
                          f"--machine=almanac-{os.getpid()}-{name}", f"--hostname={name}", "--resolv-conf=off",
                          "--system-call-filter=@memlock",  # Telegraf hangs if it cannot lock its secrets in memory.
+                         "--capability=CAP_NET_ADMIN",  # For nftables, in the network namespace of the host.
                          f"--network-namespace-path={namespace}" if namespace else "--private-network", "--boot"]
         self._powered = stack.enter_context(contextlib.ExitStack())
         self.power_on()
