@@ -45,7 +45,10 @@ CommandResult FinishWithoutJob(Invocation& invocation, const JobRequest& request
   invocation.SetAnswer(boost::json::serialize(plan));
   CommandResult whole = CheckPlanIsWhole(request, plan);
   if (whole && http::JsonNumber(plan, "move-count") == 0) {
-    PrintWrapped(request.nothing_to_do, invocation.out());
+    const bool is_hindered =
+        http::JsonText(plan, "kind") == "rebalance" && !http::JsonTexts(plan, "warnings").empty();
+    PrintWrapped(is_hindered ? "Nothing to do yet; see the warning" : request.nothing_to_do,
+                 invocation.out());
   }
   return whole;
 }

@@ -123,8 +123,7 @@ TEST(Together, BalancingLeavesChosenPinnedBusyAndExcludedDatabases) {
   layout.databases[3].is_excluded = layout.shards[3].is_excluded = true;
   const Plan plan = PlanRebalance(layout);
   EXPECT_THAT(plan.moves, IsEmpty());
-  ASSERT_EQ(plan.refusals.size(), 1U);
-  EXPECT_EQ(plan.refusals[0].shard, layout.shards[2].id);
+  EXPECT_THAT(plan.refusals, IsEmpty());
 }
 
 TEST(Together, ALimitEndsBetweenDatabasesUnlessTheFirstExceedsIt) {

@@ -197,7 +197,8 @@ Plan PlanFreeShards(const Layout& layout, const RebalanceOptions& options) {
   return plan;
 }
 
-/// Refuses the shards that would move if no job or condition of their copies held them.
+/// Refuses the shards that would move if no condition of their copies held them. Those that a job
+/// holds get only a warning, because scripts repeat a rebalance while its job runs.
 void RefuseHeldShards(const Layout& layout, const RebalanceOptions& options, Plan* plan) {
   std::map<ShardId, std::string> held;
   for (const Shard& shard : layout.shards) {
@@ -210,13 +211,19 @@ void RefuseHeldShards(const Layout& layout, const RebalanceOptions& options, Pla
   }
   Layout freed = layout;
   for (Node& node : freed.nodes) node.conditions = node.conditions.Without(holding);
+  std::map<ShardId, std::uint64_t> jobs;
   for (Shard& shard : freed.shards) {
-    shard.job = 0;
+    if (shard.job != 0) jobs[shard.id] = std::exchange(shard.job, 0);
     shard.job_waits_for = kNoNode;
     for (Replica& replica : shard.owners) replica.conditions = replica.conditions.Without(holding);
   }
+  std::set<std::uint64_t> named;
   for (const Move& move : PlanFreeShards(freed, options).moves) {
-    if (auto why = held.extract(move.shard)) {
+    if (const auto job = jobs.find(move.shard); job != jobs.end()) {
+      if (!named.insert(job->second).second) continue;
+      plan->warnings.push_back("job " + std::to_string(job->second) +
+                               " holds shards that would move; repeat the command after that job");
+    } else if (auto why = held.extract(move.shard)) {
       plan->refusals.push_back({move.shard, std::move(why.mapped())});
     }
   }

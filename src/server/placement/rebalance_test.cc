@@ -312,9 +312,10 @@ TEST(Rebalance, NamesTheJobThatHoldsShardsWhichWouldMove) {
     }
     const Plan plan = PlanRebalance(layout);
     EXPECT_TRUE(plan.moves.empty());
-    EXPECT_EQ(plan.refusals.size(), is_even ? 0U : 2U);
-    for (const Refusal& refusal : plan.refusals) {
-      EXPECT_NE(refusal.reason.find("job 7 is working on it"), std::string::npos);
+    EXPECT_TRUE(plan.refusals.empty());
+    EXPECT_EQ(plan.warnings.size(), is_even ? 0U : 1U);
+    for (const std::string& warning : plan.warnings) {
+      EXPECT_TRUE(warning.starts_with("job 7 holds shards")) << warning;
     }
   }
 }
