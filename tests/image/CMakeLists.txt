@@ -8,6 +8,7 @@ endif()
 
 almanac_package_test(image_test "cluster;long" 900 image_test.py)
 almanac_package_test(systemd_test "cluster;long" 900 systemd_test.py)
+almanac_package_test(gateway_hosts_test "real-nodes;long" 1500 gateway_hosts_test.py)
 almanac_package_test(production_test "real-nodes;long" 1200 production_test.py)
 almanac_package_test(rebuild_test "real-nodes;long" 1500 rebuild_test.py)
 almanac_package_test(ansible_test "real-nodes;long" 4800 ansible_test.py Life)
