@@ -23,7 +23,7 @@ namespace almanac::testing::sim {
 namespace {
 
 /// So many seeds reach every kind of job, and each step of a move with each fault.
-constexpr std::uint64_t kSeedsForCoverage = 5000;
+constexpr std::uint64_t kSeedsForCoverage = 6480;
 
 std::uint64_t Setting(const char* name, std::uint64_t fallback) {
   const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread.

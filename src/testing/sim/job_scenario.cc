@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "model/conditions/evidence.h"
@@ -23,24 +24,52 @@ constexpr std::chrono::milliseconds kScenarioTick{50};
 /// Longer than all the waits of a job together.
 constexpr std::chrono::minutes kScenarioPatience{30};
 
+/// The first job of a seed, and one fault in it. Any 6480 consecutive seeds have every combination.
+struct Aim {
+  explicit Aim(std::uint64_t seed) {
+    std::uint64_t rest = seed * 1009;  // A prime, so that a few seeds differ in every respect.
+    const auto take = [&rest](std::uint64_t count) {
+      return std::exchange(rest, rest / count) % count;
+    };
+    order = take(10);
+    replicas = static_cast<std::uint32_t>(1 + take(3));
+    fault = take(8);
+    role = take(3);
+    moment = take(9);
+  }
+
+  [[nodiscard]] bool IsReachedBy(const model::ShardTask& task) const {
+    using enum model::TaskStep;
+    constexpr std::array kSteps{kClear, kCopy, kAdmit, kCatchUp, kMerge, kRetire, kDelete};
+    if (moment < kSteps.size()) return task.step == kSteps.at(moment);
+    return task.wait ==
+           (moment == kSteps.size() ? model::TaskWait::kCopied : model::TaskWait::kCaughtUp);
+  }
+
+  std::uint64_t order = 0;
+  std::uint32_t replicas = 0;
+  std::uint64_t fault = 0;
+  std::uint64_t role = 0;  ///< A position among the task's involved nodes.
+  std::uint64_t moment = 0;
+};
+
 class JobScenario {
  public:
-  JobScenario(ShardWorld& world, std::ostream* trace)
-      : world_(world), random_(world.random()), trace_(trace), disks_(world), checker_(world) {}
+  JobScenario(ShardWorld& world, std::uint64_t seed, std::ostream* trace)
+      : aim_(seed),
+        world_(world),
+        random_(world.random()),
+        trace_(trace),
+        disks_(world),
+        checker_(world) {}
 
   ScenarioResult Run() && {
     checker_.on_entry = [this](const auto& before, const auto& command) {
       OnEntry(before, command);
     };
     Populate();
-    for (std::uint64_t orders = 1 + random_.Below(2); orders > 0; --orders) {
-      strikes_left_ = random_.Chance(0.6) ? 1 : 2 + random_.Below(2);
-      strike_chance_ = random_.Chance(0.5) ? 0.25 : 0.1;
-      OrderAnyJob();
-      Settle();
-    }
-    if (is_together_ && !has_moved_one_shard_) checker_.CheckHomes("d", NextGroupTime());
-    ListShards();
+    RunOrder(aim_.order, random_.Chance(0.4) ? 0 : 1 + random_.Below(2));
+    if (random_.Chance(0.5)) RunOrder(random_.Below(10), 1 + random_.Below(3));
     strikes_left_ = 1;
     CleanUp();
     checker_.CheckEnd();
@@ -65,6 +94,7 @@ class JobScenario {
     Instant at;
     model::JobId job;
     std::size_t position;
+    bool is_aimed = false;
   };
 
   template <typename List>
@@ -194,6 +224,7 @@ class JobScenario {
         order, census->cluster, *census, now,
         server::placement::LayoutOf(cluster(), *census, now, {order.shard}), nullptr);
     if (!planned) return;
+    if (!planned->plan.refusals.empty()) may_be_away_from_homes_ = true;
     if (!planned->homes.databases.empty()) world_.Commit(planned->homes);
     if (planned->tasks.empty()) return;
     if (random_.Chance(0.05)) {  // Planning can take seconds.
@@ -219,7 +250,7 @@ class JobScenario {
 
   /// move-shard, copy-shard or remove-shard. They leave the homes alone.
   void ChangeOneShard(ShardId shard, NodeId owner) {
-    has_moved_one_shard_ = true;
+    may_be_away_from_homes_ = true;
     const NodeId target = AnyNode();
     if (random_.Chance(0.5)) return Order({OrderKind::kMove, {owner, target}, shard});
     const bool copies = std::ranges::count(world_.Owners(shard), target) == 0;
@@ -230,10 +261,18 @@ class JobScenario {
                         .disks_as_of = model::DisksAsOf(cluster())});
   }
 
-  void OrderAnyJob() {
+  void RunOrder(std::uint64_t choice, std::uint64_t strikes) {
+    strikes_left_ = strikes;
+    strike_chance_ = random_.Chance(0.5) ? 0.25 : 0.1;
+    OrderJob(choice);
+    Settle();
+    if (is_together_ && !may_be_away_from_homes_) checker_.CheckHomes("d", NextGroupTime());
+    ListShards();
+  }
+
+  void OrderJob(std::uint64_t choice) {
     const ShardId shard = AnyShard();
     const NodeId owner = AnyOwner(shard);
-    const std::uint64_t choice = random_.Below(10);
     if (choice <= 1) {
       MoveAway(shard);
     } else if (choice == 2) {
@@ -314,6 +353,13 @@ class JobScenario {
     Trace(Name(job.kind), job.id.value(), kind, "shard", task.shard.value(), "from",
           task.source.value(), "to", task.destination.value(), Name(task.step), "wait",
           static_cast<unsigned>(task.wait), "owners", owners, Name(task.result), task.detail);
+    if (task.result >= model::TaskResult::kCancelled &&
+        (job.kind == model::JobKind::kHeal || job.kind == model::JobKind::kDrain) &&
+        (task.move == 0 || job.moves.at(task.move - 1).phase != model::MovePhase::kAbandoned)) {
+      may_be_away_from_homes_ = true;
+    }
+    if (aim_.IsReachedBy(task) && !std::exchange(has_struck_aim_, true))
+      strikes_.push_back({world_.now(), job.id, position, true});
     // Real tasks spend most of their time waiting for the grace, or for each other.
     const double weight = task.wait == model::TaskWait::kCaughtUp  ? 10
                           : task.step == model::TaskStep::kCatchUp ? 6
@@ -330,11 +376,15 @@ class JobScenario {
     constexpr std::array kNames{"restart", "lost-log", "new-disk",   "old-disk",
                                 "removal", "cancel",   "new-leader", "clock-jump"};
     const model::ShardTask task = *model::FindJob(cluster(), strike.job)->tasks.at(strike.position);
-    const Fault fault = AnyOf(std::array{kRestart, kLostLog, kNewDisk, kNewDisk, kNewDisk, kOldDisk,
-                                         kOldDisk, kOldDisk, kOldDisk, kRemoval, kRemoval, kCancel,
-                                         kCancel, kNewLeader, kClockJump});
+    Fault fault = AnyOf(std::array{kRestart, kLostLog, kNewDisk, kNewDisk, kNewDisk, kOldDisk,
+                                   kOldDisk, kOldDisk, kOldDisk, kRemoval, kRemoval, kCancel,
+                                   kCancel, kNewLeader, kClockJump});
     const std::vector<NodeId> involved = model::InvolvedNodes(cluster(), task);
-    const NodeId node = involved.empty() || random_.Chance(0.1) ? AnyNode() : AnyOf(involved);
+    NodeId node = involved.empty() || random_.Chance(0.1) ? AnyNode() : AnyOf(involved);
+    if (strike.is_aimed && !involved.empty()) {
+      fault = static_cast<Fault>(aim_.fault);
+      node = involved[aim_.role % involved.size()];
+    }
     const std::string role = fault > kRemoval           ? "job"
                              : node == task.source      ? "source"
                              : node == task.destination ? "destination"
@@ -361,6 +411,8 @@ class JobScenario {
     }
   }
 
+  const Aim aim_;
+  bool has_struck_aim_ = false;
   ShardWorld& world_;
   Random& random_;
   std::ostream* const trace_;
@@ -368,9 +420,10 @@ class JobScenario {
   JobChecker checker_;
   const Instant began_ = world_.now();
   const bool is_together_ = random_.Chance(0.65);
-  std::uint32_t replicas_ = AnyOf(std::array{1U, 2U, 2U, 3U});
+  std::uint32_t replicas_ = aim_.replicas;
   std::int64_t groups_ = 0;
-  bool has_moved_one_shard_ = false;
+  /// A single shard was moved, or a plan, a heal or a drain has reported that it left a shard out.
+  bool may_be_away_from_homes_ = false;
   Instant busy_until_{};  ///< Clients are active until then.
   std::uint64_t strikes_left_ = 0;
   double strike_chance_ = 0;
@@ -383,8 +436,8 @@ class JobScenario {
 ScenarioResult RunJobScenario(std::uint64_t seed, model::FeatureLevel level, std::ostream* trace) {
   ScenarioResult result;
   InShardWorld(
-      seed, kScenarioNodes, [&](ShardWorld& world) { result = JobScenario(world, trace).Run(); },
-      level);
+      seed, kScenarioNodes,
+      [&](ShardWorld& world) { result = JobScenario(world, seed, trace).Run(); }, level);
   return result;
 }
 
