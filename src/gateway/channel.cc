@@ -15,6 +15,7 @@ namespace {
 /// A data node's own values, so that an idle connection outlasts the same network faults.
 constexpr int kKeepAliveSeconds = 15;
 constexpr int kKeepAliveCount = 9;
+constexpr int kBatchBytes = 32768;
 
 void SetSocketNumber(int fd, int level, int name, int value) {
   ::setsockopt(fd, level, name, &value, sizeof value);
@@ -57,7 +58,17 @@ Channel::Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready) : loo
   }
   socket_ = std::move(*socket);
   if (node.tls) tls_ = node.tls->Connect(socket_.get(), node.name);
+  if (tls_) {
+    ticket_ = node.ticket;
+    if (node.prefers_tls_1_2) tls_->LimitToVersion12();
+    tls_->Resume(*ticket_);
+  }
   Watch(node.tls != nullptr, std::move(on_ready));
+}
+
+Channel::~Channel() {
+  Unwatch();
+  if (tls::Ticket ticket = ticket_ ? tls_->NewTicket() : nullptr) *ticket_ = std::move(ticket);
 }
 
 void Channel::Watch(bool uses_tls, Task on_ready) {
@@ -159,6 +170,11 @@ bool Channel::EndSending() {
 }
 
 void Channel::AllowClose() { SetResetOnClose(socket_.get(), false); }
+
+void Channel::AwaitBatches() {
+  if (std::exchange(awaits_batches_, true)) return;
+  SetSocketNumber(socket_.get(), SOL_SOCKET, SO_RCVLOWAT, kBatchBytes);
+}
 
 void Channel::Wait() {
   if (is_watched_) loop_.SetInterest(socket_.get(), std::exchange(wanted_, Readiness::kNone));

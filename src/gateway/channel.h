@@ -23,6 +23,9 @@ struct NodeEndpoint {
   SocketAddress address;
   std::shared_ptr<const tls::ClientContext> tls{};  ///< Null without TLS.
   std::string name{};                               ///< The host name in its certificate.
+  /// Each iterator needs a connection, and TLS 1.2 resumes a session without any key exchange.
+  bool prefers_tls_1_2 = false;
+  std::shared_ptr<tls::Ticket> ticket = std::make_shared<tls::Ticket>();  ///< The newest one.
 };
 
 /// Confined to the loop. No operation blocks; one that cannot continue asks for a call of
@@ -35,7 +38,7 @@ class Channel {
   Channel(EventLoop& loop, UniqueFd socket, const tls::ServerContext* tls, Task on_ready);
   /// Connects to the node.
   Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready);
-  ~Channel() { Unwatch(); }
+  ~Channel();
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
@@ -49,6 +52,8 @@ class Channel {
   bool EndSending();
   /// Makes the destructor close the connection without a reset.
   void AllowClose();
+  /// From now on, `on_ready` waits for many bytes or for the end of the connection.
+  void AwaitBatches();
   void Wait();
 
   /// The peer has reset the connection, or both sides have closed it.
@@ -65,11 +70,13 @@ class Channel {
   EventLoop& loop_;
   UniqueFd socket_;
   std::unique_ptr<tls::Session> tls_;
+  std::shared_ptr<tls::Ticket> ticket_;  ///< Null for an accepted socket.
   State state_ = State::kConnecting;
   std::string failure_;
   Readiness wanted_ = Readiness::kNone;
   bool is_watched_ = false;
   bool may_have_bytes_ = true;
+  bool awaits_batches_ = false;
   bool has_send_failed_ = false;
   bool has_ended_sending_ = false;
 };

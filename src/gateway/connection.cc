@@ -74,6 +74,8 @@ bool Connection::ServeNode() {
   const Channel::State state = node_->Open();
   if (state == Channel::State::kFailed) has_failed_ = true;
   if (state != Channel::State::kOpen) return false;
+  // The node makes two writes for each point, and a wake-up for each would slow it down.
+  if (conversation_.awaits_points()) node_->AwaitBatches();
   const std::span<char> buffer = ReadBuffer();
   const IoOutcome got = conversation_.wants_node() ? node_->Read(buffer) : IoOutcome();
   if (got.kind == IoOutcome::Kind::kMoved) {

@@ -53,6 +53,11 @@ class Conversation {
   [[nodiscard]] ByteQueue& to_asker() { return to_asker_; }
   [[nodiscard]] bool has_bytes_for_asker() const { return !holds_back_ && !to_asker_.empty(); }
   [[nodiscard]] bool is_relay() const { return phase_ == Phase::kRelay; }
+  /// Whether the node was asked for an iterator, after which it closes the connection.
+  [[nodiscard]] bool awaits_points() const {
+    return phase_ >= Phase::kReply &&
+           request_type_ == static_cast<std::uint8_t>(ReadKind::kCreateIterator);
+  }
   [[nodiscard]] bool has_begun() const { return phase_ != Phase::kFirstByte; }
   [[nodiscard]] bool has_asker_ended() const { return has_asker_ended_; }
   /// It takes effect once the bytes for the asker are sent.

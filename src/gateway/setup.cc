@@ -79,6 +79,8 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
   auto client = tls::ClientContext::Load({its.insecure_tls || IsLoopbackHost(target.host), ""});
   if (!client) return tl::unexpected(client.error());
   options.node.tls = std::move(*client);
+  options.node.prefers_tls_1_2 = IsLoopbackHost(target.host) && its.tls_policy.ciphers.empty() &&
+                                 !its.tls_policy.min_version.ends_with("1.3");
   options.node.name = ParseHostPort(its.TcpAddress()).value_or(target).host;
   return options;
 }

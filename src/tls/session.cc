@@ -106,6 +106,25 @@ std::unique_ptr<Session> Session::Wrap(ssl_st* ssl, int fd) {
 Session::Session(ssl_st* ssl, std::unique_ptr<Pipe> pipe) : pipe_(std::move(pipe)), ssl_(ssl) {}
 Session::~Session() = default;
 
+// The library invalidates the ticket of a connection that ends abruptly, so each gets a copy.
+void Session::Resume(const Ticket& ticket) {
+  if (ticket == nullptr) return;
+  SSL_SESSION* copy = SSL_SESSION_dup(ticket.get());
+  SSL_set_session(ssl_.get(), copy);
+  SSL_SESSION_free(copy);
+}
+
+void Session::LimitToVersion12() { SSL_set_max_proto_version(ssl_.get(), TLS1_2_VERSION); }
+
+Ticket Session::NewTicket() const {
+  const SSL_SESSION* session = SSL_get_session(ssl_.get());
+  if (session == nullptr || !SSL_is_init_finished(ssl_.get()) || SSL_session_reused(ssl_.get()) ||
+      !SSL_SESSION_is_resumable(session)) {
+    return nullptr;
+  }
+  return {SSL_SESSION_dup(session), SSL_SESSION_free};
+}
+
 Session::Step Session::Handshake() {
   ERR_clear_error();
   const int returned = SSL_do_handshake(ssl_.get());

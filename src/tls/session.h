@@ -15,9 +15,13 @@
 #include "base/error.h"
 #include "base/os/socket.h"
 
+struct ssl_session_st;
 struct ssl_st;
 
 namespace almanac::tls {
+
+/// Lets a client shorten its next handshakes with the same server.
+using Ticket = std::shared_ptr<const ssl_session_st>;
 
 /// Made by a context. Confined to one thread at a time; may be handed on while nobody watches its
 /// socket, which it doesn't own and which must outlive it.
@@ -26,6 +30,12 @@ class Session {
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
+
+  /// These two are for a client, before its handshake. `ticket` may be null.
+  void Resume(const Ticket& ticket);
+  void LimitToVersion12();
+  /// Null if the server has sent no ticket, or this session has used one.
+  [[nodiscard]] Ticket NewTicket() const;
 
   enum class Step { kDone, kWantsRead, kWantsWrite, kFailed };
   /// Goes on as far as the socket lets it; called again when the socket is ready.

@@ -4,6 +4,7 @@
 import http.server
 import json
 import queue
+import select
 import socket
 import ssl
 import struct
@@ -37,10 +38,10 @@ PROBE = b"\2" + record(27, encode((2, ""), (3, "")))
 
 
 def take(connection, size):
-    data = b""
-    while len(data) < size and (more := connection.recv(size - len(data))):
+    data = bytearray()
+    while len(data) < size and (more := connection.recv(min(size - len(data), 2**16))):
         data += more
-    return data
+    return bytes(data)
 
 
 def rest(connection):
@@ -56,11 +57,12 @@ def rest(connection):
 
 def close_cleanly(connection):
     if isinstance(connection, ssl.SSLSocket):
-        connection.settimeout(10)
+        connection.setblocking(False)
+        select.select([], [connection], [], 30)
         try:
             connection.unwrap()
         except OSError:
-            pass   # The gateway does not answer a close_notify.
+            pass   # A data node waits for no answer to its close_notify.
     connection.close()
 
 

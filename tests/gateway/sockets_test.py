@@ -31,8 +31,10 @@ class Plain(GatewayCase):
         data = os.urandom(12 * 2**20)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             caller, node = self.connect()
-            pool.submit(lambda: (caller.sendall(record(1, data)), close_cleanly(caller)))
-            self.assertTrue(rest(node) == (record(1, data), True))
+            pool.submit(lambda: (caller.sendall(record(1, data)), take(caller, 9), close_cleanly(caller)))
+            self.assertTrue(take(node, len(data) + 9) == record(1, data))
+            node.sendall(record(2))
+            self.assertEqual(rest(node), (b"", True))
             node.close()
             reader, source = self.connect(b"\2" + READ)
             pool.submit(lambda: (source.sendall(TYPED + frame(data) + TRACE), close_cleanly(source)))
@@ -77,6 +79,15 @@ class Plain(GatewayCase):
 
 class WithTls(Plain):
     uses_tls = True
+
+    def test_later_connections_to_the_node_resume_a_session(self):
+        resumed = []
+        for end in (close_cleanly, reset, close_cleanly):
+            caller, node = self.connect()
+            resumed.append(node.session_reused)
+            end(node)
+            rest(caller)
+        self.assertEqual(resumed, [False, True, True])
 
     def test_a_frozen_node_completes_no_handshake(self):
         with socket.create_connection(("127.0.0.1", self.port), 0.5) as caller:
