@@ -1,11 +1,12 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The judge of answers: four real nodes with two replicas must answer as a single node does."""
+"""The judge of answers: four real nodes must answer as a single node does."""
 import time
 import unittest
 
 import answers_kit
 import disk_kit
+import gateway_kit
 import operator_kit as kit
 import scenario
 from answers_kit import DATABASE, MINUTE, SELECTIVE
@@ -63,6 +64,24 @@ class Case(unittest.TestCase):
 
     def set_replication(self, factor):
         self.judge.members()[0].query(f"ALTER RETENTION POLICY rp ON {DATABASE} REPLICATION {factor}")
+
+    def assert_continuous_query_right(self):
+        first = (time.time_ns() // SECOND + 2) * SECOND
+        self.judge.write([f"tick,host=h{host} v={second * 10 + host}i {first + second * SECOND + host}"
+                          for second in range(60) for host in range(2)])
+        clusters = (self.judge.single, self.cluster)
+        for cluster in clusters:
+            cluster.data[0].query(f"CREATE CONTINUOUS QUERY cq ON {DATABASE} BEGIN SELECT max(v) AS v INTO rollup "
+                                  "FROM tick WHERE host = 'h1' GROUP BY time(1s) END")
+
+        def times_on(node):
+            return [row["time"] for row in node.query("SELECT v FROM rollup", DATABASE)]
+        for cluster in clusters:
+            pc.wait_for("ten intervals", lambda cluster=cluster: len(times_on(cluster.data[0])) >= 10, 50, 0.5)
+        stored = [times_on(cluster.data[0]) for cluster in clusters]
+        begin, end = max(times[0] for times in stored), min(times[-1] for times in stored)
+        self.assertGreaterEqual(end - begin, 5 * SECOND)
+        self.assertEqual(self.judge.differences((f"SELECT v FROM rollup WHERE time >= {begin} AND time < {end}",)), {})
 
 
 class Together(Case):
@@ -143,22 +162,7 @@ class Together(Case):
 
     def test_a_continuous_query_stores_every_interval(self):
         self.begin("together")
-        first = (time.time_ns() // SECOND + 2) * SECOND
-        self.judge.write([f"tick,host=h{host} v={second * 10 + host}i {first + second * SECOND + host}"
-                          for second in range(60) for host in range(2)])
-        clusters = (self.judge.single, self.cluster)
-        for cluster in clusters:
-            cluster.data[0].query(f"CREATE CONTINUOUS QUERY cq ON {DATABASE} BEGIN SELECT max(v) AS v INTO rollup "
-                                  "FROM tick WHERE host = 'h1' GROUP BY time(1s) END")
-
-        def times_on(node):
-            return [row["time"] for row in node.query("SELECT v FROM rollup", DATABASE)]
-        for cluster in clusters:
-            pc.wait_for("ten intervals", lambda cluster=cluster: len(times_on(cluster.data[0])) >= 10, 50, 0.5)
-        stored = [times_on(cluster.data[0]) for cluster in clusters]
-        begin, end = max(times[0] for times in stored), min(times[-1] for times in stored)
-        self.assertGreaterEqual(end - begin, 5 * SECOND)
-        self.assertEqual(self.judge.differences((f"SELECT v FROM rollup WHERE time >= {begin} AND time < {end}",)), {})
+        self.assert_continuous_query_right()
 
 
 class Spread(Case):
@@ -168,6 +172,93 @@ class Spread(Case):
         wrong = self.judge.differences(repeats=20)
         print(f"{wrong.total()} of {self.judge.asked} answers differ", *wrong, sep="\n")
         self.assertGreater(wrong.total(), 0)
+
+
+class BehindGateways(Case, gateway_kit.GatewayCase):
+    """The database is spread."""
+
+    def begin(self, layout):
+        nodes = self.begin_spread(layout)
+        self.days = 0
+        for _ in range(3):
+            self.write_new_group()
+        self.assert_split()
+        self.assert_same("new groups")
+        self.assertGreater(sum(node.gateway.metrics()["mended_replies_total"] for node in nodes), 0)
+        return nodes
+
+    def assert_same(self, after, consistency="all"):
+        self.write_new_group(consistency)
+        self.judge.wait_for_metadata()
+        shapes = (*answers_kit.SHAPES, "SELECT count(bytes) FROM new1, net WHERE host = 'h2'")
+        self.assertEqual(self.judge.differences(shapes), {}, f"after {after}")
+        print(f"after {after}: {self.judge.asked} right answers so far", flush=True)
+
+    def ask_through_others(self, node, is_over):
+        others = [other for other in self.judge.members() if other is not node]
+
+        def ask():
+            self.assertEqual(self.judge.differences(("SELECT count(*) FROM net", *SELECTIVE), 1, others), {})
+            return is_over()
+        pc.wait_for(f"{node.name} is fit again", ask, 180)
+
+    def check_planned_changes(self, layout):
+        first, second, *_ = self.begin(layout)
+        second.stop()
+        second.start()
+        self.assertEqual(self.judge.differences(answers_kit.SHAPES[::-1]), {}, "after a restart")
+        self.wait_all_fit()
+        self.run_job("drain", first.tcp)
+        self.assert_same("drain")
+        self.cluster.must("drain", "-cancel", first.tcp)
+        for factor in (layout.replicas + 1, layout.replicas):
+            self.set_replication(factor)
+            self.run_job("rebalance")
+            self.assert_same(f"replication {factor}")
+        self.assert_continuous_query_right()
+        directory = f"{self.cluster.root}/backup"
+        self.cluster.must("backup", directory)
+        self.cluster.must("restore", "-db", DATABASE, "-newdb", "restored", "-y", directory)
+        self.judge.database = "restored"
+        self.assert_same("restore")
+        self.assert_split()
+
+    def check_faults(self, layout):
+        _, crashed, emptied, dead = self.begin(layout)
+        self.cluster.let_the_leader_see()
+        crashed.kill()
+        self.judge.write_batch(START + 60 * MINUTE, "one")
+        self.assert_same("a crash", "one")
+        crashed.start(wait=False)
+        self.ask_through_others(crashed, lambda: crashed.status() and self.readiness(crashed.tcp) == "ok")
+        self.assertGreater(crashed.gateway.refusals("behind"), 0)
+        self.assert_same("the node returned")
+
+        self.cluster.let_the_leader_see()
+        self.wait_all_fit()
+        emptied.kill()
+        emptied.wipe()
+        emptied.start(wait=False)
+        self.ask_through_others(emptied, lambda: self.jobs() and all(job["finished"] for job in self.jobs()))
+        self.assert_same("a refill")
+
+        self.wait_all_fit()
+        dead.kill()
+        self.run_job("heal")
+        self.cluster.must("remove-data", "-force", dead.tcp)
+        self.assert_same("heal")
+
+    def test_planned_changes_with_one_replica(self):
+        self.check_planned_changes(gateway_kit.ONE_PLAIN)
+
+    def test_planned_changes_with_one_replica_and_tls(self):
+        self.check_planned_changes(gateway_kit.ONE_TLS)
+
+    def test_faults_with_two_replicas(self):
+        self.check_faults(gateway_kit.TWO_PLAIN)
+
+    def test_faults_with_two_replicas_and_tls(self):
+        self.check_faults(gateway_kit.TWO_TLS)
 
 
 if __name__ == "__main__":

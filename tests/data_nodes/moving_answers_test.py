@@ -3,12 +3,14 @@
 """Queries through every ready node stay right while a job changes the owners of a database that is kept together.
 
 Real nodes are compared with a single node. The fake can only count, so the test also checks the owners themselves.
+Behind gateways, the database is spread.
 """
 import collections
 import time
 
 import answers_kit
 import disk_kit
+import gateway_kit
 import operator_kit as kit
 import scenario
 import volume_kit
@@ -30,11 +32,14 @@ class Case(volume_kit.VolumeCase):
         single = self.enterContext(kit.Cluster(1))
         single.begin(1, copies=1)
         self.judge = answers_kit.Judge(self.cluster, single)
+        self.write_groups(GROUPS)
+        return nodes
+
+    def write_groups(self, count):
         self.days, self.points, self.wrong = 0, 0, collections.Counter()
-        for _ in range(GROUPS):
+        for _ in range(count):
             self.write_new_group()
         self.cluster.let_the_leader_see()
-        return nodes
 
     def choose_homes(self, *nodes):
         self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in nodes))
@@ -90,7 +95,7 @@ class Case(volume_kit.VolumeCase):
     def ask_until_joined(self, node):
         self.ask_until(f"{node.name} joins", lambda: node in self.owner_sets()[0])
 
-    def ask_to_the_end(self, job, owners, state="done"):
+    def ask_to_the_end(self, job, owners=None, state="done"):
         asked = self.judge.asked
         self.ask_until(f"job {job} ends", lambda: self.job(job)["finished"])
         self.assertGreater(self.judge.asked, asked, "no query ran during the job")
@@ -98,7 +103,8 @@ class Case(volume_kit.VolumeCase):
         print(f"job {job}: {self.wrong.total()} of {self.judge.asked} answers were wrong so far", flush=True)
         self.assertEqual(self.job(job)["state"], state, self.job(job))
         self.assertEqual(self.wrong, {})
-        self.assertEqual(set(self.owner_sets()), {frozenset(owners)})
+        if owners is not None:
+            self.assertEqual(set(self.owner_sets()), {frozenset(owners)})
 
     def disturb_before_the_join(self, job):
         """The job is paused, because a destination lacks the newest writes for a moment after its join."""
@@ -182,6 +188,58 @@ class Refills(Case):
         self.write_new_group()
         self.change_leader()
         self.ask_to_the_end(job, (first, second))
+
+
+class BehindGateways(Case, gateway_kit.GatewayCase):
+    def check_owners(self):
+        self.assert_split()
+
+    def drain_and_rebalance(self, layout):
+        nodes = self.begin_spread(layout, 3)
+        self.write_groups(4)
+        job = self.start("drain", nodes[0].tcp)
+        self.ask_until("a copy has begun", lambda: self.job(job)["percent"] > 0)
+        self.write_new_group()
+        self.change_leader()
+        self.ask_to_the_end(job)
+        self.assertEqual(self.cluster.owned_by(nodes[0]), set())
+        self.delete_points()
+        self.cluster.must("drain", "-cancel", nodes[0].tcp)
+        self.ask_to_the_end(self.start("rebalance"))
+        self.assertNotEqual(self.cluster.owned_by(nodes[0]), set())
+        return nodes
+
+    def check_one_replica(self, layout):
+        self.drain_and_rebalance(layout)
+        self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=2)
+        self.ask_to_the_end(self.start("rebalance"))
+        self.assertEqual({len(owners) for owners in self.owner_sets()}, {2})
+
+    def check_two_replicas(self, layout):
+        _, emptied, dead, _ = self.drain_and_rebalance(layout)
+        self.cluster.let_the_leader_see()
+        job = len(self.jobs()) + 1
+        disk_kit.restart(emptied, emptied.wipe)
+        self.ask_until("the refill starts", lambda: len(self.jobs()) >= job)
+        self.change_leader()
+        self.ask_to_the_end(job)
+        self.wait_all_fit()
+        dead.kill()
+        self.cluster.wait_down(dead)
+        self.ask_to_the_end(self.start("heal"))
+        self.assertEqual({len(owners) for owners in self.owner_sets()}, {2})
+
+    def test_one_replica(self):
+        self.check_one_replica(gateway_kit.ONE_PLAIN)
+
+    def test_one_replica_and_tls(self):
+        self.check_one_replica(gateway_kit.ONE_TLS)
+
+    def test_two_replicas(self):
+        self.check_two_replicas(gateway_kit.TWO_PLAIN)
+
+    def test_two_replicas_and_tls(self):
+        self.check_two_replicas(gateway_kit.TWO_TLS)
 
 
 class OldVolumes(Case):

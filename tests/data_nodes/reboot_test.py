@@ -5,6 +5,8 @@
 
 The test has network and mount namespaces of its own. Each host is a local address with a name in /etc/hosts, and a
 script stands in for ssh. Only real data nodes serve HTTPS, so the test needs them.
+
+With --gateways, the database is spread, each gateway reboots with its host, and no count may lack a point.
 """
 import concurrent.futures
 import contextlib
@@ -95,12 +97,14 @@ class Client(threading.Thread):
         self.counts += 1
         if old != before_loop:
             raise ValueError(f"counted {old} of the {before_loop} points from before the loop")
+        if every < settled and scenario.GATEWAYS:
+            raise ValueError(f"counted {every} of {settled} points")
         if every < settled:
             self.short_at.append(time.monotonic())
 
 
 class Reboot(unittest.TestCase):
-    downtime = DOWNTIME
+    downtime, index = DOWNTIME, "tsi1"
 
     def start_cluster(self):
         hosts = [(f"10.77.0.{at}", name) for at, name in enumerate((*METAS, *DATAS, BALANCER), 1)]
@@ -118,7 +122,8 @@ class Reboot(unittest.TestCase):
             pc.wait_for(f"{name} listens", lambda name=name: pc.request(name + ":8091", "GET", "/live")[0] == 200)
             cluster.add_meta(self.hosts[name])
         cluster.must("user", "create", USER, "-as-admin")
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", "together").returncode, 30, 0.5)
+        rule = "spread" if scenario.GATEWAYS else "together"
+        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", rule).returncode, 30, 0.5)
         self.hosts |= {name: self.start_data_node(name) for name in DATAS}
         for node in cluster.data:
             pc.wait_for(f"{node.name} listens", node.status, 30, 0.1)
@@ -140,10 +145,8 @@ class Reboot(unittest.TestCase):
                  "pprof-enabled": True, "pprof-auth-enabled": True}
         settings = dataclasses.replace(
             shipped_kit.SETTINGS, host=name, auth=True, meta_secret=SECRET, meta_tls=True, tcp_tls=(certificate, key),
-            index="tsi1", extra={**shipped_kit.SETTINGS.extra, "http": https})
-        node = data_node.DataNode(scenario.REAL, str(self.root / name), settings, (name + ":8088", name + ":8086"))
-        self.cluster.data.append(node)
-        return node.start(wait=False)
+            index=self.index, extra={**shipped_kit.SETTINGS.extra, "http": https})
+        return self.cluster.new_data(settings, (name + ":8088", name + ":8086")).start(wait=False)
 
     def start_balancer(self):
         files = self.authority.issue(BALANCER, "DNS:" + BALANCER)
@@ -160,6 +163,8 @@ class Reboot(unittest.TestCase):
                 order.unlink()
                 (folder / order.stem).unlink()
                 self.hosts[order.stem].stop()
+                if scenario.GATEWAYS and order.stem in DATAS:
+                    self.hosts[order.stem].gateway.stop()
                 time.sleep(self.downtime[order.stem])
                 (folder / order.stem).write_text(uuid.uuid4().hex)
                 self.hosts[order.stem].start(wait=False)
@@ -283,7 +288,14 @@ class Reboot(unittest.TestCase):
             self.assertEqual(query(f"SELECT count FROM counts LIMIT {len(stored[0]['series'][0]['values'])}"), stored)
         self.assertNotIn("continuous-query.recompute", self.cluster.must("events"))
 
-    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
+    def test_quick_reboots_behind_gateways(self):
+        if not scenario.GATEWAYS:
+            self.skipTest("it needs --gateways")
+        self.downtime, self.index = dict.fromkeys(DOWNTIME, 10), "inmem"
+        self.assert_reboots_unnoticed()
+        self.assertGreater(sum(gateway.refusals("behind") for gateway in self.cluster.gateways), 0)
+
+    def assert_reboots_unnoticed(self):
         client, first_interval = self.begin()
         last = self.holder().name
         with self.expecting_no_warning():
@@ -292,9 +304,14 @@ class Reboot(unittest.TestCase):
         self.assertEqual(list(self.booted_at), sorted(self.hosts, key=lambda name: name == last))
         self.assertEqual(client.failures, [])
         self.assert_downsampled(first_interval)
+        return client
+
+    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
+        client = self.assert_reboots_unnoticed()
         client.before_loop = client.acknowledged - 10
 
-        (owners,) = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}
+        owners, *others = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}
+        self.assertEqual(bool(others), scenario.GATEWAYS)
         self.cluster.must("maintenance", "start", owners[1])
         self.hosts[owners[1].split(":")[0]].stop()
         self.assertEqual(self.cluster.ctl("maintenance", "end", owners[1], "-wait", "0").returncode, 1)

@@ -1,0 +1,73 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""No query reads a returned node through its gateway, and the cluster says which nodes have one."""
+import re
+
+import operator_kit as kit
+import scenario
+import volume_kit
+from job_kit import DATABASE, lines
+from scenario import data_node, pc
+
+#: The test ends before any handoff is delivered.
+NO_DELIVERY = data_node.Settings(announce_interval="300ms", extra={
+    "hinted-handoff": {"retry-interval": "10m", "retry-max-interval": "10m"}})
+
+
+class Gateways(volume_kit.VolumeCase):
+    def test_a_returned_node_is_read_only_if_no_other_owner_can_answer(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        returned, other, asker = self.cluster.begin(3, settings=NO_DELIVERY)
+        self.cluster.create_database("alone", 1)
+        for name, homes in {DATABASE: f"{returned.tcp},{other.tcp}", "alone": returned.tcp}.items():
+            self.cluster.must("placement", "together", "-db", name, "-on", homes)
+            asker.write(name, lines(range(10)), consistency="all")
+        self.wait_readiness(returned, "ok")
+        returned.kill()
+        asker.write(DATABASE, lines(range(10, 30)))
+        pc.wait_for("the points are queued", asker.handoff_queues)
+        returned.start()
+
+        def counts():
+            """A real node picks an owner at random."""
+            return {asker.count(DATABASE) for _ in range(30)}
+        self.assertEqual(counts(), {30})
+        self.wait_readiness(returned, "catching-up")
+        self.assertEqual((counts(), returned.count(DATABASE), asker.count("alone")), ({30}, 10, 10))
+        self.assertGreater(returned.gateway.refusals("behind"), 0)
+        self.assertEqual([node.gateway.metrics()["shards_behind"] for node in self.cluster.data], [1, 0, 0])
+
+        other.kill()
+        pc.wait_for("the last owner is read", lambda: counts() == {10}, 30, 0.1)
+
+    def assert_reported(self, gated, status_line):
+        leader, addresses = self.cluster.leader(), {node.tcp for node in gated}
+
+        def in_metrics():
+            leader.get_json("/data-nodes?refresh=true")
+            text = pc.request(leader.http, "GET", "/metrics")[2].decode()
+            return set(re.findall(r'^almanac_data_node_gateway{.*"([\d.]+:\d+)".*} 1$', text, re.MULTILINE))
+        pc.wait_for(f"the metrics name {addresses}", lambda: in_metrics() == addresses, 70, 0.2)
+        shown = "".join(re.findall("Behind a gateway: .*", self.cluster.must("show", "-v")))
+        self.assertEqual(set(re.findall(r"[\d.]+:\d+", shown)), addresses)
+        pc.wait_for(f"the status says {status_line!r}", lambda: status_line == "".join(
+            re.findall(r"Gateways:? +(.*)", self.cluster.ctl("status").stdout)), 20, 0.2)
+
+    def test_all_some_or_no_nodes_have_a_gateway(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        first, second = self.cluster.begin(2, copies=1)
+        stages = (((first, second), "on all data nodes"), ((first,), f"on all data nodes except {second.tcp}"),
+                  ((), ""))
+        for number, (gated, status_line) in enumerate(stages, 1):
+            for node in {first, second}.difference(gated):
+                node.gateway.remove()
+            for node in (first, second):
+                volume_kit.write_to_all(node, range(16 * number))
+            self.cluster.wait_for_count(DATABASE, 16 * number)
+            self.assert_reported(gated, status_line)
+            self.assertEqual("gateway.md#limits" in self.cluster.must("placement"), len(gated) == 2)
+
+
+if __name__ == "__main__":
+    scenario.use_gateways()
+    scenario.main()
