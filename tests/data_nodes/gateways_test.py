@@ -1,7 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """No query reads a returned node through its gateway, and the cluster says which nodes have one."""
+import concurrent.futures
 import re
+import time
 
 import operator_kit as kit
 import scenario
@@ -14,19 +16,52 @@ NO_DELIVERY = data_node.Settings(announce_interval="300ms", extra={
     "hinted-handoff": {"retry-interval": "10m", "retry-max-interval": "10m"}})
 
 
-class Gateways(volume_kit.VolumeCase):
-    def test_a_returned_node_is_read_only_if_no_other_owner_can_answer(self):
-        self.cluster = self.enterContext(kit.Cluster(1))
+class Case(volume_kit.VolumeCase):
+    def begin_with_returned_node(self, servers):
+        """The first node has 10 of the database's 30 points, the second has all, and the third is no owner."""
+        self.cluster = self.enterContext(kit.Cluster(servers))
         returned, other, asker = self.cluster.begin(3, settings=NO_DELIVERY)
         self.cluster.create_database("alone", 1)
         for name, homes in {DATABASE: f"{returned.tcp},{other.tcp}", "alone": returned.tcp}.items():
             self.cluster.must("placement", "together", "-db", name, "-on", homes)
             asker.write(name, lines(range(10)), consistency="all")
         self.wait_readiness(returned, "ok")
+        if servers > 1:
+            self.cluster.let_the_leader_see()
         returned.kill()
         asker.write(DATABASE, lines(range(10, 30)))
         pc.wait_for("the points are queued", asker.handoff_queues)
-        returned.start()
+        return returned.start(), other, asker
+
+
+class NewLeader(Case):
+    def test_a_leader_that_has_not_seen_the_return_keeps_the_verdict(self):
+        returned, _, _ = self.begin_with_returned_node(3)
+        pc.wait_for("a verdict", lambda: returned.gateway.metrics()["shards_behind"], 30)
+        seen = set()
+
+        def change_leader():
+            """The pause delays the next leader's first reading of the node."""
+            returned.pause()
+            self.cluster.leader().kill()
+            self.cluster.leader()
+            time.sleep(1.5)
+            returned.resume()
+            self.wait_readiness(returned, "catching-up")
+
+        def is_judged_again():
+            seen.add(returned.gateway.metrics()["shards_behind"])
+            return judging.done()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            judging = pool.submit(change_leader)
+            pc.wait_for("the next leader judges the node", is_judged_again, 90)
+            judging.result()
+        self.assertEqual(seen, {1})
+
+
+class Reads(Case):
+    def test_a_returned_node_is_read_only_if_no_other_owner_can_answer(self):
+        returned, other, asker = self.begin_with_returned_node(1)
 
         def counts():
             """A real node picks an owner at random."""
@@ -40,6 +75,8 @@ class Gateways(volume_kit.VolumeCase):
         other.kill()
         pc.wait_for("the last owner is read", lambda: counts() == {10}, 30, 0.1)
 
+
+class Reports(Case):
     def assert_reported(self, gated, status_line):
         leader, addresses = self.cluster.leader(), {node.tcp for node in gated}
 

@@ -160,7 +160,7 @@ class Faults(Case):
             self.write_without(node)
 
     def kill_node_then_leader(self, node):
-        """The next leader has not seen the node return."""
+        """The next leader has not seen the node return, and lets it have clients until it has read the queues."""
         leader = self.cluster.leader()
         with self.excusing([node]):
             self.kill_node(node)
@@ -168,6 +168,7 @@ class Faults(Case):
             leader.kill()
             self.cluster.leader(seconds=60)
             leader.start()
+            self.wait_all_fit()
 
     def kill_host(self, node):
         with self.without_gateway(node):
