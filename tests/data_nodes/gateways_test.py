@@ -59,6 +59,23 @@ class NewLeader(Case):
         self.assertEqual(seen, {1})
 
 
+class TwoReturns(Case):
+    def test_each_shard_is_read_from_the_owner_that_has_no_handoff_pending_for_it(self):
+        first, second, asker = self.begin_with_returned_node(1)
+        self.cluster.create_database("side", 2)
+        self.cluster.must("placement", "together", "-db", "side", "-on", f"{first.tcp},{second.tcp}")
+        first.write("side", lines(range(10)), consistency="all")
+        second.kill()
+        first.write("side", lines(range(10, 30)))
+        pc.wait_for("the points are queued", first.handoff_queues)
+        second.start()
+        for node in (second, first):
+            self.wait_readiness(node, "catching-up")
+        pc.wait_for("each gateway refuses one shard", lambda: all(
+            node.gateway.metrics()["shards_behind"] == 1 for node in (first, second)), 20, 0.1)
+        self.assertEqual({asker.count(name) for name in (DATABASE, "side") * 30}, {30})
+
+
 class Reads(Case):
     def test_a_returned_node_is_read_only_if_no_other_owner_can_answer(self):
         returned, other, asker = self.begin_with_returned_node(1)
