@@ -11,13 +11,17 @@ namespace almanac::server {
 
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
                                          const std::set<NodeId>& restarted) {
-  const auto is_fit = [&](const fitness::JudgedCopy& copy) {
-    return IsFit(copy.conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id());
-  };
   std::map<NodeId, ReadVerdict> verdicts;
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
     if (shard.owners.size() < 2) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
+    fitness::Conditions waived;
+    const auto is_fit = [&](const fitness::JudgedCopy& copy) {
+      return IsFit(copy.conditions.Without(waived), fitness::Purpose::kRead) &&
+             !restarted.contains(copy.id());
+    };
+    // The next best owner is one that waits only for the handoff of other shards.
+    if (std::ranges::none_of(judged.copies, is_fit)) waived.Set(fitness::Condition::kCatchingUp);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     for (const fitness::JudgedCopy& copy : judged.copies) {
       if (fit_count == (is_fit(copy) ? 1 : 0)) continue;

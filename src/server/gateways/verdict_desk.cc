@@ -45,20 +45,27 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
   const auto cluster = store_.view()->cluster;
   const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
   std::set<NodeId> unfit;
+  std::set<NodeId> restarted;
+  bool can_reuse = true;
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
     // After a power cut, the gateway can know of a new start before any connection has broken.
     const bool has_new_start =
         node.gateway_start && starts.contains(id) && node.gateway_start != starts.at(id);
-    if (has_new_start || census_.MayHaveRestarted(report, id) ||
-        !IsFit(judge.OfNode(id), fitness::Purpose::kRead)) {
-      unfit.insert(id);
+    const fitness::Conditions conditions = judge.OfNode(id);
+    if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
+    if (!has_new_start && !census_.MayHaveRestarted(report, id)) continue;
+    unfit.insert(id);
+    restarted.insert(id);
+    // Such a restart changes the verdicts, but not their inputs before the next report.
+    if (IsBarredOnlyBy(conditions, fitness::Purpose::kRead, fitness::Condition::kCatchingUp)) {
+      can_reuse = false;
     }
   }
   Inputs inputs{report.shards, cluster->index(), unfit};
-  if (inputs == inputs_) return;
-  inputs_ = std::move(inputs);
-  verdicts_ = JudgeReads(judge, unfit);
+  if (can_reuse && inputs == inputs_) return;
+  inputs_ = can_reuse ? std::move(inputs) : Inputs();
+  verdicts_ = JudgeReads(judge, restarted);
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
