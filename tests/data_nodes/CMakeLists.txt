@@ -145,3 +145,23 @@ almanac_matrix_test(fake_nodes_matrix_test 7200 "cluster;long")
 almanac_matrix_test(real_nodes_matrix_test 1800 "real-nodes;long" --nodes real --minutes 14)
 set_tests_properties(fake_nodes_matrix_test PROPERTIES PROCESSORS 2)
 set_tests_properties(real_nodes_matrix_test PROPERTIES PROCESSORS 1)
+
+# Scenarios behind gateways. They are skipped without nft, or without the right to create a network namespace.
+function(almanac_gateway_test name script timeout labels)
+  add_test(NAME ${name}
+           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py ${ARGN} --gateways
+                   --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
+                   $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway> $<TARGET_FILE:almanac-fake-data-node>)
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77 LABELS "${labels}")
+endfunction()
+almanac_gateway_test(fake_nodes_gateways_test gateways_test 240 cluster Reads)
+almanac_gateway_test(fake_nodes_gateway_changes_test gateways_test 400 "cluster;long" NewLeader TwoReturns Reports)
+almanac_gateway_test(real_nodes_gateways_test gateways_test 400 "real-nodes;long" --nodes real)
+foreach(name answers_test moving_answers_test)
+  almanac_gateway_test(real_nodes_gateway_${name} ${name} 2400 "real-nodes;long" BehindGateways --nodes real)
+endforeach()
+almanac_gateway_test(real_nodes_gateway_queries_test generated_queries_test 2400 "real-nodes;long" --nodes real)
+almanac_gateway_test(real_nodes_gateway_reboot_test reboot_test 3600 "real-nodes;long" --nodes real
+                     -k behind_gateways -k every_host)
+almanac_gateway_test(real_nodes_gateway_matrix_test matrix_test 1200 "real-nodes;long" --nodes real --minutes 5)
+set_tests_properties(real_nodes_gateway_matrix_test PROPERTIES PROCESSORS 1)

@@ -17,6 +17,9 @@ NO_DELIVERY = data_node.Settings(announce_interval="300ms", extra={
 
 
 class Case(volume_kit.VolumeCase):
+    def setUp(self):
+        self.assertTrue(scenario.GATEWAYS, "run this test with --gateways")
+
     def begin_with_returned_node(self, servers):
         """The first node has 10 of the database's 30 points, the second has all, and the third is no owner."""
         self.cluster = self.enterContext(kit.Cluster(servers))
@@ -123,5 +126,4 @@ class Reports(Case):
 
 
 if __name__ == "__main__":
-    scenario.use_gateways()
     scenario.main()
