@@ -136,7 +136,8 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
   const OperationKind kind = operation.kind;
   const model::Node* node = DataNodeWithId(at.cluster, operation.node);
   ShardObservation seen;
-  const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census;
+  const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census &&
+                          kind != OperationKind::kIdentify;
   if (std::string why = is_undoing ? WhyUndoingFails(at, operation, *env_.census()) : "";
       !why.empty()) {
     seen = Observed(OperationCode::kFailed, std::move(why));

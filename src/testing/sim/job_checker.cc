@@ -95,6 +95,11 @@ void JobChecker::OnEntry(const model::Cluster& before, const model::Command& com
       const NodeId node = owner.node_id;
       if (server::DataNodeWithId(after, node) == nullptr) {
         history.is_loss_known = history.is_loss_known || was.owners->size() == 1;
+        // The operator has given the shard up, so any copy that its new owner has now counts.
+        for (const NodeId heir : world_.Owners(shard)) {
+          if (was.owners->size() == 1 && IsOld(shard, heir))
+            world_.node(heir).copies.at(shard).is_old = false;
+        }
       } else if (!is.owners->Contains(node)) {
         CheckDisowning(before, command, shard, node);
       } else if (model::DisksOf(before).IsDisplaced(shard, node) &&

@@ -81,13 +81,24 @@ void StepReplay::CheckDisksBeforeDisowning() {
   // Apply() would reject the command, unless a drop has merged the copy into the emptied owners.
   const bool is_merged =
       task_.kind == TaskKind::kDrop && step != nullptr && step->to == TaskStep::kRetire;
+  const bool is_undone = step != nullptr && step->result >= TaskResult::kCancelled;
+  const auto keep_owner = [&](const std::string& why) {
+    Finish(is_undone ? step->result : TaskResult::kNodeFailed,
+           Address(leaving) + " stays an owner, because " + why);
+  };
   if (!is_merged && OwnerDisks(absent).IsLastSound(leaving)) {
-    const bool is_undone = step != nullptr && step->result >= TaskResult::kCancelled;
-    return Finish(
-        is_undone ? step->result : TaskResult::kNodeFailed,
-        Address(leaving) + " stays an owner, because the others have changed their disks");
+    return keep_owner("the others have changed their disks");
   }
-  if (Ask({Kind::kIdentify, leaving}) != nullptr) action_ = command;
+  const ShardObservation* seen = Ask({Kind::kIdentify, leaving}, {Code::kFailed});
+  if (seen == nullptr) return;
+  // This wait has its own bound: the node's outage may have used up the patience for nodes.
+  if (seen->code == Code::kOk) {
+    action_ = command;
+  } else if (IsOverdue(WaitCause::kDisk)) {
+    keep_owner(seen->reason);
+  } else {
+    action_ = TaskRetry{checkpoint_, WaitCause::kDisk, seen->reason};
+  }
 }
 
 std::string StepReplay::PossibleLoss(bool has_proof) const {

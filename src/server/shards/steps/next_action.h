@@ -115,7 +115,7 @@ struct ShardObservation {
 };
 
 /// Why a task waits. Each cause has its own bound.
-enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow };
+enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow, kDisk };
 
 /// What the leader has done in a task's current step. Losing it only repeats the step.
 struct StepMemory {
