@@ -16,6 +16,7 @@ almanac_package_test(chart_tls_test "real-nodes;long" 1200 installed_test.py Cha
 almanac_package_test(chart_of_reference_test "real-nodes;long" 900 installed_test.py Others.test_the_references_chart)
 almanac_package_test(plain_manifests_test "real-nodes;long" 1200 installed_test.py Others.test_the_plain_manifests)
 almanac_package_test(chart_routine_test "real-nodes;long" 2400 routine_test.py Routine.test_with_helm)
+almanac_package_test(chart_gateways_test "real-nodes;long" 1500 routine_test.py Routine.test_gateways_go_in_and_out)
 almanac_package_test(chart_losses_test "real-nodes;long" 1200 routine_test.py Routine.test_lost_volume_and_lost_meta_servers)
 almanac_package_test(chart_by_hand_test "real-nodes;long" 1500 routine_test.py Routine.test_with_rendered_manifests)
 almanac_package_test(compose_test "real-nodes;long" 900 compose_test.py)

@@ -75,6 +75,18 @@ class Rendered(unittest.TestCase):
         self.assertEqual(render("existingSecret=s", "scaling=null", "data.startDelaySeconds=null",
                                 "data.stopDelaySeconds=null"), render("existingSecret=s"))
 
+    def test_a_gateway_gets_its_nodes_settings_and_no_privilege(self):
+        on = "existingSecret=s", "gateway.enabled=true"
+        objects = render(*on, "zones.enabled=true", "tls.secretName=tls", "data.env.A=b")
+        pod = objects["StatefulSet", "x-data"]["spec"]["template"]["spec"]
+        node, gateway, _ = pod["containers"]
+        self.assertEqual((gateway["env"][1:], gateway["securityContext"]), (node["env"], node["securityContext"]))
+        self.assertEqual([container["name"] for container in pod["initContainers"]], ["hosts", "zone"])
+        self.assertEqual(objects["NetworkPolicy", "x-data"]["spec"]["ingress"][1],
+                         {"ports": [{"port": 8086}, {"port": 8090}]})
+        self.assertEqual(render(*on, "gateway.resources=null"), render(*on))
+        self.assertEqual(render(on[0], "gateway=null"), render(on[0]))
+
     def test_only_the_releases_pods_reach_the_ports_without_a_password(self):
         objects = render("backup.enabled=true")
         templates = [o["spec"].get("jobTemplate", o)["spec"]["template"] for (kind, _), o in objects.items()

@@ -13,6 +13,7 @@ import manifests
 from kit import pc, podman
 
 PASSWORD = "a first password"
+GATEWAYS = ("-f", kit.DEPLOY / "compose.gateways.yaml")
 ENGINE = """[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 http_proxy = false
@@ -60,13 +61,44 @@ class Compose(unittest.TestCase):
         first, second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
         with contextlib.ExitStack() as stack:
             self.start_engine(stack)
-            stack.push(lambda failure, *_: failure and self.compose("logs", "--tail=100"))
+            stack.callback(self.compose, *GATEWAYS, "down")  # Podman alone removes them in the wrong order.
+            stack.push(lambda failure, *_: failure and self.compose(*GATEWAYS, "logs", "--tail=100"))
             self.compose("up", "--detach", "--wait")
             first.write_points()
             self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
             self.compose("down")
             self.compose("up", "--detach", "--wait")
             self.assertEqual([first.count(), second.count()], [100, 100])
+            self.put_gateways_in_and_take_them_out(first, second)
+
+    def put_gateways_in_and_take_them_out(self, first, second):
+        def wait_replicated(measurement):
+            for value, client in enumerate((first, second)):
+                pc.wait_for("both replicas take a write", lambda c=client, v=value: c.post(
+                    "/write", f"{measurement} v=1 {v}", db="db", consistency="all")[0] == 204, 90, 1)
+            self.assertEqual([first.count(measurement), second.count(measurement)], [2, 2])
+
+        def has_gateway(number):
+            metrics = self.engine.execute("almanac-meta-1-1", "curl", "-sm5", f"http://data-{number}:8088/metrics")
+            return "\nalmanac_gateway_has_verdict 1" in metrics.stdout
+
+        for number in (1, 2):
+            self.assertFalse(has_gateway(number))
+            self.compose(*GATEWAYS, "up", "--detach", "--wait", f"gateway-{number}")
+            pc.wait_for("the gateway has a verdict", lambda n=number: has_gateway(n), 60, 1)
+            wait_replicated(f"in{number}")
+        self.compose(*GATEWAYS, "restart", "data-1", "gateway-2")
+        wait_replicated("restarted")
+        for number in (1, 2):
+            self.compose(*GATEWAYS, "rm", "--stop", "--force", f"gateway-{number}", f"data-{number}")
+            self.compose(*GATEWAYS, "rm", "--stop", "--force", f"network-{number}")
+            self.compose("up", "--detach", "--wait", f"data-{number}")
+            wait_replicated(f"out{number}")
+        self.assertEqual([has_gateway(1), has_gateway(2), first.count(), second.count()], [False, False, 100, 100])
+        self.compose("down", "--volumes")
+        self.compose(*GATEWAYS, "up", "--detach", "--wait")
+        first.write_points()
+        pc.wait_for("a new cluster has gateways", lambda: has_gateway(1) and has_gateway(2), 60, 1)
 
 
 if __name__ == "__main__":

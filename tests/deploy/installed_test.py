@@ -18,17 +18,7 @@ import release
 import released
 import sandbox
 from kit import harness, pc
-from release import HASTY, steps
-from tls_test import Authority
-
-
-def certificate_files(case, *names):
-    """The files of a TLS Secret. From now on, the test's requests use TLS."""
-    authority = Authority(str(case.cluster.root), "ca")
-    certificate, key = authority.issue(
-        "pods", ",".join(["DNS:localhost", *(f"DNS:{name}.{kubernetes.NAMESPACE}.svc" for name in names)]))
-    pc.TLS_CONTEXT = authority.context()
-    return {"tls.crt": certificate, "tls.key": key, "ca.crt": authority.file}
+from release import HASTY, certificate_files, steps
 
 
 class Chart(release.Case):

@@ -7,6 +7,7 @@ import images
 import kit
 import kubernetes
 from secured_cluster import manual
+from tls_test import Authority
 
 CHART = kit.DEPLOY / "helm/almanac"
 #: The node has as few as two cores.
@@ -26,6 +27,15 @@ def host(part, number):
 
 def flags(*settings):
     return [f"--set={setting}" for setting in (SMALL, *settings)]
+
+
+def certificate_files(case, *names):
+    """The files of a TLS Secret. From now on, the test's requests use TLS."""
+    authority = Authority(str(case.cluster.root), "ca")
+    certificate, key = authority.issue(
+        "pods", ",".join(["DNS:localhost", *(f"DNS:{name}.{kubernetes.NAMESPACE}.svc" for name in names)]))
+    kit.pc.TLS_CONTEXT = authority.context()
+    return {"tls.crt": certificate, "tls.key": key, "ca.crt": authority.file}
 
 
 class Case(kubernetes.Case):

@@ -11,7 +11,7 @@ import time
 import images
 import release
 import sandbox
-from release import CHART, host, steps
+from release import CHART, certificate_files, host, steps
 from traffic import SERIES, Traffic
 
 
@@ -79,6 +79,25 @@ class Routine(release.Case):
             self.helm("upgrade", "meta.replicas=5")
             self.assertEqual(self.members(), (5, 4))
         self.assert_nothing_lost(4)
+
+    def test_gateways_go_in_and_out(self):
+        """With TLS and the default waits. The third node owns nothing, so it reads through the others' gateways."""
+        def gateways():
+            return self.ctl("show", "-v").partition("Behind a gateway:")[2].partition("\n")[0].count(":8088")
+        files = certificate_files(self, "*.db-meta", "db-meta", "db-meta-api", "*.db-data", "db-data-api")
+        self.cluster.shell(*steps("TLS"), files)
+        self.helm("install", "data.replicas=3", "tls.secretName=db-tls")
+        self.start_traffic(homes=(0, 1))
+        with self.unnoticed("put in"):
+            self.follow(*steps("Gateways"))
+            self.wait_rolled_out()
+            self.until("all nodes answer through gateways", lambda: gateways() == 3)
+            self.assertIn("\nalmanac_gateway_has_verdict 1", self.kubectl(
+                "exec", "db-meta-0", "--", "curl", "-sS", host("data", 1) + ":8090/metrics"))
+        with self.unnoticed("taken out"):
+            self.helm("upgrade", "gateway.enabled=false")
+            self.until("no node answers through a gateway", lambda: gateways() == 0)
+        self.assert_nothing_lost(3)
 
     def test_lost_volume_and_lost_meta_servers(self):
         """Without a start delay, only the leader's decision keeps clients from the empty node."""

@@ -47,6 +47,12 @@ data:
   # A pod that is told to stop leaves the Service, and then serves its last requests for this long.
   stopDelaySeconds: 10
 
+gateway:
+  # Runs influxd-gateway from meta.image in each data pod, so that spread databases give right answers. See docs/gateway.md.
+  enabled: false
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+
 # What `helm upgrade` does when meta.replicas or data.replicas changes.
 scaling:
   # The time to drain and remove nodes. Keep it 30 s below Helm's --timeout, which is 300 s by default.

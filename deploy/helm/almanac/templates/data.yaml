@@ -21,14 +21,35 @@
   (print . "ENABLED") "true" (print . "CERTIFICATE") "/run/tls/tls.crt" (print . "PRIVATE_KEY") "/run/tls/tls.key") }}
 {{- end }}
 {{- end }}
+{{- $gateway := .Values.gateway | default dict }}
+{{- if $gateway.enabled }}
+{{- $env = set $env "INFLUXDB_BIND_ADDRESS" (print $host ":8088") }}
+{{- end }}
 {{- /* `helm upgrade --reuse-values` does not supply the defaults of the delays. */}}
 {{- $delay := int (dig "stopDelaySeconds" 10 .Values.data) }}
 {{- include "almanac.statefulSet" (list . "data") }}
       terminationGracePeriodSeconds: {{ add $delay 60 }}
       {{- if .Values.zones.enabled }}
       serviceAccountName: {{ .Release.Name }}-data
-      # Only this container gets a token for the Kubernetes API. The data node's image has curl.
+      {{- end }}
+      {{- if or .Values.zones.enabled $gateway.enabled }}
       initContainers:
+      {{- end }}
+      {{- if $gateway.enabled }}
+        # A data node advertises the name that it binds. For the node alone, this file maps that name to loopback, which
+        # leaves port 8088 of the pod's address to the gateway.
+        - name: hosts
+          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          command: [/bin/sh, -ec, '{ echo "127.0.0.1 $0"; cat /etc/hosts; } >/run/hosts/hosts', "{{ $host }}"]
+          env:
+            {{- include "almanac.podNames" . | nindent 12 }}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          volumeMounts:
+            - {name: hosts, mountPath: /run/hosts}
+      {{- end }}
+      {{- if .Values.zones.enabled }}
+        # Only this container gets a token for the Kubernetes API. The data node's image has curl.
         - name: zone
           {{- include "almanac.container" .Values.data | nindent 10 }}
           command: [/bin/bash, /run/setup/setup.sh, zone]
@@ -69,6 +90,38 @@
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: tmp, mountPath: /tmp}
             {{- include "almanac.tlsMount" . | nindent 12 }}
+        {{- if $gateway.enabled }}
+            - {name: hosts, mountPath: /etc/hosts, subPath: hosts, readOnly: true}
+        - name: gateway
+          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          command: [/usr/bin/influxd-gateway, run, -config, /dev/null]
+          args: [-listen, "[$(POD_IP)]:8088", -node, "127.0.0.1:8088", -metrics, ":8090"]
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
+            {{- include "almanac.podNames" . | nindent 12 }}
+            {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
+            {{- include "almanac.env" (list $env .Values.data.env) | trim | nindent 12 }}
+          ports:
+            - {name: gateway-metrics, containerPort: 8090}
+          livenessProbe:
+            httpGet: {path: /metrics, port: gateway-metrics}
+            timeoutSeconds: 5
+            terminationGracePeriodSeconds: 5
+          lifecycle:
+            # The gateway stops after its node.
+            preStop:
+              exec:
+                command:
+                  - /bin/sh
+                  - -c
+                  - while curl -sm 5 localhost:8090/metrics | grep -qx 'almanac_gateway_node_up 1'; do sleep 1; done
+          resources: {{ dig "resources" (dict "requests" (dict "cpu" "50m" "memory" "128Mi")) $gateway | toJson }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/influxdb, readOnly: true}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
+        {{- end }}
         # Adds the data node to the cluster. The pod is ready only while the node is a member and fit for clients.
         - name: join
           {{- include "almanac.toolContainer" . | nindent 10 }}
@@ -92,6 +145,9 @@
             {{- include "almanac.tlsMount" . | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- if $gateway.enabled }}
+        - {name: hosts, emptyDir: {}}
+        {{- end }}
         - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
         {{- include "almanac.tlsVolume" . | nindent 8 }}
         {{- if .Values.zones.enabled }}

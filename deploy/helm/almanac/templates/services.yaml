@@ -59,7 +59,7 @@ spec:
         - podSelector:
             matchLabels: {{ include "almanac.labels" (list $ .) }}
         {{- end }}
-    - ports: [{port: {{ first $ports }}}]
+    - ports: [{port: {{ first $ports }}}{{ if and (eq $part "data") ($.Values.gateway).enabled }}, {port: 8090}{{ end }}]
       {{- with $.Values.networkPolicy.clients }}
       from: {{ toJson . }}
       {{- end }}
