@@ -31,6 +31,8 @@ class Case(volume_kit.VolumeCase):
         self.wait_readiness(returned, "ok")
         if servers > 1:
             self.cluster.let_the_leader_see()
+        for server in self.cluster.nodes:  # A server notices a restart only after its first call to the node.
+            server.get_json("/data-nodes?refresh=true")
         returned.kill()
         asker.write(DATABASE, lines(range(10, 30)))
         pc.wait_for("the points are queued", asker.handoff_queues)
@@ -38,7 +40,7 @@ class Case(volume_kit.VolumeCase):
 
 
 class NewLeader(Case):
-    def test_a_leader_that_has_not_seen_the_return_keeps_the_verdict(self):
+    def test_the_next_leader_keeps_the_verdict(self):
         returned, _, _ = self.begin_with_returned_node(3)
         pc.wait_for("a verdict", lambda: returned.gateway.metrics()["shards_behind"], 30)
         seen = set()

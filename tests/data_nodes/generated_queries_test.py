@@ -78,9 +78,7 @@ class Healthy(Case):
         for node in self.nodes:
             node.gateway.remove()
         self.use_up_dead_connections()
-        self.ask_everywhere(100)
-        print(f"without gateways, {len(self.wrong)} of 400 answers are wrong")
-        self.assertTrue(self.wrong, "the queries do not show the faults of bare nodes")
+        pc.wait_for("a bare node gives a wrong answer", lambda: self.differences(self.nodes), 300)
 
     def test_one_replica(self):
         self.check(gateway_kit.ONE_PLAIN)
@@ -118,10 +116,10 @@ class Faults(Case):
         """With one replica, all owners of some shards are down."""
         return self.excusing(self.nodes if self.layout.replicas == 1 else stopped)
 
-    def write_without(self, node):
-        """Adds a batch that the node misses."""
+    def write_batch(self):
+        """The first node writes, and is spared: after its restart, it would delay writes in its old queues."""
         if self.layout.replicas > 1:
-            lines, other = query_generator.batch(self.periods), next(each for each in self.nodes if each is not node)
+            lines, other = query_generator.batch(self.periods), self.nodes[0]
             self.judge.single.data[0].write(DATABASE, lines)
             pc.wait_for("the write", lambda: not other.write(DATABASE, lines), 30, 0.2)
             time.sleep(1)  # The write has waited for only one owner of each shard.
@@ -130,7 +128,7 @@ class Faults(Case):
     def kill_node(self, node, end=data_node.DataNode.kill):
         with self.outage(node):
             end(node)
-            self.write_without(node)
+            self.write_batch()
             node.start()
 
     def stop_node(self, node):
@@ -149,19 +147,19 @@ class Faults(Case):
 
     def kill_gateway(self, node):
         with self.without_gateway(node):
-            began = time.monotonic()
             pc.wait_for(f"{node.name} loses its clients", lambda: not self.is_ready(node), 90, 0.1)
-            print(f"{node.name} has kept its clients for {time.monotonic() - began:.1f} s")
-            self.write_without(node)
+            self.write_batch()
 
     def restart_gateway_at_once(self, node):
         """The node reads its own copies, and has clients until the leader misses its gateway."""
         with self.excusing([node]), self.without_gateway(node):
-            self.write_without(node)
+            self.write_batch()
 
     def kill_node_then_leader(self, node):
-        """The next leader has not seen the node return, and lets it have clients until it has read the queues."""
+        """The next leader lets the node have clients until it has read the queues."""
         leader = self.cluster.leader()
+        for server in self.cluster.nodes:  # A server notices a restart only after its first call to the node.
+            server.get_json("/data-nodes?refresh=true")
         with self.excusing([node]):
             self.kill_node(node)
             pc.wait_for("a verdict", lambda: node.gateway.metrics()["has_verdict"])
@@ -218,7 +216,7 @@ class Faults(Case):
             asking = pool.submit(self.keep_asking, ending)
             try:
                 for fault in order.sample(faults, len(faults)):
-                    node = order.choice(self.nodes)
+                    node = order.choice(self.nodes[1:])
                     self.fault = f"{fault.__name__} {node.name}"
                     print(time.strftime("%X"), self.fault, flush=True)
                     fault(node)

@@ -26,7 +26,8 @@ TRANSFORMS = ("difference({})", "derivative({}, 1h)", "cumulative_sum({})", "mov
 SOURCES = ("wide", "wide", "wide", "narrow", "rp.wide", "db.rp.narrow", "narrow, wide", "nothing, wide",
            "/^(wide|narrow)$/", "/^nar/")
 SHOWS = ("SHOW TAG KEYS FROM {}", "SHOW FIELD KEYS FROM {}", "SHOW SERIES FROM {} WHERE {}",
-         "SHOW TAG VALUES FROM {} WITH KEY = host WHERE {}", "SHOW MEASUREMENTS WITH MEASUREMENT = {} WHERE host = 'h2'",
+         "SHOW TAG VALUES FROM {} WITH KEY = host WHERE {}",
+         "SHOW MEASUREMENTS WITH MEASUREMENT = {} WHERE host = 'h2'",
          "SHOW SERIES EXACT CARDINALITY FROM {} WHERE {}", "SHOW TAG VALUES EXACT CARDINALITY FROM {} WITH KEY = host")
 
 
