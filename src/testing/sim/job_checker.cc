@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "model/conditions/observations.h"
+#include "model/jobs/copy_records.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/census/lost_shards.h"
@@ -164,6 +165,12 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
   const model::ShardView view = model::FindShard(world_.cluster(), shard);
   const std::vector<NodeId> owners = world_.Owners(shard);
   if (!view || !view.is_live || server::IsGivenUp(world_.cluster(), shard)) return;
+  // An interrupted upload is removed at once, because no node can read it and it may fill the disk.
+  const model::CopyRecord* record = model::CopyRecordsOf(world_.cluster()).Find(shard, node);
+  if (record != nullptr && record->origin == model::CopyOrigin::kUnfinished &&
+      OnlyOn(shard, node, {}) != shards.at(shard).settled) {
+    return;
+  }
   const auto has_consent = [&](NodeId each) { return HasConsent(world_.cluster(), shard, each); };
   const auto is_unnoticed = [&](NodeId owner) {
     return HasJustStarted(owner) || (IsUnrecorded(owner) && !world_.node(owner).is_up);
