@@ -109,6 +109,22 @@ class StruckJobs(VolumeCase):
         self.assert_only_on([kept, restored], range(2000))
         self.assertEqual([node.count(DATABASE, "dropped") for node in (kept, restored)], [0, 0])
 
+    def test_a_requested_repair_warns_of_an_old_disk_and_leaves_its_conflicts_to_heal(self):
+        kept, restored = self.begin_together(2, {"auto-refill": "false"})
+        kept.write(DATABASE, [f"o v=1i {START}"], consistency="all")
+        volume = self.snapshot(restored)
+        restored.write(DATABASE, [f"o v=2i {START}"], consistency="all")
+        self.swap(restored, volume)
+        self.wait_readiness(restored, "incomplete")
+        self.cluster.let_the_leader_see()
+        done = self.cluster.ctl("entropy", "repair", "1", "-wait", "60s")
+        self.assertIn("merges a copy from an old disk", done.stdout + done.stderr)
+        self.assertEqual(done.returncode, 0, done)
+        self.assert_ends(self.start("heal"), seconds=150)
+        for node in (kept, restored):
+            values = node.read_shard(DATABASE, 1)
+            self.assertEqual([value for (series, _, _), value in values.items() if series == b"o"], [2], node.name)
+
     def test_the_homes_are_restored_when_a_joined_destination_is_removed(self):
         sources = self.begin_together(2)
         self.cluster.must("placement", "together", "-db", DATABASE)

@@ -218,6 +218,9 @@ void LiftProvenMarks(Draft& draft, const ShardJob& job, ShardTask& task, const A
       // The repair has not read an absent owner.
       if (std::ranges::any_of(job.absent, [&](NodeId node) { return owners.Contains(node); }))
         return;
+      // A repair leaves conflicting values alone, so an old disk still has its outdated ones.
+      const OwnerDisks disks = OwnerDisksInDraft(draft, shard, {});
+      if (step.differing_values > 0 && !disks.sound.empty() && !disks.old.empty()) return;
       NoteLossIfAllDisplaced(draft, job, shard, entry);
     }
     DropDisplaced(draft, {shard}, NodeId());

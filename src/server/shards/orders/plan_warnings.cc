@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "server/census/lost_shards.h"
@@ -25,9 +26,26 @@ bool IsGoneEverywhere(const model::Cluster& cluster, const CensusReport& census,
   });
 }
 
+void WarnOfOldDiskMerges(PlannedJob* planned) {
+  const model::Cluster& cluster = *planned->cluster;
+  std::vector<ShardId> merged;
+  for (const model::ShardTask& task : planned->tasks) {
+    const model::ShardView shard = model::FindShard(cluster, task.shard);
+    if (task.kind != model::TaskKind::kRepair || !shard) continue;
+    const model::OwnerDisks disks = DisksOfOwners(DisksOf(cluster), task.shard, *shard.owners);
+    if (!disks.old.empty() && !disks.sound.empty()) merged.push_back(task.shard);
+  }
+  if (merged.empty()) return;
+  std::ranges::sort(merged);
+  planned->plan.warnings.push_back(
+      "the job merges a copy from an old disk into " + NameShards(merged) +
+      ", so points that were deleted since come back; `heal` replaces such a copy instead");
+}
+
 }  // namespace
 
 void WarnOfReplicaMerges(const std::vector<placement::Shard>& shards, PlannedJob* planned) {
+  WarnOfOldDiskMerges(planned);
   std::set<ShardId> differing;
   for (const placement::Shard& shard : shards) {
     const model::ShardVerdict* verdict =
