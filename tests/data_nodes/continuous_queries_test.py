@@ -97,6 +97,18 @@ class ContinuousQueries(QuerierCase):
         holder.stop()
         self.assertEqual((self.bad_intervals(), self.gaps()), ({}, []))
 
+    def test_a_holder_without_its_gateway_postpones_its_runs(self):
+        holder, other = self.begin(2)
+        if not hasattr(holder, "gateway"):
+            self.skipTest("it needs --gateways")
+        self.serving = [other]
+        holder.gateway.kill()
+        time.sleep(30)
+        holder.gateway.start()
+        self.maintain("end", holder)
+        self.serving = [other, holder]
+        self.assertEqual((self.bad_intervals(), self.gaps()), ({}, []))
+
     def test_a_drained_holder_is_removed_without_a_gap(self):
         (holder,) = self.begin(1, owners=3)
         self.serving.remove(holder)

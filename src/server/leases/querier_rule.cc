@@ -162,6 +162,14 @@ QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
   is_catching_up_ = false;
   // The census will soon know whether the holder has restarted, and what it has missed.
   if (roster_.HasJustReturned(at, holder)) return {StepKind::kPause};
+  // A holder that the leader cannot reach probably gets no writes either, as without its gateway.
+  // If all nodes seem down, the leader's own network may be at fault.
+  const auto is_down = [](const auto& each) { return each.second.state == QuerierState::kDown; };
+  if (at.facts.Of(holder).state == QuerierState::kDown &&
+      !std::ranges::all_of(at.facts.nodes, is_down)) {
+    const bool is_awaited = at.now - HolderActiveAt(at) < kQuerierPauseMax;
+    return {is_awaited ? StepKind::kPause : StepKind::kRefuse};
+  }
   if (MayHolderHaveRestarted(at)) return EndGap(at, holder);
   // The intervals that a pause postpones are lost if the holder stops.
   const bool stops_soon =

@@ -177,6 +177,20 @@ TEST(QuerierRule, AHolderThatOnlyPausesKeepsItsLease) {
   EXPECT_EQ(world.CountBad(), 0);
 }
 
+TEST(QuerierRule, AHolderThatAsksButCannotBeReachedComputesNothing) {
+  for (const minutes outage : {minutes(9), minutes(12)}) {
+    QuerierWorld world({kNodeA, kNodeB});
+    world.facts.nodes[kNodeA].state = QuerierState::kDown;
+    world.Run(outage);
+    EXPECT_GT(world.CountBad(), 100);
+    world.Return(kNodeA);
+    world.Run(seconds(5));
+    EXPECT_EQ(world.holder(), outage < kQuerierPauseMax ? kNodeA : kNodeB);
+    EXPECT_EQ(world.CountBad() == 0, outage < kQuerierPauseMax);
+    EXPECT_EQ(world.gaps.empty(), outage < kQuerierPauseMax);
+  }
+}
+
 TEST(QuerierRule, ALongRunKeepsTheLeaseForTenMinutesMore) {
   QuerierWorld world({kNodeA, kNodeB});
   world.run_time = minutes(3);
