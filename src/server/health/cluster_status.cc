@@ -143,10 +143,11 @@ void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
                                              last_run == WallTime() ? facts.now : last_run);
   HealthReason reason{
       .code = "continuous-queries-unsafe", .text = advice.cause, .advice = advice.remedy};
+  // The tool would print a note's command in place of its advice.
+  if (!stopped_since) return status->notes.push_back(std::move(reason));
   if (!advice.needs_outage) {
     reason.commands = {"influxd-ctl maintenance start " + ShellWord(advice.address)};
   }
-  if (!stopped_since) return status->notes.push_back(std::move(reason));
   reason.code = "continuous-queries-stopped";
   reason.text = "no data node runs the continuous queries: " + reason.text;
   reason.advice = "start a data node that is down, or " + reason.advice;

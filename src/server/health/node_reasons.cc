@@ -89,6 +89,8 @@ HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& no
                       .text = DataNodeName(node) + " is down: " + node.problem,
                       .advice = "start or restart it; only if it is lost permanently, ",
                       .dangerous = {DataNodeRemoval(census, node)}};
+  if (node.gateway_start)
+    reason.advice.insert(0, "start its gateway if that has stopped, or else ");
   if (CanHealReplace(census, node)) {
     reason.advice += "restore its replicas and remove it";
     reason.commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)};

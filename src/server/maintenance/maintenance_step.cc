@@ -106,9 +106,9 @@ class MaintenanceStep {
     if (!bar) return {};
     // Any other condition is a fault that the mark must not hide, and a mark would block a refill.
     is_on_its_way_ = fitness::Conditions{kDown, kStarting, kCatchingUp, kQueuesUnknown}.Has(*bar);
-    AddNotReady(Describe(*bar, "it") +
-                    (bar == kDetached ? "; " + Remedy(kDetached, request_.address, {}) : ""),
-                /*is_permanent=*/bar == kDetached && request_.keeps_mark);
+    AddNotReady(
+        Describe(*bar, "it") + (is_on_its_way_ ? "" : "; " + Remedy(*bar, request_.address, {})),
+        /*is_permanent=*/bar == kDetached && request_.keeps_mark);
     return {};
   }
 

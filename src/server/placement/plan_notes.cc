@@ -22,7 +22,7 @@ constexpr std::size_t kNotedDatabasesMax = 5;
 std::string SplitNote(const std::set<std::string>& names, const std::string& remedy) {
   return NameDatabases(names) + (names.size() == 1 ? " is" : " are") +
          " split after this job, so some queries return nothing at random; " + remedy +
-         "; gateways on all data nodes also prevent that";
+         " (not needed if all data nodes have gateways)";
 }
 
 /// Removes `leaving` and adds `joining`. Either may be no node.
