@@ -251,6 +251,8 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
   }
   if (task_.kind == TaskKind::kRepair) return Advance(TaskStep::kMerge);
   const bool was_read = MayDonate(task_.source);
+  // Then perhaps no merge has shown that the destination runs on its recorded disk.
+  if (!was_read && Ask({Kind::kConfirm, task_.destination}) == nullptr) return;
   if (task_.kind == TaskKind::kMove) {
     const Owners leave =
         Disown(task_.source, {task_.destination}, was_read && source == Code::kUnlisted);
