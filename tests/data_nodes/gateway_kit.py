@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A spread database on four real nodes behind gateways, and a bare single node that judges its answers."""
 import dataclasses
-from collections.abc import Mapping
 
 import answers_kit
 import operator_kit as kit
@@ -28,12 +27,14 @@ SLOW_HANDOFF = {"hinted-handoff": {"retry-interval": "4s", "retry-max-interval":
 
 
 class GatewayCase(tls_kit.TlsCase, volume_kit.VolumeCase):
-    def begin_spread(self, layout: Layout, servers: int = 1, keys: Mapping[str, str] | None = None) -> list[Node]:
+    sections: data_node.Sections = SLOW_HANDOFF
+
+    def begin_spread(self, layout: Layout, servers: int = 1) -> list[Node]:
         if not (scenario.REAL and scenario.GATEWAYS):
             self.skipTest("it needs --nodes real and --gateways")
         self.layout = layout
-        self.form(data_node.Settings(announce_interval="300ms", index=layout.index, extra=SLOW_HANDOFF),
-                  {**volume_kit.REFILLING, **(keys or {})}, servers, layout.uses_tls)
+        self.form(data_node.Settings(announce_interval="300ms", index=layout.index, extra=self.sections),
+                  volume_kit.REFILLING, servers, layout.uses_tls)
         nodes = self.cluster.join_data(4, self.settings)
         self.cluster.create_database(DATABASE, layout.replicas)
         single = self.enterContext(kit.Cluster(1))

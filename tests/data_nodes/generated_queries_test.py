@@ -15,6 +15,7 @@ import time
 import gateway_kit
 import query_generator
 import scenario
+import shipped_kit
 from answers_kit import DATABASE, answer
 from scenario import data_node, harness, pc, shard_load
 
@@ -88,6 +89,9 @@ class Healthy(Case):
 
 
 class Faults(Case):
+    #: With a node's default pool, dead connections send writes to handoff long after a restart.
+    sections = {**shipped_kit.SECTIONS, **gateway_kit.SLOW_HANDOFF}
+
     def is_ready(self, node):
         """The manual tells load balancers to take no response for yes."""
         if not self.have_servers_failed:
