@@ -47,7 +47,7 @@ CONDITIONS = [
     Condition("detached", causes.detach, ("detached",)),
     Condition("just-emptied", causes.empty, ("disk-unknown",), is_fleeting=True),
     Condition("new-disk", causes.new_disk, ("displaced", "other-disk"), is_quick=True),
-    Condition("old-disk", causes.old_disk, ("displaced",)),
+    Condition("old-disk", causes.old_disk, ("displaced", "old-disk")),
     Condition("refilling", causes.refill, ("refilling",), Setup(shards={"auto-refill": "true"}), is_fleeting=True,
               needs_replica=True),
     Condition("missing", causes.lose_copies, ("missing",)),
