@@ -3,8 +3,10 @@
 """Hosts on which the playbooks run, and a client that writes and counts meanwhile."""
 import contextlib
 import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -66,8 +68,8 @@ class Traffic:
                 return request(balancer)
         return request(self.balancers[-1])
 
-    def count(self, end=40000):
-        statement = f"SELECT count(v) FROM telegraf..counted WHERE time < {self.first + end}s"
+    def count(self):
+        statement = "SELECT count(v) FROM telegraf..counted"
         series = self.through_a_balancer(lambda host: self.reader.query(statement, host))
         return series[0]["values"][0][1] if series else 0
 
@@ -117,6 +119,14 @@ class SiteTest(unittest.TestCase):
                 [*self.admin.prefix(), "LC_ALL=C.UTF-8", "ansible-playbook", "-i", "/root/cluster/inventory.yml",
                  "-vvv", "--diff", f"almanac.cluster.{playbook}", *options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def kill_site_at(self, text):
+        with self.start_play("site") as process:
+            try:
+                pc.wait_for(f"the playbook prints {text!r}", lambda: text in self.output(), 600, 0.05)
+            finally:
+                os.killpg(process.pid, signal.SIGKILL)
+        self.assert_no_secret(self.output())
 
     def output(self):
         return (self.admin.root / "root/play.log").read_text()

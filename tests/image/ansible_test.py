@@ -2,9 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the Ansible collection as docs/production.md says, on hosts with systemd and SSH, and with real data nodes."""
 import contextlib
-import os
 import re
-import signal
 import ssl
 import subprocess
 import sys
@@ -14,7 +12,6 @@ from pathlib import Path
 import ansible_kit as kit
 import production_test as production
 from ansible_kit import ROOT, Client, Traffic, repeating, run, shell_blocks, stopped
-from nspawn import pc
 
 import released  # isort: skip
 
@@ -46,6 +43,7 @@ class Life(kit.SiteTest):
         with contextlib.ExitStack() as stack:
             self.boot(stack, THREE.split(), admin="db1")
             self.rebuild(saved)
+            self.refuse_an_outage()
 
     def refuse_unfit_hosts(self):
         self.follow("Steps", slice(2))
@@ -63,6 +61,8 @@ class Life(kit.SiteTest):
         self.assertEqual(list(self.files.glob("*.secret")), [])
 
     def install(self):
+        self.kill_site_at("Added meta node")
+        self.kill_site_at("started the data node")
         self.assertRegex(self.follow("Steps"), '"OK')
         self.traffic = Traffic(self.admin, BALANCERS.split(), 9086, "reader")
         self.client("admin").query("CREATE CONTINUOUS QUERY sums ON telegraf BEGIN "
@@ -113,11 +113,7 @@ class Life(kit.SiteTest):
                                                      for port in (8086, 8088, 8091))]
         before, authority = served(), (self.files / "authority.pem").read_text()
         self.admin.shell(AGE_CERTIFICATES)
-        with self.start_play("site") as process:
-            try:
-                pc.wait_for("a server has restarted", lambda: "started the meta node" in self.output(), 600, 0.05)
-            finally:
-                os.killpg(process.pid, signal.SIGKILL)
+        self.kill_site_at("started the meta node")
         self.assertEqual(self.output().count("issued a certificate"), 3)
         self.assertEqual(len(stopped(self.play())), 5)
         self.assertEqual(served(), [(self.files / name / "host.crt").read_text() for name, _ in listeners])
@@ -180,6 +176,17 @@ class Life(kit.SiteTest):
         self.assertRegex(self.admin.shell('. /etc/default/influxd-backup; echo "$BACKUP_DIRECTORY"\n'
                                           'influxd-ctl backup -verify "$BACKUP_DIRECTORY"'), "^/var/backups/influxdb-2")
         self.assert_settled("-e", "almanac_restore=/var/backups/influxdb")
+
+    def refuse_an_outage(self):
+        self.client("admin").query("CREATE DATABASE single WITH REPLICATION 1", "db1")
+        self.admin.shell("influxd-ctl placement -db single -on db2:8088 together")
+        self.client("admin").write(["m v=1i 1"], "db1", db="single")
+        self.admin.shell("cd /root/cluster; mkdir -p host_vars\n"
+                         "echo 'almanac_data_settings: {http: {max-row-limit: 9999}}' >host_vars/db2.yml")
+        with self.unchanged():
+            self.play(failure='(?m)^ *"data node db2:8088 must not stop')
+        self.admin.shell("influxd-ctl maintenance start -force db2:8088; ssh db2 systemctl stop influxdb")
+        self.assertEqual(self.play(), ["db2: started the data node with influxdb.conf"])
 
 
 def released_file(path):

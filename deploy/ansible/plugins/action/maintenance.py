@@ -35,12 +35,12 @@ class ActionModule(Step):
             is_first_attempt = write(self._mark(self.host, each), "")
             try:
                 self._change("start", each)
-            except Failure:
+            except Failure as error:
                 if is_first_attempt:
                     self._mark(self.host, each).unlink()
                 if self.changes:  # The host's other node is in maintenance for nothing.
                     self.end(_NODES[0])
-                raise
+                raise Failure(*error.args, "see ansible.md#when-a-node-may-not-stop in the manual") from error
 
     def end(self, service: str = "") -> None:
         for each in [service] if service else _NODES[::-1]:

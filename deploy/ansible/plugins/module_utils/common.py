@@ -100,4 +100,4 @@ def install_packages(*packages: str) -> None:
 
 
 def journal(unit: str) -> list[str]:
-    return attempt("journalctl", "--unit", unit, "--lines", "12", "--output", "cat").stdout.splitlines()
+    return attempt("journalctl", "--unit", unit, "--lines", "30", "--output", "cat").stdout.splitlines()

@@ -49,7 +49,7 @@ class Service:
             uploads.append(program["path"])
         changes = [Path(path).name for path in (*uploads, *self._changed_files())]
         if not changes and (_PENDING / self.name).exists():
-            changes = ["the restart that an earlier run left open"]
+            changes = ["the files of an earlier run"]
         is_member = self.name in CONFIGS and bool(membership(self.name))
         return {"changes": changes, "uploads": uploads, "problems": list(self._problems(is_member)),
                 "is_serving": is_member and is_running(UNITS[self.name]),

@@ -15,6 +15,15 @@ from ..module_utils.common import Failure, Json, attempt, wait_until
 from .site import Site, address, host_of
 
 
+def _explained(line: str) -> str:
+    """With -o json, the tool also prints its error as JSON."""
+    try:
+        error = json.loads(line)["error"]
+        return "; ".join(error[key] for key in ("cause", "next") if key in error)
+    except (ValueError, KeyError, TypeError):
+        return line
+
+
 class Cluster:
     def __init__(self, site: Site, servers: list[str], warn: Callable[[str], None]) -> None:
         """`servers` must be members, because add-meta on another server would start a second cluster."""
@@ -32,7 +41,7 @@ class Cluster:
         done = self.attempt(*arguments)
         if done.returncode != 0:
             raise Failure(f"influxd-ctl {' '.join(map(str, arguments))} has failed:", *done.stdout.splitlines()[-5:],
-                          *done.stderr.splitlines())
+                          *map(_explained, done.stderr.splitlines()))
         if done.stderr.strip():
             self.warn(done.stderr.strip())
         return done.stdout

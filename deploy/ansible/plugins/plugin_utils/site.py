@@ -143,7 +143,7 @@ class Site:
         yield from _unknown("group", groups, [f"almanac_{service}" for service in SERVICES])
         for service in _PORTS:
             if not self.groups[service]:
-                yield f"the inventory has no host in the group almanac_{service}; check the file that -i names"
+                yield f"the inventory has no host in the group almanac_{service}; check -i, and any warning above"
         for host in self.hosts:
             if host == "localhost" or not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9.-]*(?<!\.)", host) \
                     or re.fullmatch(r"[\d.]+", host):
