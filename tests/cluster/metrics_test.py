@@ -105,7 +105,7 @@ class Scrapes(unittest.TestCase):
         self.assertLessEqual(labels.pop("event"), {"taken", "failed", "sent", "send_failed", "received"})
         self.assertLessEqual(len(labels.pop("outcome")), 8)
         self.assertEqual(labels.pop("reason"), {"unknown_base", "too_large", "rejected"})
-        self.assertEqual(labels.pop("health"), {"healthy", "under-replicated", "unavailable", "ownerless"})
+        self.assertEqual(labels.pop("health"), {"healthy", "under-replicated", "maintenance", "unavailable", "ownerless"})
         self.assertEqual(labels.pop("result"), {"verified", "incomplete", "conflict", "incomparable"})
         self.assertEqual(labels.pop("state"), {"running", "paused", "cancelling", "done", "failed", "cancelled"})
         self.assertEqual(labels.pop("step"),

@@ -150,15 +150,14 @@ class MaintenanceRun {
   }
 
   JsonReply Send(const std::string& action, bool is_dry_run = false, bool is_when_ready = true) {
-    const Answer answer = leader_.Ask({.method = "POST",
-                                       .address = "",
-                                       .path = "/maintenance",
-                                       .form = {{"action", action},
-                                                {"node", node_},
-                                                {"for", FormatGoDuration(flags_.lifetime())},
-                                                {"force", flags_.force ? "true" : "false"},
-                                                {"when-ready", is_when_ready ? "true" : "false"},
-                                                {"dry-run", is_dry_run ? "true" : "false"}}});
+    FormFields form = {{"action", action},
+                       {"node", node_},
+                       {"for", FormatGoDuration(flags_.lifetime())},
+                       {"force", flags_.force ? "true" : "false"},
+                       {"dry-run", is_dry_run ? "true" : "false"}};
+    if (action == "end" && is_when_ready) form.emplace_back("when-ready", "true");
+    const Answer answer =
+        leader_.Ask({.method = "POST", .address = "", .path = "/maintenance", .form = form});
     is_leaderless_ = !answer && IsTransientStepFailure(answer.error());
     if (!answer) {
       const Refusal& refusal = answer.error();
