@@ -77,6 +77,11 @@ void StepReplay::UploadFromBestDonor() {
     const ShardObservation* ranked = Ask({Kind::kRank, task_.source});
     if (ranked == nullptr) return;
     best = ranked->best;
+    // New writes can make an emptied copy nearly as large as a sound one. The destination counts as
+    // sound once it has joined, so it must have the earlier points by then.
+    for (const NodeId donor : SourceFirst()) {
+      if (IsDisplaced(best == NodeId() ? task_.source : best) && !IsDisplaced(donor)) best = donor;
+    }
   }
   const ShardObservation* unread = nullptr;
   const bool omits = Waited(WaitCause::kTombstones) >= LongGrace(move_grace_);
