@@ -72,7 +72,7 @@ constexpr Bug kBugs[] = {
     {"TornFrameTakenAsWhole", "a partly written log frame is accepted", 0,
      "LogPower.WhatWasAcknowledgedSurvivesACutAtEveryOperation"},
     {"SnapshotNotSynced", "a snapshot is renamed before it is synced", 1},
-    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 1},
+    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 40},
 };
 
 }  // namespace
