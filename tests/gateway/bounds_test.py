@@ -48,7 +48,7 @@ class Plain(GatewayCase):
                 source.sendall(piece)
             close_cleanly(source)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            pool.submit(send)
+            self.addCleanup(pool.submit(send).result)
             room = bytearray(2**20)
             received = sum(iter(lambda: caller.recv_into(room), 0))
         self.assertEqual(received, len(TYPED + TRACE) + len(PIECE) * PIECES)

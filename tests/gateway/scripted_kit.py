@@ -58,7 +58,9 @@ def rest(connection):
 def close_cleanly(connection):
     if isinstance(connection, ssl.SSLSocket):
         connection.setblocking(False)
-        select.select([], [connection], [], 30)
+        writable = select.poll()   # select() takes no descriptor above 1023.
+        writable.register(connection, select.POLLOUT)
+        writable.poll(30_000)
         try:
             connection.unwrap()
         except OSError:
