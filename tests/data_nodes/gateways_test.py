@@ -29,8 +29,7 @@ class Case(volume_kit.VolumeCase):
             self.cluster.must("placement", "together", "-db", name, "-on", homes)
             asker.write(name, lines(range(10)), consistency="all")
         self.wait_readiness(returned, "ok")
-        if servers > 1:
-            self.cluster.let_the_leader_see()
+        self.cluster.let_the_leader_see()
         for server in self.cluster.nodes:  # A server notices a restart only after its first call to the node.
             server.get_json("/data-nodes?refresh=true")
         returned.kill()
