@@ -91,7 +91,7 @@ Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
   });
   if (!stream) return tl::unexpected(stream.error());
-  datanode::StreamToConfirm received{.since = datanode::kThisRun};
+  datanode::StreamToConfirm received{.since = datanode::kThisIncarnation};
   // A compaction can replace the files of a hot copy during a long stream.
   if (!copy.is_cold && copy.bytes > options.memory_bytes_max) {
     received.counters = witness.ReadCounters(client, copy.address, id);

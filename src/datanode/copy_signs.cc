@@ -19,7 +19,7 @@ bool HasUnloadedFiles(const FileHistory& history, const NodeStatistics& statisti
   return history.has_had_files && counters->files == 0 && counters->fields_created == 0;
 }
 
-bool MayHideFiles(const ShardCounters& counters) {
+bool MayBePartlyLoaded(const ShardCounters& counters) {
   if (WasReopened(counters)) return false;
   // A copy that was loaded from disk and then written can have a file from a later flush, whether
   // or not the node has loaded the earlier files.

@@ -40,6 +40,6 @@ struct FileHistory {
 
 /// Whether the counters leave it unclear that the node has loaded all of the copy. Only reopening
 /// the copy removes that uncertainty.
-[[nodiscard]] bool MayHideFiles(const ShardCounters& counters);
+[[nodiscard]] bool MayBePartlyLoaded(const ShardCounters& counters);
 
 }  // namespace almanac::datanode

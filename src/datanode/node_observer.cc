@@ -62,21 +62,21 @@ NodeObserver::NodePtr NodeObserver::NodeAt(const std::string& address) {
   return node;
 }
 
-NodeRun NodeObserver::CheckLink(Node& node) {
+Incarnation NodeObserver::CheckLink(Node& node) {
   if (!node.link) return {};
   std::array<char, 1> unused{};
   const auto read = node.link->ReadSome(unused, Duration::zero());
-  if (!read && read.error().code == ErrorCode::kTimeout) return node.run;
+  if (!read && read.error().code == ErrorCode::kTimeout) return node.incarnation;
   node.link = nullptr;
-  return node.run = {};
+  return node.incarnation = {};
 }
 
 template <typename T>
 const Observed<T>* NodeObserver::Find(Node& node, const Slot<T>& slot, Instant since) const {
-  const NodeRun run = CheckLink(node);
-  if (since == kThisRun && run == NodeRun()) return nullptr;
-  if (slot.last.asked_at > since && slot.last.run == run) return &slot.last;
-  const bool has_failed = slot.failed.asked_at > since && slot.failed.run == run;
+  const Incarnation incarnation = CheckLink(node);
+  if (since == kThisIncarnation && incarnation == Incarnation()) return nullptr;
+  if (slot.last.asked_at > since && slot.last.incarnation == incarnation) return &slot.last;
+  const bool has_failed = slot.failed.asked_at > since && slot.failed.incarnation == incarnation;
   return has_failed && clock_.Now() < slot.failed_until ? &slot.failed : nullptr;
 }
 
@@ -99,7 +99,7 @@ Result<Observed<T>> NodeObserver::Get(const NodePtr& node, Slot<T> Node::* which
         ended_.WaitUntil(lock, now + kCallPollInterval, [&] { return slot.running != awaited; }));
   }
   const std::uint64_t number = slot.running = ++last_call_;
-  Observed<T> seen{nullptr, slot.began = clock_.Now(), clock_.WallNow(), {}, node->run};
+  Observed<T> seen{nullptr, slot.began = clock_.Now(), clock_.WallNow(), {}, node->incarnation};
   lock.unlock();
   Result<T> response = call();
   seen.received = clock_.WallNow();
@@ -159,24 +159,25 @@ Result<Observed<NodeStatistics>> NodeObserver::Read(const NodeAddresses& address
     const auto shards = listed ? std::ssize(*listed) : 0;
     return calls_.Read(addresses.http, kStatisticsPatience + shards * kPatiencePerShard, stop);
   });
-  if (seen && before.value && seen->value->is_listed() && seen->run == before.run &&
+  if (seen && before.value && seen->value->is_listed() && seen->incarnation == before.incarnation &&
       StartOf(*seen->value) != StartOf(*before.value)) {
     Unlink(address);  // The node has restarted, although the connection looks open.
   }
   return seen;
 }
 
-NodeRun NodeObserver::Link(const std::string& address) {
-  if (const NodeRun run = RunOf(address); run != NodeRun()) return run;
+Incarnation NodeObserver::Link(const std::string& address) {
+  if (const Incarnation incarnation = IncarnationOf(address); incarnation != Incarnation())
+    return incarnation;
   std::unique_ptr<Connection> link = calls_.Connect(address);
   const std::lock_guard lock(mutex_);
   const NodePtr node = NodeAt(address);
   if (link && !node->link) {
     node->certificate_expiry = link->certificate_expiry();
     node->link = std::move(link);
-    node->run = last_run_ = last_run_.Next();
+    node->incarnation = last_incarnation_ = last_incarnation_.Next();
   }
-  return node->run;
+  return node->incarnation;
 }
 
 bool NodeObserver::Knows(Report report, const std::string& address, Instant since) {
@@ -206,7 +207,7 @@ Observed<NodeStatistics> NodeObserver::LastStatistics(const std::string& address
   return NodeAt(address)->statistics.last;
 }
 
-NodeRun NodeObserver::RunOf(const std::string& address) {
+Incarnation NodeObserver::IncarnationOf(const std::string& address) {
   const std::lock_guard lock(mutex_);
   return CheckLink(*NodeAt(address));
 }
@@ -215,7 +216,7 @@ void NodeObserver::Unlink(const std::string& address) {
   const std::lock_guard lock(mutex_);
   const NodePtr node = NodeAt(address);
   node->link = nullptr;
-  node->run = {};
+  node->incarnation = {};
 }
 
 std::optional<WallTime> NodeObserver::CertificateExpiry(const std::string& address) {

@@ -1,10 +1,10 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only source of what the data nodes report about themselves: each node's *run* (one lifetime
-// of its process), its *listing* of shards, and its statistics with its handoff queues. The cost of
-// a listing or of statistics grows with the node's shards. A caller therefore asks for a report
-// that is newer than a given time, and callers share the calls to a node.
+// The only source of what the data nodes report about themselves: each node's *incarnation* (one
+// lifetime of its process), its *listing* of shards, and its statistics with its handoff queues.
+// The cost of a listing or of statistics grows with the node's shards. A caller therefore asks for
+// a report that is newer than a given time, and callers share the calls to a node.
 //
 // Layer: datanode. Blocking: for worker threads.
 #pragma once
@@ -38,7 +38,7 @@ using HeldShards = std::map<ShardId, HeldShard>;
 /// A number that changes with each start of a node, or 0 while it is unknown. The observer keeps an
 /// idle connection to the node, and takes a new number for each such connection. A fault of the
 /// network can therefore change the number too.
-using NodeRun = StrongId<struct NodeRunTag>;
+using Incarnation = StrongId<struct IncarnationTag>;
 
 /// The network calls that NodeObserver makes. Thread-safe.
 class NodeCalls {
@@ -78,8 +78,8 @@ class NetworkNodeCalls final : public NodeCalls {
 
 /// A value for `since` that accepts only a report that is fetched after the caller's request.
 inline constexpr Instant kNow = Instant::max();
-/// A value for `since` that accepts any report of the node's present run.
-inline constexpr Instant kThisRun = Instant::min();
+/// A value for `since` that accepts any report of the node's present incarnation.
+inline constexpr Instant kThisIncarnation = Instant::min();
 
 template <typename T>
 struct Observed {
@@ -87,11 +87,12 @@ struct Observed {
   Instant asked_at = Instant::min();
   WallTime asked{};
   WallTime received{};
-  NodeRun run{};
+  Incarnation incarnation{};
   Duration took{};
 };
 
-/// Nodes are named by their TCP addresses. No report from an earlier run is returned. Thread-safe.
+/// Nodes are named by their TCP addresses. No report from an earlier incarnation is returned.
+/// Thread-safe.
 class NodeObserver {
  public:
   enum class Report : std::uint8_t { kListing, kStatistics };
@@ -114,8 +115,8 @@ class NodeObserver {
   [[nodiscard]] Result<Observed<NodeStatistics>> Read(const NodeAddresses& addresses, Instant since,
                                                       const std::stop_token& stop);
 
-  /// Returns the node's run. If the run is unknown, it first connects to the node.
-  NodeRun Link(const std::string& address);
+  /// Returns the node's incarnation. If the incarnation is unknown, it first connects to the node.
+  Incarnation Link(const std::string& address);
 
   // The methods below never block.
 
@@ -130,15 +131,16 @@ class NodeObserver {
   /// The newest statistics that the node has sent. The value is null if there are none.
   [[nodiscard]] Observed<NodeStatistics> LastStatistics(const std::string& address);
 
-  /// Returns the node's run, or 0 if its idle connection is missing or closed. It does not connect.
-  [[nodiscard]] NodeRun RunOf(const std::string& address);
+  /// Returns the node's incarnation, or 0 if its idle connection is missing or closed. It does not
+  /// connect.
+  [[nodiscard]] Incarnation IncarnationOf(const std::string& address);
 
-  /// Closes the idle connection, which makes the node's run unknown. Call it after an outage,
-  /// because a host that crashes closes no connection.
+  /// Closes the idle connection, which makes the node's incarnation unknown. Call it after an
+  /// outage, because a host that crashes closes no connection.
   void Unlink(const std::string& address);
 
-  /// Returns the expiry of the certificates that the node has presented in this run. A node loads
-  /// its certificates only when it starts.
+  /// Returns the expiry of the certificates that the node has presented in this incarnation. A node
+  /// loads its certificates only when it starts.
   [[nodiscard]] std::optional<WallTime> CertificateExpiry(const std::string& address);
 
   /// Drops the cached data of addresses that are no longer in the directory.
@@ -164,8 +166,8 @@ class NodeObserver {
     Instant failed_until = Instant::min();  ///< Requests get `failed` until this time.
   };
   struct Node {
-    std::unique_ptr<Connection> link;  ///< Null while `run` is 0.
-    NodeRun run;
+    std::unique_ptr<Connection> link;  ///< Null while `incarnation` is 0.
+    Incarnation incarnation;
     std::optional<WallTime> certificate_expiry;
     Slot<HeldShards> listing;
     Slot<NodeStatistics> statistics;
@@ -174,7 +176,7 @@ class NodeObserver {
 
   // The caller of the next three functions must hold mutex_.
   [[nodiscard]] NodePtr NodeAt(const std::string& address);
-  [[nodiscard]] static NodeRun CheckLink(Node& node);
+  [[nodiscard]] static Incarnation CheckLink(Node& node);
   /// Returns the cached result, or null if none is newer than `since`.
   template <typename T>
   [[nodiscard]] const Observed<T>* Find(Node& node, const Slot<T>& slot, Instant since) const;
@@ -191,7 +193,7 @@ class NodeObserver {
   std::mutex mutex_;  ///< Guards the rest.
   Condition ended_;
   std::map<std::string, NodePtr> nodes_;
-  NodeRun last_run_;
+  Incarnation last_incarnation_;
   std::uint64_t last_call_ = 0;
 };
 

@@ -87,24 +87,24 @@ TEST_F(ObservedNode, CallersShareAFailedListingButLaterOnesAskAgain) {
   Run(10, [&] { EXPECT_FALSE(observer_.List("d", kNow, {})); });
   EXPECT_EQ(calls_, 2);
   is_down_ = false;
-  Run(1, [&] { EXPECT_TRUE(observer_.List("d", kThisRun, {})); });
+  Run(1, [&] { EXPECT_TRUE(observer_.List("d", kThisIncarnation, {})); });
 }
 
-TEST_F(ObservedNode, NoReportOutlivesItsRunHoweverQuickTheRestart) {
+TEST_F(ObservedNode, NoReportOutlivesItsIncarnationHoweverQuickTheRestart) {
   Run(1, [&] {
-    const NodeRun first = observer_.Link("d");
-    EXPECT_EQ(ReadAt(kThisRun), ReadAt(kThisRun));
+    const Incarnation first = observer_.Link("d");
+    EXPECT_EQ(ReadAt(kThisIncarnation), ReadAt(kThisIncarnation));
     ++closings_;
-    EXPECT_EQ(observer_.RunOf("d"), NodeRun());
+    EXPECT_EQ(observer_.IncarnationOf("d"), Incarnation());
     EXPECT_NE(observer_.Link("d"), first);
-    EXPECT_EQ(ReadAt(kThisRun), ReadAt(kThisRun));
+    EXPECT_EQ(ReadAt(kThisIncarnation), ReadAt(kThisIncarnation));
   });
   EXPECT_EQ(calls_, 2);
 }
 
-TEST_F(ObservedNode, AnotherStartTimeEndsARunWhoseConnectionStayedOpen) {
+TEST_F(ObservedNode, AnotherStartTimeEndsAnIncarnationWhoseConnectionStayedOpen) {
   Run(1, [&] {
-    const NodeRun first = observer_.Link("d");
+    const Incarnation first = observer_.Link("d");
     ReadAt(kNow);
     started_ = WallTime{2};
     ReadAt(kNow);

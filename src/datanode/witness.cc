@@ -65,7 +65,7 @@ struct Witness::Copy {
 Result<UploadGate::Lease> Witness::BlockUploadsFor(NodeObserver::Report report,
                                                    const Client& client, const std::string& address,
                                                    Instant since) {
-  if (since == kThisRun) nodes_.Link(address);
+  if (since == kThisIncarnation) nodes_.Link(address);
   if (nodes_.Knows(report, address, since)) return nullptr;
   return uploads_.BlockUploads(client, address);
 }
@@ -87,7 +87,7 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client
 
 Result<std::shared_ptr<const NodeStatistics>> Witness::ReadStatisticsWithShard(
     const Client& client, const std::string& address, ShardId shard, Instant since) {
-  auto statistics = Read(client, address, kThisRun);
+  auto statistics = Read(client, address, kThisIncarnation);
   if (!statistics || !(*statistics)->is_listed() || (*statistics)->Find(shard) != nullptr) {
     return statistics;
   }
@@ -110,10 +110,10 @@ Result<HeldShard> Witness::FindInListing(const Copy& copy, Instant since) {
 Status Witness::EnsureSafeToFlush(const Client& client, const std::string& address, ShardId shard) {
   const FileHistory history = histories_(address, shard);
   if (!history.has_had_files) return {};
-  // A node opens its copies when it starts, so any statistics of this run can show that a flush is
-  // safe. Before it refuses, this function reads new statistics, because the copy may have been
-  // reopened or replaced since.
-  for (const Instant since : {kThisRun, kNow}) {
+  // A node opens its copies when it starts, so any statistics of this incarnation can show that a
+  // flush is safe. Before it refuses, this function reads new statistics, because the copy may have
+  // been reopened or replaced since.
+  for (const Instant since : {kThisIncarnation, kNow}) {
     const auto statistics = Read(client, address, since);
     if (!statistics) return tl::unexpected(statistics.error());
     if (!HasUnloadedFiles(history, **statistics, shard)) return {};
@@ -128,7 +128,7 @@ Status Witness::ReopenIfInDoubt(const Client& client, const std::string& address
     if (!statistics) return tl::unexpected(statistics.error());
     const ShardCounters* counters = (*statistics)->Find(shard);
     if (counters == nullptr) return {};
-    if (!MayHideFiles(*counters) &&
+    if (!MayBePartlyLoaded(*counters) &&
         !HasUnloadedFiles(histories_(address, shard), **statistics, shard)) {
       return {};
     }
@@ -185,7 +185,7 @@ Result<StreamConfirmation> Witness::Confirm(const Client& client, const std::str
     return tl::unexpected(loaded.error());
   }
   if (!claim.expects_files && !histories_(address, shard).has_had_files) return confirmation;
-  const auto statistics = Read(client, address, kThisRun);
+  const auto statistics = Read(client, address, kThisIncarnation);
   if (!statistics) return tl::unexpected(statistics.error());
   if ((*statistics)->is_listed()) return confirmation;
   return StreamConfirmation(

@@ -109,8 +109,8 @@ class Witness {
   [[nodiscard]] Status ReopenIfInDoubt(const Client& client, const std::string& address,
                                        ShardId shard, Instant since);
 
-  /// Returns any statistics of the node's present run that have the shard, or else statistics from
-  /// after `since`.
+  /// Returns any statistics of the node's present incarnation that have the shard, or else
+  /// statistics from after `since`.
   [[nodiscard]] Result<std::shared_ptr<const NodeStatistics>> ReadStatisticsWithShard(
       const Client& client, const std::string& address, ShardId shard, Instant since);
 

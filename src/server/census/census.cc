@@ -22,7 +22,7 @@ using std::chrono::seconds;
 constexpr seconds kBetweenRounds{3};
 /// Replaces it while a node is kept from clients until it is listed or has caught up.
 constexpr seconds kBetweenUrgentRounds{1};
-constexpr std::chrono::milliseconds kBetweenRunChecks{200};
+constexpr std::chrono::milliseconds kIncarnationCheckInterval{200};
 /// The pause between rounds is at least this multiple of the time that classifying shards took.
 constexpr int kPausePerPass = 10;
 /// How long a round waits for slow nodes.
@@ -137,25 +137,26 @@ Census::ReportResult Census::RefreshActivity(Instant not_before, Urgency urgency
   return Outcome();
 }
 
-bool Census::FindEndedRuns() {
-  if (env_.clock.Now() < runs_due_) return false;
-  runs_due_ = env_.clock.Now() + kBetweenRunChecks;
+bool Census::FindEndedIncarnations() {
+  if (env_.clock.Now() < incarnation_check_due_) return false;
+  incarnation_check_due_ = env_.clock.Now() + kIncarnationCheckInterval;
   bool is_any_new = false;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, contact] : contacts_) {
-    if (contact->has_run_ended || !HasRunEnded(*contact)) continue;
-    contact->has_run_ended = is_any_new = true;
+    if (contact->has_incarnation_ended || !HasIncarnationEnded(*contact)) continue;
+    contact->has_incarnation_ended = is_any_new = true;
   }
   return is_any_new;
 }
 
-bool Census::HasRunEnded(const Contact& contact) const {
-  return contact.run != datanode::NodeRun() &&
-         env_.nodes.RunOf(contact.node.tcp_address) != contact.run;
+bool Census::HasIncarnationEnded(const Contact& contact) const {
+  return contact.incarnation != datanode::Incarnation() &&
+         env_.nodes.IncarnationOf(contact.node.tcp_address) != contact.incarnation;
 }
 
 bool Census::IsNewerProcess(const Contact& contact, const ShardListing* listing) const {
-  return listing != nullptr && (contact.returned_at > listing->asked_at || HasRunEnded(contact));
+  return listing != nullptr &&
+         (contact.returned_at > listing->asked_at || HasIncarnationEnded(contact));
 }
 
 bool Census::HasRestartedSince(const DataNodeReport& node) const {
@@ -194,7 +195,7 @@ void Census::Tick() {
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
-  const bool has_restart = FindEndedRuns();
+  const bool has_restart = FindEndedIncarnations();
   const bool has_changed = std::exchange(circumstances_, now) != now || has_restart;
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
@@ -259,7 +260,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     out.is_detached = contact.is_detached;
     contact.down_since.reset();
   }
-  out.run = contact.run;
+  out.incarnation = contact.incarnation;
   out.start = contact.start;
   out.gateway_start = contact.gateway_start;
   out.is_start_checked = contact.is_start_checked;

@@ -125,8 +125,8 @@ class Census {
     bool is_unreadable = false;  ///< That read got no response.
     bool needs_listing = false;
     bool is_detached = false;
-    datanode::NodeRun run;       ///< At the last ping that succeeded.
-    bool has_run_ended = false;  ///< Until the next process has responded.
+    datanode::Incarnation incarnation;   ///< At the last ping that succeeded.
+    bool has_incarnation_ended = false;  ///< Until the next process has responded.
     /// Hashes of the shards that the node owns now, and that it owned at its last listing.
     std::uint64_t ownership = 0;
     std::uint64_t listed_ownership = 0;
@@ -158,10 +158,10 @@ class Census {
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft);
   /// Whether a node's process has ended since the last call.
-  [[nodiscard]] bool FindEndedRuns();
+  [[nodiscard]] bool FindEndedIncarnations();
   void NoteMembers(const std::vector<model::Node>& nodes);
   /// These three need mutex_.
-  [[nodiscard]] bool HasRunEnded(const Contact& contact) const;
+  [[nodiscard]] bool HasIncarnationEnded(const Contact& contact) const;
   [[nodiscard]] bool IsNewerProcess(const Contact& contact, const ShardListing* listing) const;
   [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
 
@@ -187,8 +187,8 @@ class Census {
   /// Updates `start` from the statistics, and notices a restart that no link has shown. Needs
   /// mutex_.
   void NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const;
-  /// Returns the node's run; 0 if it is not known to be a data node.
-  [[nodiscard]] datanode::NodeRun Link(const Contact& contact);
+  /// Returns the node's incarnation; 0 if it is not known to be a data node.
+  [[nodiscard]] datanode::Incarnation Link(const Contact& contact);
   /// Releases `lock` during the call.
   void List(Contact& contact, std::shared_ptr<ShardListing> listing,
             std::unique_lock<std::mutex>& lock);
@@ -201,7 +201,7 @@ class Census {
   std::atomic<Instant> next_round_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
-  Instant runs_due_ = Instant::min();  ///< Confined to Tick().
+  Instant incarnation_check_due_ = Instant::min();  ///< Confined to Tick().
 
   WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.

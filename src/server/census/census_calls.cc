@@ -104,12 +104,12 @@ void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadli
   }));
 }
 
-datanode::NodeRun Census::Link(const Contact& contact) {
+datanode::Incarnation Census::Link(const Contact& contact) {
   const std::string& address = contact.node.tcp_address;
   // Only a node that has announced itself is known to be a data node that keeps idle connections.
   const bool is_data_node = env_.announcements.Find(address) ||
                             RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0;
-  return is_data_node ? env_.nodes.Link(address) : env_.nodes.RunOf(address);
+  return is_data_node ? env_.nodes.Link(address) : env_.nodes.IncarnationOf(address);
 }
 
 void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
@@ -159,10 +159,10 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
                              pinged->gateway_start != contact->gateway_start;
   // A node that was down may have come back with an empty disk.
   const bool was_down = !contact->has_responded.value_or(true) || has_new_start;
-  const bool has_stale_link = pinged && was_down && !HasRunEnded(*contact);
+  const bool has_stale_link = pinged && was_down && !HasIncarnationEnded(*contact);
   lock.unlock();
   if (has_stale_link) env_.nodes.Unlink(contact->node.tcp_address);
-  const datanode::NodeRun run = pinged ? Link(*contact) : datanode::NodeRun();
+  const datanode::Incarnation incarnation = pinged ? Link(*contact) : datanode::Incarnation();
   auto listing = std::make_shared<ShardListing>();
   listing->cluster = env_.store.view()->cluster;
   listing->asked_at = env_.clock.Now();
@@ -177,9 +177,9 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->is_detached = pinged && pinged->is_detached;
   if (pinged) contact->gateway_start = pinged->gateway_start;
   bool has_restarted = false;
-  if (run != datanode::NodeRun() && run != contact->run) {
-    has_restarted = std::exchange(contact->run, run) != datanode::NodeRun();
-    contact->has_run_ended = false;
+  if (incarnation != datanode::Incarnation() && incarnation != contact->incarnation) {
+    has_restarted = std::exchange(contact->incarnation, incarnation) != datanode::Incarnation();
+    contact->has_incarnation_ended = false;
     if (!has_restarted) contact->linked_at = listing->asked_at;
     contact->needs_listing = true;  // The last listing may come from an earlier process.
   }

@@ -62,7 +62,7 @@ const ListedCopy* ShardListing::Find(ShardId shard) const {
   return found != copies.end() && found->shard == shard ? &*found : nullptr;
 }
 
-bool ShardListing::LacksWritten(NodeId node, ShardId shard) const {
+bool ShardListing::OmitsWrittenShard(NodeId node, ShardId shard) const {
   if (Find(shard) != nullptr || !cluster || !HasHadPoints(*cluster, shard)) return false;
   const model::ShardView then = model::FindShard(*cluster, shard);
   return then && then.owners->Contains(node);
@@ -134,7 +134,7 @@ std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) c
   return copy->bytes;
 }
 
-std::optional<std::uint64_t> CensusReport::ListingsOf(const model::Shard& shard) const {
+std::optional<std::uint64_t> CensusReport::HashOfListings(const model::Shard& shard) const {
   DigestBuilder listings;
   for (const model::ShardOwner& owner : shard.owners) {
     const DataNodeReport* node = Find(owner.node_id);

@@ -63,7 +63,7 @@ struct ShardListing {
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
-  [[nodiscard]] bool LacksWritten(NodeId node, ShardId shard) const;
+  [[nodiscard]] bool OmitsWrittenShard(NodeId node, ShardId shard) const;
   /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
   void Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
             const ShardListing* previous, Instant now);
@@ -107,7 +107,8 @@ struct DataNodeReport {
   std::string activity_problem;  ///< Why the last call for its statistics failed.
   bool is_in_maintenance = false;
   bool is_detached = false;  ///< It has lost its list of meta servers, and rejects all writes.
-  datanode::NodeRun run{};   ///< At its last response; 0 if this server cannot notice a restart.
+  datanode::Incarnation
+      incarnation{};         ///< At its last response; 0 if this server cannot notice a restart.
   bool is_starting = false;  ///< It has restarted since `listing`.
   /// On the leader: handoff that was queued for it at its return may not have arrived yet.
   bool is_catching_up = false;
@@ -176,7 +177,8 @@ struct ShardStanding {
   std::vector<NodeId> unconfirmed{};
   /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
   std::vector<NodeId> behind{};
-  /// Those of `missing` that run on another disk, while a running owner has the shard's points.
+  /// Those of `missing` that incarnation on another disk, while a running owner has the shard's
+  /// points.
   std::vector<NodeId> displaced{};
   std::vector<NodeId> unindexed{};  ///< Owners whose index lacks series that their files have.
 };
@@ -247,7 +249,7 @@ struct CensusReport {
   [[nodiscard]] std::optional<std::uint64_t> BytesOf(NodeId node, ShardId shard) const;
   /// A hash of the owners and their listings of the shard. Nothing if an owner is down, or its last
   /// listing has failed or not returned.
-  [[nodiscard]] std::optional<std::uint64_t> ListingsOf(const model::Shard& shard) const;
+  [[nodiscard]] std::optional<std::uint64_t> HashOfListings(const model::Shard& shard) const;
 };
 
 /// Whether the group's points still matter: it is neither deleted nor in `_internal`. An expired

@@ -33,7 +33,7 @@ class QueueWatch {
     /// When a delivery was last seen to succeed. It is reset when only failures are seen.
     std::optional<Instant> delivered_at{};
     bool is_stalled = false;
-    std::optional<Instant> first_seen{};  ///< In the present run of the sender.
+    std::optional<Instant> first_seen{};  ///< In the present incarnation of the sender.
 
     /// Returns whether the queue certainly holds points.
     bool Update(const datanode::Deliveries& listed, Instant now);

@@ -115,22 +115,23 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   return is;
 }
 
-std::size_t Judge::CountLacking(NodeId id) const {
-  if (!lacking_) {
-    lacking_ = CountOpenRefills(cluster());
+std::size_t Judge::CountShardsToRefill(NodeId id) const {
+  if (!shards_to_refill_) {
+    shards_to_refill_ = CountOpenRefills(cluster());
     if (census().shards) {
-      for (const auto& [node, count] : census().shards->displaced) (*lacking_)[node] += count;
+      for (const auto& [node, count] : census().shards->displaced)
+        (*shards_to_refill_)[node] += count;
     }
   }
-  const auto found = lacking_->find(id);
-  return found == lacking_->end() ? 0 : found->second;
+  const auto found = shards_to_refill_->find(id);
+  return found == shards_to_refill_->end() ? 0 : found->second;
 }
 
 Conditions Judge::OfNode(NodeId id) const {
   const DataNodeReport* node = census().Find(id);
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
-  is.Set(kRefilling, CountLacking(id) > 0);
+  is.Set(kRefilling, CountShardsToRefill(id) > 0);
   return is;
 }
 
@@ -174,7 +175,7 @@ void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
           listed->has_error || HistoryOfFiles(cluster(), copy.id(), shard.id).is_unloaded);
     } else if (!IsGivenUp(cluster(), shard.id) &&
                (std::ranges::binary_search(listing->lost, shard.id) ||
-                (!written_by && listing->LacksWritten(copy.id(), shard.id)))) {
+                (!written_by && listing->OmitsWrittenShard(copy.id(), shard.id)))) {
       copy.conditions.Set(kMissing);
     } else if (written_by) {
       const bool is_absent = ProvesAbsence(*listing, copy.id(), shard.id, *written_by);
@@ -220,7 +221,7 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
         kLogLost,
         judged->is_written &&
             HasLostLogSince(cluster(), copy.id(), shard.id, is_clean ? verdict : nullptr) &&
-            !(is_clean && census().ListingsOf(shard) == verdict->listings) &&
+            !(is_clean && census().HashOfListings(shard) == verdict->listings) &&
             !IsLogLossRepaired(shard.id, copy.id()));
   }
 }

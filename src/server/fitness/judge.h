@@ -76,7 +76,7 @@ class Judge {
   [[nodiscard]] JudgedShard OfShard(ShardId id) const;
 
   /// The number of shards that the node lacks until they are refilled.
-  [[nodiscard]] std::size_t CountLacking(NodeId id) const;
+  [[nodiscard]] std::size_t CountShardsToRefill(NodeId id) const;
   /// Whether handoff for the shard was dropped, and its replicas were not made or found equal
   /// since.
   [[nodiscard]] bool HasDroppedHandoff(ShardId shard) const;
@@ -98,7 +98,7 @@ class Judge {
   std::set<std::string> claims_;
   // Computing these two requires a pass over the tasks of all jobs, so they are computed on first
   // use.
-  mutable std::optional<std::map<NodeId, std::size_t>> lacking_;
+  mutable std::optional<std::map<NodeId, std::size_t>> shards_to_refill_;
   mutable std::optional<std::map<ShardId, const model::ShardJob*>> repairs_;
 };
 

@@ -57,7 +57,7 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
 Readiness ReadinessOf(const Judge& judge, NodeId asked) {
   std::vector<ReadinessFacts> nodes;
   for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
-    nodes.push_back({node.id, judge.OfNode(node.id), judge.CountLacking(node.id)});
+    nodes.push_back({node.id, judge.OfNode(node.id), judge.CountShardsToRefill(node.id)});
   }
   return DecideReadiness(std::move(nodes), asked);
 }

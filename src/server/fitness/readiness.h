@@ -36,7 +36,7 @@ struct Readiness {
 struct ReadinessFacts {
   NodeId node;
   Conditions conditions{};
-  std::size_t lacking = 0;  ///< See Judge::CountLacking().
+  std::size_t lacking = 0;  ///< See Judge::CountShardsToRefill().
 };
 
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.

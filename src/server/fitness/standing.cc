@@ -48,7 +48,7 @@ void ApplyVerdict(const Judge& judge, const model::Shard& shard, bool is_written
                   ShardStanding* out) {
   const model::ShardVerdict* verdict =
       model::ObservationsOf(judge.cluster()).verdicts.Find(shard.id);
-  const std::optional<std::uint64_t> listings = judge.census().ListingsOf(shard);
+  const std::optional<std::uint64_t> listings = judge.census().HashOfListings(shard);
   out->is_verified = out->missing.empty() &&
                      (verdict == nullptr ? listings && !is_written
                                          : verdict->is_clean() && listings == verdict->listings);
@@ -203,7 +203,7 @@ std::shared_ptr<const ShardTally> UpdateTally(const CensusReport& last, const Ce
                                    : std::make_shared<const ShardTally>(TallyShards(next));
 }
 
-bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
+bool DependentShards::Check(const JudgedShard& shard, Purpose purpose) {
   std::vector<std::pair<const JudgedCopy*, Condition>> unfit;
   std::size_t incomparable = 0;
   for (const JudgedCopy& copy : shard.copies) {
@@ -234,8 +234,8 @@ bool Exposure::Check(const JudgedShard& shard, Purpose purpose) {
   return false;
 }
 
-std::vector<std::string> Exposure::Explain(const std::string& before,
-                                           const std::string& after) const {
+std::vector<std::string> DependentShards::Explain(const std::string& before,
+                                                  const std::string& after) const {
   std::vector<std::string> texts;
   for (const auto& [cause, group] : by_cause_) {
     if (texts.size() == kExposureItemsMax) break;

@@ -30,9 +30,9 @@ namespace almanac::server::fitness {
 
 /// Collects the shards that depend on one node, because no other owner is fit. Thread-compatible.
 /// The judge must outlive this object.
-class Exposure {
+class DependentShards {
  public:
-  explicit Exposure(const Judge& judge) : judge_(judge) {}
+  explicit DependentShards(const Judge& judge) : judge_(judge) {}
 
   /// The caller must first remove the node's own copy from `shard`. Returns whether a remaining
   /// copy is fit for `purpose`. If copies remain and none is fit, the shard is recorded for

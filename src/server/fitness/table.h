@@ -123,10 +123,10 @@ using Conditions = EnumSet<Condition>;
 
 /// While a node has one of these, it is unknown what its disk holds. The leader clears these
 /// conditions without an operator's help.
-inline constexpr Conditions kUnsettled = {Condition::kStarting, Condition::kDiskUnknown};
+inline constexpr Conditions kDiskContentsUnknown = {Condition::kStarting, Condition::kDiskUnknown};
 /// Only a repair or a comparison shows whether a copy with one of these lacks points.
-inline constexpr Conditions kSuspect = {Condition::kHandoffDropped, Condition::kWritesMissed,
-                                        Condition::kLogLost};
+inline constexpr Conditions kMayLackPoints = {Condition::kHandoffDropped, Condition::kWritesMissed,
+                                              Condition::kLogLost};
 
 struct Row {
   Condition condition;

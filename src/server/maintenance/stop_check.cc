@@ -42,7 +42,7 @@ void CheckStatistics(const Judge& judge, StopObstacles* out) {
 }
 
 void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out) {
-  fitness::Exposure exposure(judge);
+  fitness::DependentShards dependent_shards(judge);
   std::vector<ShardId> unhealed;
   std::vector<ShardId> unreplicated;
   std::set<std::string> databases;
@@ -54,7 +54,7 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
     if (judged.Find(node.id)->conditions.Has(kClaimed)) claimed.insert(database.name);
     judged.RemoveCopiesOn(node);
     if (!judged.copies.empty()) {
-      exposure.Check(judged, fitness::Purpose::kStandIn);
+      dependent_shards.Check(judged, fitness::Purpose::kStandIn);
     } else if (policy.replica_n > 1 && judge.census().nodes.size() > 1) {
       unhealed.push_back(shard.id);
     } else {
@@ -64,7 +64,7 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
   };
   ForEachKeptShard(judge.cluster(), check);
   const std::string outcome = " would have no complete replica";
-  for (std::string& text : exposure.Explain("", outcome)) {
+  for (std::string& text : dependent_shards.Explain("", outcome)) {
     out->push_back({ObstacleKind::kLastReplica, std::move(text)});
   }
   if (!unhealed.empty()) {

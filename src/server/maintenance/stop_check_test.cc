@@ -193,7 +193,7 @@ TEST_F(DataStopTest, OwnQueuesBlockTheMarkOnlyIfTheirTargetIsDown) {
   EXPECT_EQ(CodesOf(Check(Third())), Codes{"own-queues"});
 }
 
-TEST_F(DataStopTest, OnlyQueuesWithTrafficInThisRunAreRemovable) {
+TEST_F(DataStopTest, OnlyQueuesWithTrafficInThisIncarnationAreRemovable) {
   NodeActivity activity{now_};
   activity.statistics.handoff.queues = {{{Peer().node.id, ShardId(1)}, {.succeeded = 1}},
                                         {{Peer().node.id, ShardId(2)}, {.bytes_written = 9}},

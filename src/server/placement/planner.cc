@@ -119,7 +119,7 @@ std::string WhyRepair(const Layout& layout, const Shard& shard) {
   }
   if (!unindexed.empty()) return "the index lacks series on " + FormatList(unindexed);
   for (const Replica& replica : shard.owners) {
-    const auto bar = FindBarringCondition(replica.conditions.Among(fitness::kSuspect),
+    const auto bar = FindBarringCondition(replica.conditions.Among(fitness::kMayLackPoints),
                                           fitness::Purpose::kStandIn);
     if (bar) return Describe(*bar, layout.nodes[replica.node].address);
   }
@@ -182,7 +182,7 @@ Plan PlanHeal(const Layout& layout) {
     std::string flaw = WhyRepair(layout, planned);
     // What such an owner lacks is not known yet, so the shard gets a refusal instead of silence.
     const bool is_unknown = std::ranges::any_of(planned.owners, [&](const Replica& replica) {
-      return layout.ConditionsOf(replica).HasAny(fitness::kUnsettled);
+      return layout.ConditionsOf(replica).HasAny(fitness::kDiskContentsUnknown);
     });
     const auto purpose = is_short ? fitness::Purpose::kSource : fitness::Purpose::kRepairSource;
     if ((!is_short && flaw.empty() && !is_unknown) || !planning.Admit(shard, purpose)) continue;

@@ -33,7 +33,8 @@ NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, Shar
   if (!view) return source;
   const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
   const model::Shard& listed = *std::ranges::find(view.group->shards, shard, &model::Shard::id);
-  if (verdict != nullptr && verdict->is_clean() && census.ListingsOf(listed) == verdict->listings) {
+  if (verdict != nullptr && verdict->is_clean() &&
+      census.HashOfListings(listed) == verdict->listings) {
     return source;
   }
   NodeId best = source;

@@ -84,7 +84,7 @@ void JobDriver::Tick() {
       leading ? std::optional(std::pair(cluster->group_id(), *leading)) : std::nullopt;
   if (term != term_) BeginTerm(term);
   if (!term_ || cluster->feature_level() < model::FeatureLevel::kShardJobs) return;
-  std::erase_if(runs_, [&](const auto& entry) {
+  std::erase_if(active_tasks_, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, entry.first.first);
     return job == nullptr || job->tasks.at(entry.first.second)->step == model::TaskStep::kFinished;
   });
@@ -107,8 +107,8 @@ void JobDriver::Tick() {
 }
 
 void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
-  for (const auto& [key, run] : runs_) run->stop.request_stop();
-  runs_.clear();
+  for (const auto& [key, active] : active_tasks_) active->stop.request_stop();
+  active_tasks_.clear();
   first_seen_.clear();
   phase_starts_.clear();
   std::exchange(term_stop_, std::stop_source()).request_stop();
@@ -123,9 +123,9 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
                          std::vector<DueTask>& due) {
   if (model::HasEnded(job.state)) return;
   first_seen_.try_emplace(job.id, env_.clock.Now());
-  auto slots = static_cast<std::uint64_t>(
-      std::count_if(runs_.lower_bound({job.id, 0}), runs_.lower_bound({job.id.Next(), 0}),
-                    [](const auto& entry) { return entry.second->holds_slot(); }));
+  auto slots = static_cast<std::uint64_t>(std::count_if(
+      active_tasks_.lower_bound({job.id, 0}), active_tasks_.lower_bound({job.id.Next(), 0}),
+      [](const auto& entry) { return entry.second->holds_slot(); }));
   const bool has_down_nodes = io_->probes().HasDownNodes();
   const auto is_postponed = [&](const model::ShardTask& task) {
     return has_down_nodes && AwaitsDownNode(task);
@@ -140,8 +140,8 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     const TaskInCluster at{cluster, job, placed.position};
     const model::ShardTask& first = *firsts.try_emplace(task.shard, &task).first->second;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
-    auto found = runs_.find({job.id, placed.position});
-    if (found == runs_.end() && task.step == model::TaskStep::kQueued) {
+    auto found = active_tasks_.find({job.id, placed.position});
+    if (found == active_tasks_.end() && task.step == model::TaskStep::kQueued) {
       const bool has_slot = slots < config_.concurrent_shards &&
                             (!fills || filling[task.destination] < kFillingTasksMax);
       if (job.state != model::JobState::kRunning || !has_slot || is_postponed(task) ||
@@ -149,15 +149,15 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
         continue;
       }
     }
-    if (found == runs_.end()) {
-      found = runs_.emplace(TaskKey(job.id, placed.position), BeginRun(at)).first;
+    if (found == active_tasks_.end()) {
+      found = active_tasks_.emplace(TaskKey(job.id, placed.position), ActivateTask(at)).first;
       if (!IsAtGate(task)) ++slots;
     }
-    TaskRun& run = *found->second;
-    const bool is_due = IsDue(at, run);
-    if (!run.is_working) PassGate(at, gates, run);
-    if (fills && run.holds_slot()) ++filling[task.destination];
-    if (!is_due || run.is_gated) continue;
+    ActiveTask& active = *found->second;
+    const bool is_due = IsDue(at, active);
+    if (!active.is_working) PassGate(at, gates, active);
+    if (fills && active.holds_slot()) ++filling[task.destination];
+    if (!is_due || active.is_gated) continue;
     using enum DueTask::Rank;
     const bool is_admission = task.step == model::TaskStep::kAdmit;
     const bool is_current = is_admission && IsCurrent(model::FindShard(cluster, task.shard), now);
@@ -176,15 +176,16 @@ std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& clus
   const WallTime now = env_.clock.WallNow();
   std::shared_ptr<const CensusReport> census;
   const auto find = [&](const model::ShardTask& task,
-                        const TaskRun& run) -> std::optional<DelayedDeletion> {
-    if (task.kind != model::TaskKind::kRefill || !run.is_waiting || !model::IsAwaitedByMove(task)) {
+                        const ActiveTask& active) -> std::optional<DelayedDeletion> {
+    if (task.kind != model::TaskKind::kRefill || !active.is_waiting ||
+        !model::IsAwaitedByMove(task)) {
       return std::nullopt;
     }
     const NodeId node = task.destination;
     const auto next_after = [&](WallTime time) {
       return NextRemovalTime(cluster, task.shard, node, time, LongGrace(config_.move_grace));
     };
-    const bool has_waited = run.memory.waited.contains(WaitCause::kWindow);
+    const bool has_waited = active.memory.waited.contains(WaitCause::kWindow);
     if (!has_waited && (task.step != model::TaskStep::kClear || !next_after(now))) {
       return std::nullopt;
     }
@@ -196,21 +197,21 @@ std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& clus
     return DelayedDeletion{node, task.shard, *until};
   };
   std::set<std::size_t> delayed;
-  const auto end = runs_.lower_bound({job.id.Next(), 0});
-  for (auto entry = runs_.lower_bound({job.id, 0}); entry != end; ++entry) {
+  const auto end = active_tasks_.lower_bound({job.id.Next(), 0});
+  for (auto entry = active_tasks_.lower_bound({job.id, 0}); entry != end; ++entry) {
     const std::size_t position = entry->first.second;
-    TaskRun& run = *entry->second;
-    if (!run.is_working) run.delayed_deletion = find(*job.tasks.at(position), run);
-    if (run.delayed_deletion) delayed.insert(position);
+    ActiveTask& active = *entry->second;
+    if (!active.is_working) active.delayed_deletion = find(*job.tasks.at(position), active);
+    if (active.delayed_deletion) delayed.insert(position);
   }
   return delayed;
 }
 
-void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run) {
+void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, ActiveTask& active) {
   const Gate gate = gates.Of({at.position, &at.task()}, IsOverdue(at));
-  run.is_gated = !IsOpen(gate);
-  run.memory.joins_alone = gate == Gate::kJoinsAlone;
-  run.memory.copies_ahead = gate == Gate::kCopiesAhead;
+  active.is_gated = !IsOpen(gate);
+  active.memory.joins_alone = gate == Gate::kJoinsAlone;
+  active.memory.copies_ahead = gate == Gate::kCopiesAhead;
   if (gate == Gate::kJoinsAlone && at.task().kind == model::TaskKind::kRefill) {
     const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
     if (shard && split_by_refills_.emplace(at.job.id, shard.database->name).second) {
@@ -221,11 +222,11 @@ void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRu
           {{"job", at.job.id.value()}, {"database", shard.database->name}});
     }
   }
-  if (!run.is_gated) return;
+  if (!active.is_gated) return;
   // The task may have been retrying when its gate closed.
-  run.is_blocked = false;
-  run.awaited_turn = NodeId();
-  if (!IsPaused(at) && !run.delayed_deletion) run.activity = Describe(gate);
+  active.is_blocked = false;
+  active.awaited_turn = NodeId();
+  if (!IsPaused(at) && !active.delayed_deletion) active.activity = Describe(gate);
 }
 
 bool JobDriver::IsOverdue(const TaskInCluster& at) {
@@ -279,29 +280,29 @@ bool JobDriver::AwaitsDownNode(const model::ShardTask& task) const {
   return down && down->down_for < NodePatience(config_.move_grace);
 }
 
-JobDriver::RunPtr JobDriver::BeginRun(const TaskInCluster& at) {
+JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
   const Instant now = env_.clock.Now();
-  auto run = std::make_shared<TaskRun>();
-  run->io = io_;
-  run->circumstances = CircumstancesOf(at);
-  run->step = task.step;
-  run->wait = task.wait;
-  run->step_began = now;
-  run->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
+  auto active = std::make_shared<ActiveTask>();
+  active->io = io_;
+  active->circumstances = CircumstancesOf(at);
+  active->step = task.step;
+  active->wait = task.wait;
+  active->step_began = now;
+  active->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
-    run->resumes_at = leads_since_ + GraceOf(at.job);
+    active->resumes_at = leads_since_ + GraceOf(at.job);
   } else if (task.kind == model::TaskKind::kRefill) {
     // The job's start has disowned the node, and only writes in flight could create a copy since.
     const Instant landed =
         first_seen_[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
-    run->freshness.since = std::min(now, std::max(landed, now - kFirstListingAgeMax));
+    active->freshness.since = std::min(now, std::max(landed, now - kFirstListingAgeMax));
   } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
              at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
-    run->freshness.since = std::max(first_seen_[at.job.id], now - kFirstListingAgeMax);
+    active->freshness.since = std::max(first_seen_[at.job.id], now - kFirstListingAgeMax);
   }
-  return run;
+  return active;
 }
 
 bool JobDriver::IsPaused(const TaskInCluster& at) {
@@ -309,59 +310,62 @@ bool JobDriver::IsPaused(const TaskInCluster& at) {
          at.task().step != model::TaskStep::kAdmit;
 }
 
-bool JobDriver::IsDue(const TaskInCluster& at, TaskRun& run) {
+bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
   const bool is_paused = IsPaused(at);
   const unsigned circumstances = CircumstancesOf(at);
-  if (std::exchange(run.circumstances, circumstances) != circumstances || is_paused) {
-    run.stop.request_stop();
-    run.is_interrupted = true;
+  if (std::exchange(active.circumstances, circumstances) != circumstances || is_paused) {
+    active.stop.request_stop();
+    active.is_interrupted = true;
   }
-  if (run.is_working) return false;
+  if (active.is_working) return false;
   const Instant now = env_.clock.Now();
-  if (std::exchange(run.is_interrupted, false)) {
-    run.memory.seen.clear();
-    run.memory.waited.clear();
-    run.memory.is_merged = false;
-    run.freshness.since = now;
-    run.due_at = Instant();
-    run.awaited_turn = NodeId();
-    run.stop = std::stop_source();
+  if (std::exchange(active.is_interrupted, false)) {
+    active.memory.seen.clear();
+    active.memory.waited.clear();
+    active.memory.is_merged = false;
+    active.freshness.since = now;
+    active.due_at = Instant();
+    active.awaited_turn = NodeId();
+    active.stop = std::stop_source();
   }
   // A cancelled task need not wait: it only disowns and deletes the destination's copy.
-  const bool awaits_leader = now < run.resumes_at && at.task().result == model::TaskResult::kNone;
+  const bool awaits_leader =
+      now < active.resumes_at && at.task().result == model::TaskResult::kNone;
   if (is_paused) {
-    run.activity = "paused";
+    active.activity = "paused";
   } else if (awaits_leader) {
-    run.activity = "waiting one move-grace after a change of leader";
+    active.activity = "waiting one move-grace after a change of leader";
   }
-  if (is_paused || awaits_leader || now < run.due_at) return false;
+  if (is_paused || awaits_leader || now < active.due_at) return false;
   // A cancelled task waits only briefly for its turn on a node; then it runs, and gives up.
-  return !turns_.contains(run.awaited_turn) || (at.task().result != model::TaskResult::kNone &&
-                                                now - run.awaited_since >= kBriefPatience);
+  return !turns_.contains(active.awaited_turn) || (at.task().result != model::TaskResult::kNone &&
+                                                   now - active.awaited_since >= kBriefPatience);
 }
 
 void JobDriver::Dispatch(const DueTask& task) {
-  TaskRun& run = *task.run;
-  const bool has_turn = run.awaited_turn != NodeId() && !turns_.contains(run.awaited_turn);
+  ActiveTask& active = *task.active;
+  const bool has_turn = active.awaited_turn != NodeId() && !turns_.contains(active.awaited_turn);
   // An earlier task of this tick may have taken the turn.
-  if (run.awaited_turn != NodeId() && !has_turn &&
-      (!task.is_urgent || env_.clock.Now() - run.awaited_since < kBriefPatience)) {
+  if (active.awaited_turn != NodeId() && !has_turn &&
+      (!task.is_urgent || env_.clock.Now() - active.awaited_since < kBriefPatience)) {
     return;
   }
   if (working_ >= (task.is_urgent ? kUrgentJobWorkers : kJobWorkers)) {
-    if (!run.is_waiting) run.activity = "waiting for a free worker";
+    if (!active.is_waiting) active.activity = "waiting for a free worker";
     return;
   }
   if (!pool_.Submit(
-          [this, task, stop = run.stop.get_token()] { Work(task.key, *task.run, stop); })) {
+          [this, task, stop = active.stop.get_token()] { Work(task.key, *task.active, stop); })) {
     return;
   }
-  run.is_working = true;
+  active.is_working = true;
   ++working_;
-  if (has_turn) run.turn = *turns_.insert(std::exchange(run.awaited_turn, NodeId())).first;
+  if (has_turn) active.turn = *turns_.insert(std::exchange(active.awaited_turn, NodeId())).first;
 }
 
-void JobDriver::ReleaseTurn(TaskRun& run) { turns_.erase(std::exchange(run.turn, NodeId())); }
+void JobDriver::ReleaseTurn(ActiveTask& active) {
+  turns_.erase(std::exchange(active.turn, NodeId()));
+}
 
 void JobDriver::Start(Chore& chore, std::function<void()> work) {
   chore.is_running = pool_.Submit([this, &chore, work = std::move(work)] {
@@ -394,18 +398,19 @@ void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
 std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
   const std::lock_guard lock(mutex_);
   std::map<std::size_t, std::string> activity;
-  for (auto run = runs_.lower_bound({id, 0}); run != runs_.end() && run->first.first == id; ++run) {
-    const std::uint64_t sent = run->second->progress.bytes_uploaded;
-    activity.emplace(run->first.second,
-                     run->second->activity + (sent > 0 ? ", " + FormatBytes(sent) + " sent" : ""));
+  for (auto entry = active_tasks_.lower_bound({id, 0});
+       entry != active_tasks_.end() && entry->first.first == id; ++entry) {
+    const std::uint64_t sent = entry->second->progress.bytes_uploaded;
+    activity.emplace(entry->first.second, entry->second->activity +
+                                              (sent > 0 ? ", " + FormatBytes(sent) + " sent" : ""));
   }
   return activity;
 }
 
 bool JobDriver::IsBlocked(model::JobId id) const {
   const std::lock_guard lock(mutex_);
-  const auto first = runs_.lower_bound({id, 0});
-  const auto end = runs_.lower_bound({id.Next(), 0});
+  const auto first = active_tasks_.lower_bound({id, 0});
+  const auto end = active_tasks_.lower_bound({id.Next(), 0});
   return first == end ||
          std::any_of(first, end, [](const auto& entry) { return entry.second->IsBlocked(); });
 }
@@ -413,7 +418,7 @@ bool JobDriver::IsBlocked(model::JobId id) const {
 std::vector<DelayedDeletion> JobDriver::DelayedDeletions() const {
   const std::lock_guard lock(mutex_);
   std::vector<DelayedDeletion> all;
-  for (const auto& entry : runs_) {
+  for (const auto& entry : active_tasks_) {
     const std::optional<DelayedDeletion>& delayed = entry.second->delayed_deletion;
     if (delayed) all.push_back(*delayed);
   }
@@ -427,8 +432,8 @@ JobMeasurements JobDriver::measurements() const {
 
 bool JobDriver::IsUploadingTo(NodeId node) const {
   const std::lock_guard lock(mutex_);
-  return turns_.contains(node) && std::ranges::any_of(runs_, [node](const auto& run) {
-           return run.second->turn == node && run.second->progress.bytes_uploaded > 0;
+  return turns_.contains(node) && std::ranges::any_of(active_tasks_, [node](const auto& entry) {
+           return entry.second->turn == node && entry.second->progress.bytes_uploaded > 0;
          });
 }
 

@@ -57,7 +57,7 @@ class JobDriver {
   using TaskKey = std::pair<model::JobId, std::size_t>;
 
   /// A running task. mutex_ guards it, except the fields up to `io`, which only its worker uses.
-  struct TaskRun {
+  struct ActiveTask {
     StepMemory memory;
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
     model::TaskWait wait = model::TaskWait::kNone;    ///< Likewise.
@@ -89,10 +89,10 @@ class JobDriver {
       return is_blocked && progress.bytes_read == 0 && progress.bytes_uploaded == 0;
     }
   };
-  using RunPtr = std::shared_ptr<TaskRun>;
+  using ActiveTaskPtr = std::shared_ptr<ActiveTask>;
   struct DueTask {
     TaskKey key;
-    RunPtr run;
+    ActiveTaskPtr active;
     /// Until a copy is admitted, queries lack points, and most of all those of current shards.
     enum class Rank : std::uint8_t { kCurrentAdmission, kAdmission, kOther } rank;
     bool is_urgent;  ///< An admission, a cancelled task, or one that a request waits for.
@@ -113,10 +113,10 @@ class JobDriver {
   void BeginTerm(std::optional<std::pair<model::GroupId, Term>> term);
   void Schedule(const model::Cluster& cluster, const model::ShardJob& job,
                 std::vector<DueTask>& due);
-  /// Updates TaskRun::delayed_deletion, and returns the positions of the tasks that have one.
+  /// Updates ActiveTask::delayed_deletion, and returns the positions of the tasks that have one.
   [[nodiscard]] std::set<std::size_t> FindDelayedDeletions(const model::Cluster& cluster,
                                                            const model::ShardJob& job);
-  void PassGate(const TaskInCluster& at, const TaskGates& gates, TaskRun& run);
+  void PassGate(const TaskInCluster& at, const TaskGates& gates, ActiveTask& active);
   /// Whether a move or a refill has left shards without a replica for so long that they join
   /// without waiting for each other.
   [[nodiscard]] bool IsOverdue(const TaskInCluster& at);
@@ -125,25 +125,25 @@ class JobDriver {
   [[nodiscard]] MetaIndex BarrierIndexOf(const TaskInCluster& at);
   /// Whether the destination is down, but not for long enough to fail the task.
   [[nodiscard]] bool AwaitsDownNode(const model::ShardTask& task) const;
-  [[nodiscard]] RunPtr BeginRun(const TaskInCluster& at);
-  [[nodiscard]] bool IsDue(const TaskInCluster& at, TaskRun& run);
+  [[nodiscard]] ActiveTaskPtr ActivateTask(const TaskInCluster& at);
+  [[nodiscard]] bool IsDue(const TaskInCluster& at, ActiveTask& active);
   void Dispatch(const DueTask& task);
   void ScheduleUpkeep(const model::Cluster& cluster);
   void Start(Chore& chore, std::function<void()> work);
-  void ReleaseTurn(TaskRun& run);
+  void ReleaseTurn(ActiveTask& active);
 
   // task_work.cc, on workers.
-  void Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop);
-  void BeginStep(const TaskInCluster& at, TaskRun& run);
+  void Work(const TaskKey& key, ActiveTask& active, const std::stop_token& stop);
+  void BeginStep(const TaskInCluster& at, ActiveTask& active);
   /// Each performs one action, and returns how long the task must wait, or nothing to continue.
-  [[nodiscard]] std::optional<Duration> Act(const TaskInCluster& at, TaskRun& run,
+  [[nodiscard]] std::optional<Duration> Act(const TaskInCluster& at, ActiveTask& active,
                                             const std::stop_token& stop);
-  [[nodiscard]] std::optional<Duration> Perform(const TaskInCluster& at, TaskRun& run,
+  [[nodiscard]] std::optional<Duration> Perform(const TaskInCluster& at, ActiveTask& active,
                                                 const ShardOperation& operation,
                                                 const std::stop_token& stop);
-  [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, TaskRun& run,
+  [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, ActiveTask& active,
                                               TaskRetry retry);
-  [[nodiscard]] bool TakeTurn(TaskRun& run, NodeId node);
+  [[nodiscard]] bool TakeTurn(ActiveTask& active, NodeId node);
 
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
   /// The step kAdmit runs even in a paused job, because queries lack points until it ends.
@@ -158,7 +158,7 @@ class JobDriver {
   std::shared_ptr<ShardIo> io_;  ///< Of this term.
   std::stop_source term_stop_;
   Instant leads_since_;
-  std::map<TaskKey, RunPtr> runs_;
+  std::map<TaskKey, ActiveTaskPtr> active_tasks_;
   std::map<model::JobId, Instant> first_seen_;  ///< In this term.
   std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts_;
   /// The databases whose refills have joined out of order, so that each is logged once.

@@ -138,7 +138,7 @@ TEST(BestDonor, TakesASizeOnlyAsAHint) {
     EXPECT_EQ(best(100, 69), kC);
     const model::Shard& listed = model::FindShard(world.cluster(), shard).group->shards.at(0);
     world.Commit(model::RecordVerdicts{
-        {{.shard = shard, .listings = census.ListingsOf(listed).value_or(0)}}});
+        {{.shard = shard, .listings = census.HashOfListings(listed).value_or(0)}}});
     EXPECT_EQ(best(45, 100), kA) << "the copies are verified";
     world.Commit(model::RecordVerdicts{{{.shard = shard}}});
     EXPECT_EQ(best(45, 100), kC) << "they have changed since";

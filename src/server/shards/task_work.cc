@@ -66,70 +66,70 @@ void LogFinishedTask(const model::ShardTask& task, const model::AdvanceTask& com
 
 }  // namespace
 
-void JobDriver::Work(const TaskKey& key, TaskRun& run, const std::stop_token& stop) {
+void JobDriver::Work(const TaskKey& key, ActiveTask& active, const std::stop_token& stop) {
   std::optional<Duration> wait;
   while (!wait && !stop.stop_requested()) {
     const auto cluster = env_.store.cluster();
     const model::ShardJob* job = model::FindJob(*cluster, key.first);
     if (job == nullptr) break;
     const TaskInCluster at{*cluster, *job, key.second};
-    if (at.task().step != run.step || at.task().wait != run.wait) {
-      BeginStep(at, run);
+    if (at.task().step != active.step || at.task().wait != active.wait) {
+      BeginStep(at, active);
       if (IsAtGate(at.task())) break;  // The next tick decides whether the task continues.
     }
-    if (run.step == model::TaskStep::kFinished || IsPaused(at)) break;
-    wait = Act(at, run, stop);
+    if (active.step == model::TaskStep::kFinished || IsPaused(at)) break;
+    wait = Act(at, active, stop);
   }
-  run.memory.seen.erase(FindTurn(run.memory.seen), run.memory.seen.end());
+  active.memory.seen.erase(FindTurn(active.memory.seen), active.memory.seen.end());
   {
     const std::lock_guard lock(mutex_);
-    ReleaseTurn(run);
-    run.due_at = env_.clock.Now() + wait.value_or(Duration::zero());
-    run.is_working = false;
+    ReleaseTurn(active);
+    active.due_at = env_.clock.Now() + wait.value_or(Duration::zero());
+    active.is_working = false;
     --working_;
   }
   Tick();
 }
 
-void JobDriver::BeginStep(const TaskInCluster& at, TaskRun& run) {
+void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   const Instant now = env_.clock.Now();
-  const model::TaskStep ended = std::exchange(run.step, at.task().step);
-  const model::TaskWait waited = std::exchange(run.wait, at.task().wait);
-  run.memory = ended == run.step ? std::move(run.memory).After(waited, run.wait)
-                                 : std::move(run.memory).After(ended, run.step);
-  if (run.step == model::TaskStep::kDiscard) run.freshness.since = now;
-  run.retries = 0;
-  run.worked = {};
+  const model::TaskStep ended = std::exchange(active.step, at.task().step);
+  const model::TaskWait waited = std::exchange(active.wait, at.task().wait);
+  active.memory = ended == active.step ? std::move(active.memory).After(waited, active.wait)
+                                       : std::move(active.memory).After(ended, active.step);
+  if (active.step == model::TaskStep::kDiscard) active.freshness.since = now;
+  active.retries = 0;
+  active.worked = {};
   const std::lock_guard lock(mutex_);
-  if (ended != run.step) {
-    if (run.step != model::TaskStep::kDelete && run.step != model::TaskStep::kCatchUp) {
-      run.freshness.index = BarrierIndexOf(at);
+  if (ended != active.step) {
+    if (active.step != model::TaskStep::kDelete && active.step != model::TaskStep::kCatchUp) {
+      active.freshness.index = BarrierIndexOf(at);
     }
     JobMeasurements::Step& measured = measurements_.steps[ended];
     ++measured.completed;
-    measured.time += now - std::exchange(run.step_began, now);
+    measured.time += now - std::exchange(active.step_began, now);
   }
-  run.is_gated = IsAtGate(at.task());
-  run.is_waiting = false;
-  run.is_blocked = false;
-  if (run.step != model::TaskStep::kDelete) ReleaseTurn(run);
+  active.is_gated = IsAtGate(at.task());
+  active.is_waiting = false;
+  active.is_blocked = false;
+  if (active.step != model::TaskStep::kDelete) ReleaseTurn(active);
 }
 
-std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
+std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& active,
                                        const std::stop_token& stop) {
-  if (run.memory.ForgetIfDiskChanged(at)) {
-    run.freshness.since = run.freshness.landed_by = env_.clock.Now();
-    run.progress.memory = nullptr;
+  if (active.memory.ForgetIfDiskChanged(at)) {
+    active.freshness.since = active.freshness.landed_by = env_.clock.Now();
+    active.progress.memory = nullptr;
   }
-  TaskAction action = NextAction(at, run.memory, config_.move_grace, config_.capacity_percent);
+  TaskAction action = NextAction(at, active.memory, config_.move_grace, config_.capacity_percent);
   if (const auto* operation = std::get_if<ShardOperation>(&action)) {
-    return Perform(at, run, *operation, stop);
+    return Perform(at, active, *operation, stop);
   }
-  if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, run, std::move(*retry));
+  if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, active, std::move(*retry));
   const auto* advance = std::get_if<model::AdvanceTask>(&action);
   const auto executed = env_.store.Execute(CommandOf(action));
   if (!executed) {
-    return Retry(at, run,
+    return Retry(at, active,
                  {0, WaitCause::kNode, "cannot record the step: " + executed.error().message});
   }
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
@@ -140,92 +140,93 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, TaskRun& run,
   return std::nullopt;
 }
 
-bool JobDriver::TakeTurn(TaskRun& run, NodeId node) {
+bool JobDriver::TakeTurn(ActiveTask& active, NodeId node) {
   const std::lock_guard lock(mutex_);
-  if (run.turn == node) return true;
-  ReleaseTurn(run);
+  if (active.turn == node) return true;
+  ReleaseTurn(active);
   if (turns_.insert(node).second) {
-    run.turn = node;
-    run.awaited_turn = NodeId();
+    active.turn = node;
+    active.awaited_turn = NodeId();
     return true;
   }
-  if (std::exchange(run.awaited_turn, node) != node) run.awaited_since = env_.clock.Now();
+  if (std::exchange(active.awaited_turn, node) != node) active.awaited_since = env_.clock.Now();
   return false;
 }
 
-std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, TaskRun& run,
+std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& active,
                                            const ShardOperation& operation,
                                            const std::stop_token& stop) {
   const Instant began = env_.clock.Now();
   const NodeId turn = TurnOf(operation);
-  const bool is_queued = turn != NodeId() && !TakeTurn(run, turn);
+  const bool is_queued = turn != NodeId() && !TakeTurn(active, turn);
   std::unique_lock lock(mutex_);
-  run.activity = DescribeOperation(
+  active.activity = DescribeOperation(
       at.cluster, is_queued ? ShardOperation{ShardOperation::Kind::kTurn, turn} : operation);
   if (is_queued) {
-    run.is_blocked = false;  // If the node still fails, the task that has its turn is blocked.
+    active.is_blocked = false;  // If the node still fails, the task that has its turn is blocked.
     if (at.task().result == model::TaskResult::kNone ||
-        began - run.awaited_since < kBriefPatience) {
+        began - active.awaited_since < kBriefPatience) {
       return Duration::zero();
     }
-    run.awaited_turn = NodeId();
-    run.memory.waited[WaitCause::kNode] += kBriefPatience;
-    run.memory.seen.push_back({operation, ShardObservation::Code::kFailed, run.activity});
+    active.awaited_turn = NodeId();
+    active.memory.waited[WaitCause::kNode] += kBriefPatience;
+    active.memory.seen.push_back({operation, ShardObservation::Code::kFailed, active.activity});
     return std::nullopt;
   }
   lock.unlock();
-  StepMemory& memory = run.memory;
+  StepMemory& memory = active.memory;
   // A task holds its slot during its first look at the queues, so that look must not wait.
-  const bool is_first_look = run.step == model::TaskStep::kClear && !run.is_waiting;
-  run.freshness.queues_spacing =
+  const bool is_first_look = active.step == model::TaskStep::kClear && !active.is_waiting;
+  active.freshness.queues_spacing =
       is_first_look ? Duration() : std::min<Duration>(GraceOf(at.job) / 3, kQueuesSpacingMax);
-  memory.Add(run.io->Perform(at, operation, run.freshness, run.progress, stop));
-  run.worked += env_.clock.Now() - began;
+  memory.Add(active.io->Perform(at, operation, active.freshness, active.progress, stop));
+  active.worked += env_.clock.Now() - began;
   lock.lock();
-  run.is_blocked = run.IsBlocked();  // Before the progress is reset.
-  measurements_.bytes_read += run.progress.bytes_read.exchange(0);
-  measurements_.bytes_uploaded += run.progress.bytes_uploaded.exchange(0);
-  measurements_.values_written += run.progress.values_written.exchange(0);
-  if (FindTurn(memory.seen) == memory.seen.end()) ReleaseTurn(run);
+  active.is_blocked = active.IsBlocked();  // Before the progress is reset.
+  measurements_.bytes_read += active.progress.bytes_read.exchange(0);
+  measurements_.bytes_uploaded += active.progress.bytes_uploaded.exchange(0);
+  measurements_.values_written += active.progress.values_written.exchange(0);
+  if (FindTurn(memory.seen) == memory.seen.end()) ReleaseTurn(active);
   if (operation.kind != ShardOperation::Kind::kGrace) return std::nullopt;
-  const Duration grace = run.step == model::TaskStep::kWithdraw
+  const Duration grace = active.step == model::TaskStep::kWithdraw
                              ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)
                              : GraceOf(at.job);
-  run.freshness.since = run.freshness.landed_by = env_.clock.Now() + grace;
-  run.is_waiting = true;
+  active.freshness.since = active.freshness.landed_by = env_.clock.Now() + grace;
+  active.is_waiting = true;
   return grace;
 }
 
-std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, TaskRun& run, TaskRetry retry) {
-  run.memory.seen.resize(retry.kept);
+std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, ActiveTask& active,
+                                         TaskRetry retry) {
+  active.memory.seen.resize(retry.kept);
   if (retry.pause > Duration::zero()) return retry.pause;
   const Instant now = env_.clock.Now();
-  const Duration worked = std::exchange(run.worked, {});
-  run.freshness.since = run.freshness.landed_by = now;
+  const Duration worked = std::exchange(active.worked, {});
+  active.freshness.since = active.freshness.landed_by = now;
   if (retry.cause == WaitCause::kNone) {
-    ++run.memory.rounds;
+    ++active.memory.rounds;
     return std::nullopt;
   }
   // The pause grows with the attempt's duration, so that retries cannot keep a node busy.
   const Duration share = NodePatience(config_.move_grace) / kAttemptsMin / 2;
   const Duration pause =
-      std::max(kFirstTaskBackOff * (1U << std::min(run.retries, kTaskBackOffDoublingsMax)),
+      std::max(kFirstTaskBackOff * (1U << std::min(active.retries, kTaskBackOffDoublingsMax)),
                at.task().result == model::TaskResult::kNone ? std::min(worked, share) : Duration());
-  run.memory.waited[retry.cause] += std::min(worked, share) + pause;
-  ++run.retries;
+  active.memory.waited[retry.cause] += std::min(worked, share) + pause;
+  ++active.retries;
   const std::lock_guard lock(mutex_);
-  ++measurements_.steps[run.step].retries;
-  if (std::has_single_bit(run.retries) && now >= retry_logged_at_ + kBetweenRetryLogs) {
+  ++measurements_.steps[active.step].retries;
+  if (std::has_single_bit(active.retries) && now >= retry_logged_at_ + kBetweenRetryLogs) {
     retry_logged_at_ = now;
     log::Info("A shard task waits and will retry", {{"job", at.job.id.value()},
                                                     {"shard", at.task().shard.value()},
-                                                    {"step", model::Name(run.step)},
-                                                    {"retries", std::uint64_t{run.retries}},
+                                                    {"step", model::Name(active.step)},
+                                                    {"retries", std::uint64_t{active.retries}},
                                                     {"reason", retry.reason}});
   }
-  run.activity = std::move(retry.reason);
-  run.is_blocked = run.retries >= kRetriesOfBlockedTask;
-  run.is_waiting = true;
+  active.activity = std::move(retry.reason);
+  active.is_blocked = active.retries >= kRetriesOfBlockedTask;
+  active.is_waiting = true;
   return pause;
 }
 

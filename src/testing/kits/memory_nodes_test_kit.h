@@ -194,7 +194,7 @@ struct MemoryNode {
   std::int64_t upload_ns_per_byte = 0;  ///< Also advances MemoryNodes::clock.
   bool models_uploads = true;           ///< If false, uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
-  int run = 0;                               ///< A change closes its idle connections.
+  int incarnation = 0;                       ///< A change closes its idle connections.
   int listings = 0;
   int statistics_reads = 0;
   int reopenings = 0;
@@ -240,7 +240,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     std::string text =
         "{\n"
         R"("system": {"started":")" +
-        FormatGoTime(WallTime{node.run + 1}) +
+        FormatGoTime(WallTime{node.incarnation + 1}) +
         R"("},)"
         "\n"
         R"("hh": {"name":"hh"})";
@@ -284,7 +284,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     Result<std::size_t> ReadSome(std::span<char> into, Duration) override {
       if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
       if (request_.size() == 1) {
-        if (node_.run == run_) return Fail(ErrorCode::kTimeout, "timed out");
+        if (node_.incarnation == incarnation_) return Fail(ErrorCode::kTimeout, "timed out");
         return std::size_t{0};
       }
       if (!request_.empty()) {
@@ -308,7 +308,7 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
    private:
     MemoryNodes& nodes_;
     MemoryNode& node_;
-    const int run_ = node_.run;
+    const int incarnation_ = node_.incarnation;
     const std::stop_token stop_;
     std::string request_;
     std::string response_;

@@ -65,7 +65,7 @@ Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const 
     if (Status moved = cursor->Seek(name); !moved) return moved;
     if (!cursor->has_key()) break;
     if (cursor->name() != name) continue;
-    const Result<ValueRun> found =
+    const Result<ValueSlice> found =
         cursor->SkipBefore(value.time).and_then([&] { return cursor->Take(value.time); });
     if (!found) return tl::unexpected(found.error());
     if (found->empty()) continue;

@@ -41,11 +41,11 @@ class TaskOperation {
 Attempt<> WriteKey(FileCursor& cursor, ValueWriter& writer) {
   Attempt<> step;
   while (step && cursor.has_values()) {
-    Result<ValueRun> run = cursor.Take(cursor.step_end());
-    if (!run) return ReadFailure(run.error(), Side::kSource);
-    if (!run->empty()) step = writer.Begin(cursor.name().key, cursor.name().type);
-    for (; step && !run->empty(); ++run->at)
-      step = writer.Add(run->time(), run->bits(), run->text());
+    Result<ValueSlice> slice = cursor.Take(cursor.step_end());
+    if (!slice) return ReadFailure(slice.error(), Side::kSource);
+    if (!slice->empty()) step = writer.Begin(cursor.name().key, cursor.name().type);
+    for (; step && !slice->empty(); ++slice->at)
+      step = writer.Add(slice->time(), slice->bits(), slice->text());
   }
   return step;
 }

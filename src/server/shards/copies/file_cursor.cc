@@ -221,14 +221,14 @@ Status FileCursor::SkipBefore(std::int64_t time) {
   return {};
 }
 
-Result<ValueRun> FileCursor::Take(std::int64_t last) {
+Result<ValueSlice> FileCursor::Take(std::int64_t last) {
   while (next_ < earliest_.size() && earliest_[next_] <= last) {
     if (Status decoded = DecodeBlock(); !decoded) return tl::unexpected(decoded.error());
   }
   const auto rest = std::span(decoded_.times).subspan(taken_);
   const auto count = static_cast<std::size_t>(std::ranges::upper_bound(rest, last) - rest.begin());
   const std::size_t begin = std::exchange(taken_, taken_ + count);
-  return ValueRun{&decoded_, begin, taken_, number_};
+  return ValueSlice{&decoded_, begin, taken_, number_};
 }
 
 Status VisitKeys(FileStreams& streams, const KnownFile& file,

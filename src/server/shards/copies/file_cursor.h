@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "server/shards/copies/file_streams.h"
-#include "server/shards/copies/value_run.h"
+#include "server/shards/copies/value_slice.h"
 #include "tsm/index_reader.h"
 
 namespace almanac::server::copies {
@@ -48,7 +48,7 @@ class FileCursor {
   [[nodiscard]] std::int64_t step_end() const;
   [[nodiscard]] Status SkipBefore(std::int64_t time);
   /// Consumes and returns the values up to the time `last`. They are valid until the next call.
-  [[nodiscard]] Result<ValueRun> Take(std::int64_t last);
+  [[nodiscard]] Result<ValueSlice> Take(std::int64_t last);
 
   /// Returns the next block's index entry if that block alone determines the values up to its end:
   /// the key has no tombstones, no other block overlaps it, and it lies within the shard group.

@@ -99,9 +99,9 @@ class SeriesDigests {
 Result<bool> HasUndeletedValue(FileCursor& cursor) {
   while (cursor.has_values()) {
     if (cursor.self_contained_entry() != nullptr) return true;
-    const Result<ValueRun> run = cursor.Take(cursor.step_end());
-    if (!run) return tl::unexpected(run.error());
-    if (!run->empty()) return true;
+    const Result<ValueSlice> slice = cursor.Take(cursor.step_end());
+    if (!slice) return tl::unexpected(slice.error());
+    if (!slice->empty()) return true;
   }
   return false;
 }

@@ -19,7 +19,7 @@ FileCursor* OnlyCursorUpTo(const std::vector<FileCursor*>& cursors, std::int64_t
   return only;
 }
 
-void SkipEqualValues(ValueRun& ours, ValueRun& theirs) {
+void SkipEqualValues(ValueSlice& ours, ValueSlice& theirs) {
   if (ours.empty() || theirs.empty()) return;
   const bool is_text = ours.is_text();
   while (!ours.empty() && !theirs.empty() && ours.time() == theirs.time() &&
@@ -91,17 +91,17 @@ Result<bool> MergeJoin::DropEqualBlocks(std::int64_t last) {
 
 Status MergeJoin::Collect(Side side, std::int64_t last) {
   reading_ = side;
-  ValueRun& all = runs_[side];
+  ValueSlice& all = slices_[side];
   for (FileCursor* cursor : active_[side]) {
     if (!cursor->has_values() || cursor->first_time() > last) continue;
-    const Result<ValueRun> run = cursor->Take(last);
-    if (!run) return tl::unexpected(run.error());
+    const Result<ValueSlice> slice = cursor->Take(last);
+    if (!slice) return tl::unexpected(slice.error());
     if (all.empty()) {
-      all = *run;
-    } else if (!run->empty()) {
-      spare_.Overlay(position_.type, all, *run);
+      all = *slice;
+    } else if (!slice->empty()) {
+      spare_.Overlay(position_.type, all, *slice);
       std::swap(spare_, merged_[side]);
-      all = merged_[side].run();
+      all = merged_[side].slice();
       if (all.column->text.size() > tsm::kBlockBytesMax) {
         return Fail(ErrorCode::kExhausted, "the strings of one key and time range exceed 256 MiB");
       }
@@ -127,21 +127,21 @@ Result<bool> MergeJoin::Step() {
     if (*are_equal) break;
     if (Status read = Collect(side, last); !read) return tl::unexpected(read.error());
   }
-  // The position can advance already, because the caller compares the runs before anything else can
-  // fail.
+  // The position can advance already, because the caller compares the slices before anything else
+  // can fail.
   position_.time = std::min(last, kLastTime - 1) + 1;
   return true;
 }
 
 void MergeJoin::MarkDiffering(Side side) {
-  const FileNumber file = runs_[side].file();
+  const FileNumber file = slices_[side].file();
   if (std::exchange(last_marked_[side], file) != file) differing_[side].insert(file);
-  ++runs_[side].at;
+  ++slices_[side].at;
 }
 
-bool MergeJoin::CompareRuns(ValueBatch& batch) {
-  ValueRun& ours = runs_.source;
-  ValueRun& theirs = runs_.destination;
+bool MergeJoin::CompareSlices(ValueBatch& batch) {
+  ValueSlice& ours = slices_.source;
+  ValueSlice& theirs = slices_.destination;
   for (SkipEqualValues(ours, theirs); !ours.empty() || !theirs.empty();
        SkipEqualValues(ours, theirs)) {
     if (ours.empty() || (!theirs.empty() && theirs.time() < ours.time())) {
@@ -162,7 +162,7 @@ bool MergeJoin::CompareRuns(ValueBatch& batch) {
 }
 
 Result<bool> MergeJoin::Fill(ValueBatch& batch) {
-  while (CompareRuns(batch)) {
+  while (CompareSlices(batch)) {
     Result<bool> has_more = Step();
     if (has_more && !*has_more) has_more = BeginColumn();
     if (!has_more) return has_more;

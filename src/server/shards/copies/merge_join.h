@@ -56,8 +56,8 @@ class MergeJoin {
   [[nodiscard]] Result<bool> Step();
   [[nodiscard]] Result<bool> DropEqualBlocks(std::int64_t last);
   [[nodiscard]] Status Collect(Side side, std::int64_t last);
-  /// Adds the differences between the two runs to the batch. Returns false if the batch is full.
-  [[nodiscard]] bool CompareRuns(ValueBatch& batch);
+  /// Adds the differences between the two slices to the batch. Returns false if the batch is full.
+  [[nodiscard]] bool CompareSlices(ValueBatch& batch);
   void MarkDiffering(Side side);
 
   Both<FileCursors> cursors_;
@@ -65,7 +65,7 @@ class MergeJoin {
   const bool takes_surplus_;
   Side reading_ = Side::kSource;
   Both<std::vector<FileCursor*>> active_;
-  Both<ValueRun> runs_;
+  Both<ValueSlice> slices_;
   Both<MergedValues> merged_;
   MergedValues spare_;
   bool has_begun_ = false;

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "server/shards/copies/operation.h"
-#include "server/shards/copies/value_run.h"
+#include "server/shards/copies/value_slice.h"
 
 namespace almanac::server::copies {
 

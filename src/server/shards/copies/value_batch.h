@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "server/shards/copies/operation.h"
-#include "server/shards/copies/value_run.h"
+#include "server/shards/copies/value_slice.h"
 
 namespace almanac::server::copies {
 
@@ -36,9 +36,9 @@ class ValueBatch {
   explicit ValueBatch(std::span<char> buffer) : buffer_(buffer), text_start_(buffer.size()) {}
 
   void Clear();
-  /// Adds the first value of `run`, which the other side lacks or has differently in `other_file`.
-  /// False if the batch is full.
-  [[nodiscard]] bool Add(const ColumnName& name, Side side, const ValueRun& run,
+  /// Adds the first value of `slice`, which the other side lacks or has differently in
+  /// `other_file`. False if the batch is full.
+  [[nodiscard]] bool Add(const ColumnName& name, Side side, const ValueSlice& slice,
                          FileNumber other_file);
 
   [[nodiscard]] std::span<Value> values() const {

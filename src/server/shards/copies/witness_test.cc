@@ -163,11 +163,11 @@ TEST_F(UnreliableNodes, ACopyThatRestartedBeforeItsFirstFlushIsReadLikeAnyOther)
   EXPECT_EQ(s_.reopenings, 0);
 }
 
-TEST_F(UnreliableNodes, ACopyThatADeleteHasEmptiedInThisRunIsTrusted) {
+TEST_F(UnreliableNodes, ACopyThatADeleteHasEmptiedInThisIncarnationIsTrusted) {
   s_.copy = std::make_unique<MemoryCopy>();
   source_history_ = {.started = 1, .has_had_files = true};
   EXPECT_TRUE(Prove().IsSettled());
-  ++s_.run;
+  ++s_.incarnation;
   EXPECT_EQ(Prove().outcome, Outcome::kSourceUnflushed) << "the old statistics must not count";
 }
 
@@ -199,7 +199,7 @@ TEST_F(UnreliableNodes, AnOldLogOnANewDiskIsComparedButNotMerged) {
   s_.copy->Write(Integers("new#!~#v", 0, 5));
   EXPECT_EQ(Merge({.distrusts_log = true}).written, 5U);
 
-  ++s_.run;
+  ++s_.incarnation;
   s_.copy->has_replayed_log = true;
   EXPECT_EQ(Merge({.distrusts_log = true}).outcome, Outcome::kDone) << "it has no value of its own";
   s_.copy->Write(Integers("dropped#!~#v", 0, 5));

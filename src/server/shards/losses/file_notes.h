@@ -16,7 +16,7 @@
 namespace almanac::server {
 
 /// Returns the change that `statistics` imply, if any. The statistics must come from the node's
-/// present run, on the recorded disk.
+/// present incarnation, on the recorded disk.
 [[nodiscard]] std::optional<model::NoteFiles> PlanFileNotes(
     const model::NodeDisk& disk, const datanode::NodeStatistics& statistics);
 

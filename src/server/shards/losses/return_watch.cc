@@ -26,8 +26,9 @@ void ReturnWatch::Tick() {
     return;
   }
   auto report = env_.census.report();
-  const bool has_link = std::ranges::any_of(
-      report->nodes, [](const DataNodeReport& node) { return node.run != datanode::NodeRun(); });
+  const bool has_link = std::ranges::any_of(report->nodes, [](const DataNodeReport& node) {
+    return node.incarnation != datanode::Incarnation();
+  });
   if (!has_link || !report->is_current || report == reviewed_) return;
   reviewed_ = std::move(report);
   is_reviewing_ = true;
@@ -62,8 +63,8 @@ datanode::Observed<datanode::NodeStatistics> ReturnWatch::StatisticsOf(const Dat
 
 ReturnWatch::Process& ReturnWatch::ProcessOf(const DataNodeReport& node) {
   Process& process = processes_[node.node.id];
-  if (process.address != node.node.tcp_address || process.run != node.run) {
-    process = {node.node.tcp_address, node.run};
+  if (process.address != node.node.tcp_address || process.incarnation != node.incarnation) {
+    process = {node.node.tcp_address, node.incarnation};
   }
   return process;
 }
@@ -124,7 +125,7 @@ void ReturnWatch::NoteFiles(const DataNodeReport& node) {
     read = StatisticsOf(node, listed_at);
   }
   if (!read.value->is_listed()) process.next_read = env_.client.clock().Now() + kActivityInterval;
-  if (read.run != node.run || read.asked_at == process.noted_at) return;
+  if (read.incarnation != node.incarnation || read.asked_at == process.noted_at) return;
   const std::optional<model::NoteFiles> notes = PlanFileNotes(*disk, *read.value);
   if (notes && !env_.store.Execute(*notes)) return;
   process.noted_at = read.asked_at;
@@ -156,7 +157,8 @@ Status ReturnWatch::RenewMarker(NodeId id) {
 bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   using model::DiskKind;
   const std::string& address = node.node.tcp_address;
-  if (node.run == datanode::NodeRun() || !node.is_listed() || env_.census.HasRestartedSince(node))
+  if (node.incarnation == datanode::Incarnation() || !node.is_listed() ||
+      env_.census.HasRestartedSince(node))
     return false;
   DiskFinding found = node.listing->disk;
   if (found.recorded != RecordedEpoch(*env_.store.cluster(), node.node.id)) return false;

@@ -57,7 +57,7 @@ class ReturnWatch {
   /// What this server remembers about one process of a node.
   struct Process {
     std::string address;
-    datanode::NodeRun run;
+    datanode::Incarnation incarnation;
     bool has_shown_marker = false;
     bool is_marked = false;  ///< A new marker was created since this process started.
     /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
@@ -80,7 +80,7 @@ class ReturnWatch {
   [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);
   [[nodiscard]] datanode::Observed<datanode::NodeStatistics> StatisticsOf(
-      const DataNodeReport& node, Instant since = datanode::kThisRun);
+      const DataNodeReport& node, Instant since = datanode::kThisIncarnation);
   void Refill();
 
   const bool refills_;

@@ -25,7 +25,7 @@ bool HasNoOwnerBut(const CensusReport& report, NodeId node, const model::Shard& 
 class Surveyor {
  public:
   Surveyor(const fitness::Judge& judge, const model::Node& node, const HeldShards* listed)
-      : judge_(judge), node_(node), listed_(listed), exposure_(judge) {}
+      : judge_(judge), node_(node), listed_(listed), dependent_shards_(judge) {}
 
   void Add(const model::Shard& shard) {
     const bool is_owner = shard.owners.Contains(node_.id);
@@ -44,7 +44,7 @@ class Surveyor {
     judged.RemoveCopiesOn(node_);
     if (judged.copies.empty()) unshared_.push_back(shard.id);
     // The copy of a running node is merged into the others, so they need not be complete.
-    const bool is_covered = exposure_.Check(
+    const bool is_covered = dependent_shards_.Check(
         judged, is_listed ? fitness::Purpose::kRemovalHeir : fitness::Purpose::kStandIn);
     if (std::ranges::all_of(judged.copies, [&](const fitness::JudgedCopy& copy) {
           using enum fitness::Condition;
@@ -91,7 +91,8 @@ class Surveyor {
     const std::string& address = node_.tcp_address;
     if (unshared_.empty()) {
       return FormatList(
-          exposure_.Explain(address + " holds the last copy of ", " that is fit for use"), "; ");
+          dependent_shards_.Explain(address + " holds the last copy of ", " that is fit for use"),
+          "; ");
     }
     return address + " holds the only copy of " + NameShards(unshared_) +
            ", which would be lost; move the points first, with move-shard or influxd-ctl drain " +
@@ -101,7 +102,7 @@ class Surveyor {
   [[nodiscard]] std::string RefusalIfDown() const {
     const std::string subject = node_.tcp_address + " does not respond, and ";
     std::string text =
-        FormatList(exposure_.Explain(subject + "may hold the only copy of ", ""), "; ");
+        FormatList(dependent_shards_.Explain(subject + "may hold the only copy of ", ""), "; ");
     if (!unshared_.empty()) {
       text = subject + "holds the only copy of " + NameShards(unshared_) +
              ", which would be lost; start it, and run influxd-ctl drain " + node_.tcp_address;
@@ -118,7 +119,7 @@ class Surveyor {
   const fitness::Judge& judge_;
   const model::Node& node_;
   const HeldShards* const listed_;
-  fitness::Exposure exposure_;
+  fitness::DependentShards dependent_shards_;
   std::vector<ShardId> unshared_;  ///< The shards without another owner.
   std::string held_;               ///< Why one of the shards must not change now.
   Holdings out_;

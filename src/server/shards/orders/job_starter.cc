@@ -402,7 +402,8 @@ Result<PlannedJob> JobStarter::MakeHealPlan(const ShardOrder& order) {
 
 Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::ShardJob* earlier,
                                         bool ignores_stalled_jobs) {
-  const auto census = TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kUnsettled);
+  const auto census =
+      TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kDiskContentsUnknown);
   if (!census) return tl::unexpected(census.error());
   auto cluster = env_.store.view()->cluster;
   const WallTime now = env_.clock.WallNow();

@@ -22,7 +22,7 @@ bool IsGoneEverywhere(const model::Cluster& cluster, const CensusReport& census,
   return std::ranges::all_of(census.nodes, [&](const DataNodeReport& node) {
     if (!shard.owners->Contains(node.node.id))
       return !node.listing || node.listing->Find(id) == nullptr;
-    return node.is_listed() && node.listing->LacksWritten(node.node.id, id);
+    return node.is_listed() && node.listing->OmitsWrittenShard(node.node.id, id);
   });
 }
 

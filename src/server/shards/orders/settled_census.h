@@ -15,7 +15,7 @@ namespace almanac::server {
 /// A removal also waits for the handoff of nodes that have returned. A sender queues each new write
 /// to such a node behind that handoff, and the write fails unless another owner accepts it at once.
 inline constexpr fitness::Conditions kAwaitedByRemoval =
-    fitness::kUnsettled.With({fitness::Condition::kCatchingUp});
+    fitness::kDiskContentsUnknown.With({fitness::Condition::kCatchingUp});
 
 /// Lists the shards of every data node. While a node has one of the `awaited` conditions, or while
 /// the leader is recording disks, it waits and lists again, for up to 15 s. (A refill needs

@@ -111,7 +111,8 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
                                     "; copy it from another owner, or reassign it with move-shard");
   }
   if (!plan.is_destination_owner) {
-    const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kUnsettled);
+    const auto report =
+        TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kDiskContentsUnknown);
     if (!report) return tl::unexpected(report.error());
     // The rules of a move: the reference's way to move a shard begins with this copy.
     placement::Layout layout =

@@ -83,7 +83,7 @@ bool HasDroppedHandoff(const model::Cluster& cluster, const CensusReport& report
 
 bool HasSilentOwner(const model::Cluster& cluster, const CensusReport& report, ShardId id) {
   const model::ShardView shard = model::FindShard(cluster, id);
-  return shard && shard.is_live && !report.ListingsOf({id, shard.owners->list(), {}});
+  return shard && shard.is_live && !report.HashOfListings({id, shard.owners->list(), {}});
 }
 
 }  // namespace
@@ -96,7 +96,7 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
   const auto visit = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::ShardGroup& group) {
     for (const model::Shard& shard : group.shards) {
-      const std::optional<std::uint64_t> listings = report.ListingsOf(shard);
+      const std::optional<std::uint64_t> listings = report.HashOfListings(shard);
       const model::ShardVerdict* verdict = verdicts.Find(shard.id);
       if (!listings || busy.contains(shard.id) || HasDisplacedOwner(report, shard)) continue;
       // Skip a shard unchanged since its verdict, unless that comparison failed: it may work now.

@@ -45,7 +45,7 @@ struct CheckedOwner {
 struct ReplicaCheck {
   copies::ShardIdentity shard;
   std::vector<CheckedOwner> owners;
-  std::uint64_t listings = 0;          ///< CensusReport::ListingsOf(), from before the comparison.
+  std::uint64_t listings = 0;  ///< CensusReport::HashOfListings(), from before the comparison.
   Instant listed_at = Instant::max();  ///< The oldest of those listings.
   std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
   LogIndex disks_as_of{};              ///< The disks for which the check was planned.

@@ -43,7 +43,7 @@ OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,
   const fitness::JudgedShard judged = judge.OfShard(shard);
   OwnersView seen;
   seen.is_displaced = !shard.owners.empty();
-  seen.is_complete = !shard.owners.empty() && judge.census().ListingsOf(shard).has_value();
+  seen.is_complete = !shard.owners.empty() && judge.census().HashOfListings(shard).has_value();
   for (const model::ShardOwner& owner : shard.owners) {
     const fitness::JudgedCopy* held = judged.Find(owner.node_id);
     const bool is_displaced = model::DisksOf(cluster).IsDisplaced(shard.id, owner.node_id);
@@ -66,7 +66,8 @@ OwnersView ViewOfOwners(const fitness::Judge& judge, const model::Shard& shard,
       seen.modified_at = std::max(seen.modified_at, copy->modified_at);
       seen.bytes = std::max(seen.bytes, copy->bytes);
     } else {
-      seen.is_complete = seen.is_complete && node->listing->LacksWritten(owner.node_id, shard.id);
+      seen.is_complete =
+          seen.is_complete && node->listing->OmitsWrittenShard(owner.node_id, shard.id);
     }
     seen.counted_at =
         std::min(seen.counted_at, node->activity ? node->activity->asked_at : Instant::min());

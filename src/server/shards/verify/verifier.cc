@@ -26,7 +26,7 @@ std::size_t CountUnchangedFindings(const CensusReport& report) {
       .verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
         if (of.is_clean() || !of.problem.empty()) return;
         const model::ShardView shard = model::FindShard(*report.cluster, id);
-        if (shard && report.ListingsOf({id, shard.owners->list(), {}}) == of.listings) ++count;
+        if (shard && report.HashOfListings({id, shard.owners->list(), {}}) == of.listings) ++count;
       });
   return count;
 }

@@ -137,7 +137,8 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(const model::Cluster& clu
           verdict == nullptr || (verdict->is_clean() && verdict->compared_at < job->advanced_at);
       if (!shard || !is_news) return;
       // An absent owner explains a refusal, but not a difference.
-      if (task->result == kDiffers || report.ListingsOf({task->shard, shard.owners->list(), {}})) {
+      if (task->result == kDiffers ||
+          report.HashOfListings({task->shard, shard.owners->list(), {}})) {
         shards.insert(task->shard);
       }
     });

@@ -27,7 +27,7 @@ struct ColumnName {
 };
 
 /// The values [at, end) of a column.
-struct ValueRun {
+struct ValueSlice {
   const tsm::Column* column = nullptr;
   std::size_t at = 0;
   std::size_t end = 0;
@@ -36,7 +36,7 @@ struct ValueRun {
   const FileNumber* files = nullptr;
 
   [[nodiscard]] bool empty() const { return at == end; }
-  // These describe the first value of the run.
+  // These describe the first value of the slice.
   [[nodiscard]] std::int64_t time() const { return column->times[at]; }
   [[nodiscard]] std::uint64_t bits() const { return column->values[at]; }
   [[nodiscard]] bool is_text() const { return column->type == tsm::ValueType::kString; }
@@ -48,14 +48,14 @@ struct MergedValues {
   tsm::Column column;
   std::vector<FileNumber> files;
 
-  /// Replaces the contents with the union of two runs, which must not point into this object. If
+  /// Replaces the contents with the union of two slices, which must not point into this object. If
   /// several values have the same time, the last one in `newer` wins, or else the last in `older`.
-  void Overlay(tsm::ValueType type, ValueRun older, ValueRun newer) {
+  void Overlay(tsm::ValueType type, ValueSlice older, ValueSlice newer) {
     column.Reset(type);
     files.clear();
     while (!older.empty() || !newer.empty()) {
       const bool is_older = newer.empty() || (!older.empty() && older.time() <= newer.time());
-      ValueRun& next = is_older ? older : newer;
+      ValueSlice& next = is_older ? older : newer;
       if (!column.empty() && column.times.back() == next.time()) {
         column.times.pop_back();
         column.values.pop_back();
@@ -70,7 +70,7 @@ struct MergedValues {
       ++next.at;
     }
   }
-  [[nodiscard]] ValueRun run() const { return {&column, 0, column.size(), 0, files.data()}; }
+  [[nodiscard]] ValueSlice slice() const { return {&column, 0, column.size(), 0, files.data()}; }
 };
 
 }  // namespace almanac::server::copies
