@@ -119,10 +119,9 @@ Result<MergeWriter::Target*> MergeWriter::OpenTargetShard(const std::string& pol
                                                           const model::Shard& shard) {
   if (const auto open = targets_.find(shard.id); open != targets_.end()) return &open->second;
   Target target{{database_, policy, shard.id}, group.id, shard.owners};
-  const std::vector<model::Node>& nodes = live_.data_nodes->nodes;
   for (const model::ShardOwner owner : shard.owners) {
-    const auto node = std::ranges::find(nodes, owner.node_id, &model::Node::id);
-    if (node == nodes.end()) {
+    const model::Node* node = model::FindDataNode(live_, owner.node_id);
+    if (node == nullptr) {
       return Fail(ErrorCode::kPrecondition,
                   FormatLiveShard(shard.id) + " has an owner that is not a data node");
     }

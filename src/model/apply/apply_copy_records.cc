@@ -11,6 +11,7 @@
 
 #include "model/apply/apply_to.h"
 #include "model/jobs/copy_records.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -25,9 +26,8 @@ void StoreCopyRecords(Draft& draft, CopyRecords records) {
 
 void RecordCopy(Draft& draft, ShardId shard, NodeId node, CopyOrigin origin,
                 const EntryContext& entry) {
-  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
   if (draft.internal.feature_level < FeatureLevel::kShardFiles ||
-      std::ranges::find(nodes, node, &Node::id) == nodes.end()) {
+      FindDataNode(draft.state, node) == nullptr) {
     return;
   }
   CopyRecords records = CopyRecordsOf(draft.internal);

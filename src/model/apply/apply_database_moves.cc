@@ -14,6 +14,7 @@
 #include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
 #include "model/jobs/move_tasks.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -36,9 +37,7 @@ TasksWithPositions TasksOfMoves(const ShardJob& job, const std::set<std::uint32_
 bool HasHomes(const Draft& draft, const std::string& database, std::vector<NodeId> homes) {
   const DatabaseHomes* rule = RulesOf(draft.internal).Find(database);
   std::vector<NodeId> stored = rule == nullptr ? std::vector<NodeId>() : rule->homes;
-  const auto is_removed = [&](NodeId node) {
-    return std::ranges::count(draft.state.data_nodes->nodes, node, &Node::id) == 0;
-  };
+  const auto is_removed = [&](NodeId node) { return FindDataNode(draft.state, node) == nullptr; };
   if (draft.internal.feature_level >= FeatureLevel::kEvidence &&
       std::erase_if(homes, is_removed) > 0) {
     stored.resize(homes.size());

@@ -19,6 +19,7 @@
 #include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/conditions/observations.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -84,8 +85,8 @@ std::optional<std::tuple<std::string, std::string, UnixNanos, UnixNanos>> Descri
 }
 
 std::string TcpAddressIn(const PublicState& state, NodeId node) {
-  const auto found = std::ranges::find(state.data_nodes->nodes, node, &Node::id);
-  return found == state.data_nodes->nodes.end() ? "" : found->tcp_address;
+  const Node* found = FindDataNode(state, node);
+  return found == nullptr ? "" : found->tcp_address;
 }
 
 }  // namespace
@@ -171,7 +172,7 @@ bool IsOnOldDisk(const Draft& draft, ShardId shard, NodeId node) {
 }
 
 Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& entry) {
-  if (std::ranges::count(draft.state.data_nodes->nodes, command.node, &Node::id) == 0) {
+  if (FindDataNode(draft.state, command.node) == nullptr) {
     return Rejected(text::kNodeNotFound);
   }
   if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {

@@ -16,6 +16,7 @@
 #include "model/apply/rejections.h"
 #include "model/backups/restores.h"
 #include "model/jobs/barrier_database.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -26,10 +27,9 @@ constexpr std::size_t kRulesInAdvanceMax = 1000;
 
 /// Removes duplicates, and homes that are not data nodes.
 void KeepKnownHomes(const Draft& draft, std::vector<NodeId>& homes) {
-  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
   std::set<NodeId> seen;
   std::erase_if(homes, [&](NodeId home) {
-    return std::ranges::find(nodes, home, &Node::id) == nodes.end() || !seen.insert(home).second;
+    return FindDataNode(draft.state, home) == nullptr || !seen.insert(home).second;
   });
 }
 

@@ -10,12 +10,13 @@
 
 #include "model/apply/apply_to.h"
 #include "model/apply/rejections.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 
 Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext& entry) {
   const auto exists = [&](NodeId id) {
-    return std::ranges::count(draft.state.data_nodes->nodes, id, &Node::id) > 0 ||
+    return FindDataNode(draft.state, id) != nullptr ||
            std::ranges::count(draft.state.meta_nodes->nodes, id, &Node::id) > 0;
   };
   if (!exists(command.node)) return Rejected(text::kNodeNotFound);

@@ -14,6 +14,7 @@
 #include "model/apply/apply_to.h"
 #include "model/conditions/observations.h"
 #include "model/events/event.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -59,8 +60,7 @@ Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext&
 }
 
 Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry) {
-  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
-  if (std::ranges::find(nodes, command.node, &Node::id) == nodes.end()) {
+  if (FindDataNode(draft.state, command.node) == nullptr) {
     return Rejected("node not found");
   }
   if (command.condition != NodeCondition::kDown && command.condition != NodeCondition::kFull) {

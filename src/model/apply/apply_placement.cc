@@ -15,15 +15,11 @@
 #include "model/apply/job_rules.h"
 #include "model/apply/rejections.h"
 #include "model/jobs/barrier_database.h"
+#include "model/lookups.h"
 #include "model/placement/placement.h"
 
 namespace almanac::model {
 namespace {
-
-bool DraftHasDataNode(const Draft& draft, NodeId id) {
-  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
-  return std::ranges::find(nodes, id, &Node::id) != nodes.end();
-}
 
 /// An empty placement is stored as none, so that it enters neither digest nor snapshot.
 void StorePlacement(Draft& draft, Placement placement) {
@@ -80,14 +76,14 @@ void DropNodeMarks(Draft& draft, NodeId node) {
 }
 
 void MarkUnknownCopies(Draft& draft, NodeId node) {
-  if (!DraftHasDataNode(draft, node)) return;
+  if (FindDataNode(draft.state, node) == nullptr) return;
   Placement placement = PlacementOf(draft.internal);
   EditableMarks(placement, node).has_unknown_copies = true;
   StorePlacement(draft, std::move(placement));
 }
 
 Outcome ApplyTo(Draft& draft, const SetNodeLabels& command, const EntryContext&) {
-  if (!DraftHasDataNode(draft, command.node)) return Rejected(text::kNodeNotFound);
+  if (FindDataNode(draft.state, command.node) == nullptr) return Rejected(text::kNodeNotFound);
   Placement placement = PlacementOf(draft.internal);
   std::vector<NodeLabel>& labels = EditableMarks(placement, command.node).labels;
   std::erase_if(labels, [&](const NodeLabel& label) {
@@ -102,7 +98,7 @@ Outcome ApplyTo(Draft& draft, const RestoreNodeLabels& command, const EntryConte
   Placement placement = PlacementOf(draft.internal);
   for (NodeMarks& marks : placement.nodes) marks.labels.clear();
   for (const NodeMarks& marks : command.nodes) {
-    if (!DraftHasDataNode(draft, marks.node)) continue;
+    if (FindDataNode(draft.state, marks.node) == nullptr) continue;
     Outcome added = AddLabels(EditableMarks(placement, marks.node).labels, marks.labels);
     if (!added.ok()) return added;
   }
@@ -111,7 +107,7 @@ Outcome ApplyTo(Draft& draft, const RestoreNodeLabels& command, const EntryConte
 }
 
 Outcome ApplyTo(Draft& draft, const SetNodeDraining& command, const EntryContext&) {
-  if (!DraftHasDataNode(draft, command.node)) return Rejected(text::kNodeNotFound);
+  if (FindDataNode(draft.state, command.node) == nullptr) return Rejected(text::kNodeNotFound);
   Placement placement = PlacementOf(draft.internal);
   EditableMarks(placement, command.node).is_draining = command.is_draining;
   StorePlacement(draft, std::move(placement));
@@ -137,7 +133,8 @@ Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryConte
     return Rejected("node " + std::to_string(node.value()) + " does not own " + name);
   }
   const bool adds = command.add != NodeId() && !owners.Contains(command.add);
-  if (adds && !DraftHasDataNode(draft, command.add)) return Rejected(text::kNodeNotFound);
+  if (adds && FindDataNode(draft.state, command.add) == nullptr)
+    return Rejected(text::kNodeNotFound);
   // SetData can list an owner twice.
   const std::vector<ShardOwner> list = owners.list();
   auto removals =

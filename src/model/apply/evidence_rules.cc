@@ -13,13 +13,14 @@
 #include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/move_tasks.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
 
 std::string DiskOwnerName(const PublicState& state, NodeId node) {
-  const auto found = std::ranges::find(state.data_nodes->nodes, node, &Node::id);
-  return found != state.data_nodes->nodes.end() ? found->tcp_address : "a data node";
+  const Node* found = FindDataNode(state, node);
+  return found != nullptr ? found->tcp_address : "a data node";
 }
 
 /// Visits a command, and finds a disk that has changed since its evidence was read.

@@ -13,6 +13,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
 #include "model/jobs/move_tasks.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -78,7 +79,7 @@ std::optional<MovingGroup> FollowNeighbor(const Draft& draft, const ShardJob& jo
     const NodeId leaving = LeavingNodeOf(task);
     ReplaceNode(planned, leaving, task.destination);
     if (leaving == NodeId() && HasJoined(task)) return false;
-    const bool exists = std::ranges::count(draft.state.data_nodes->nodes, leaving, &Node::id) > 0;
+    const bool exists = FindDataNode(draft.state, leaving) != nullptr;
     if (leaving != NodeId() && (!exists || std::ranges::count(place.avoided, leaving) > 0)) {
       ReplaceNode(group.owners, leaving, task.destination);
     } else {

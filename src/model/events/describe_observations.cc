@@ -34,8 +34,7 @@ void DescribePresence(EventScope& scope, ShardId id) {
 
 void Describe(EventScope& scope, const NoteNode& command) {
   if (ObservationsOf(scope.before).Has(command.node, command.condition) == command.holds) return;
-  const std::vector<Node>& nodes = scope.after.state.data_nodes->nodes;
-  const std::string& address = std::ranges::find(nodes, command.node, &Node::id)->tcp_address;
+  const std::string& address = FindDataNode(scope.after.state, command.node)->tcp_address;
   if (command.condition == NodeCondition::kDown) {
     scope.Add(command.holds ? "data-node.down" : "data-node.up", "", address, command.cause);
   } else {
@@ -66,8 +65,7 @@ void Describe(EventScope& scope, const GiveUpShards& command) {
 
 void Describe(EventScope& scope, const RecordDisk& command) {
   if (command.kind == DiskKind::kSame) return;
-  const std::vector<Node>& nodes = scope.after.state.data_nodes->nodes;
-  scope.Add("data-node.disk", "", std::ranges::find(nodes, command.node, &Node::id)->tcp_address,
+  scope.Add("data-node.disk", "", FindDataNode(scope.after.state, command.node)->tcp_address,
             Name(command.kind));
   if (const NodeDisk* disk = DisksOf(scope.before).Find(command.node)) {
     for (const DisplacedCopy& copy : disk->displaced) DescribePresence(scope, copy.shard);
@@ -96,12 +94,11 @@ void Describe(EventScope& scope, const SetMaintenance& command) {
   if (command.until == 0 && std::ranges::count(before, command.node, &MaintenanceMark::node) == 0) {
     return;
   }
-  const std::vector<Node>& data = scope.after.state.data_nodes->nodes;
-  const auto node = std::ranges::find(data, command.node, &Node::id);
+  const Node* node = FindDataNode(scope.after.state, command.node);
   const std::vector<Node>& meta = scope.after.state.meta_nodes->nodes;
   scope.Add(command.until == 0 ? "maintenance.end" : "maintenance.start", "",
-            node != data.end() ? node->tcp_address
-                               : std::ranges::find(meta, command.node, &Node::id)->http_address);
+            node != nullptr ? node->tcp_address
+                            : std::ranges::find(meta, command.node, &Node::id)->http_address);
 }
 
 }  // namespace almanac::model

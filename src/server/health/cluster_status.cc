@@ -73,11 +73,9 @@ bool WasHeardSinceRemoval(const model::Cluster& cluster, const Announcement& hea
 
 /// Reports nodes that announce themselves but are not in the metadata, as after a restore.
 void AddUnregistered(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const std::vector<model::Node>& nodes = facts.cluster->public_state().data_nodes->nodes;
   std::size_t count = 0;
   for (const auto& [address, heard] : facts.announced) {
-    if (heard.node_type != "data" ||
-        std::ranges::count(nodes, address, &model::Node::tcp_address) ||
+    if (heard.node_type != "data" || model::FindDataNode(*facts.cluster, address) != nullptr ||
         !WasHeardSinceRemoval(*facts.cluster, heard)) {
       continue;
     }

@@ -44,9 +44,10 @@ unsigned CircumstancesOf(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
   const model::ShardView shard = model::FindShard(at.cluster, task.shard);
   unsigned bits = 0;
-  for (const bool fact : {task.result != model::TaskResult::kNone, shard && shard.is_live,
-                          DataNodeWithId(at.cluster, task.source) != nullptr,
-                          DataNodeWithId(at.cluster, task.destination) != nullptr}) {
+  for (const bool fact :
+       {task.result != model::TaskResult::kNone, shard && shard.is_live,
+        model::FindDataNode(at.cluster.public_state(), task.source) != nullptr,
+        model::FindDataNode(at.cluster.public_state(), task.destination) != nullptr}) {
     bits = 2 * bits + (fact ? 1 : 0);
   }
   return bits;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "model/jobs/barrier_database.h"
+#include "model/lookups.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {
@@ -78,8 +79,9 @@ void NodeProbes::Recheck(const model::Cluster& cluster, const std::stop_token& s
     if (KnownDown(node.id)) static_cast<void>(Probe(node, stop));
   }
   const std::lock_guard lock(mutex_);
-  std::erase_if(outages_,
-                [&](const auto& each) { return DataNodeWithId(cluster, each.first) == nullptr; });
+  std::erase_if(outages_, [&](const auto& each) {
+    return model::FindDataNode(cluster.public_state(), each.first) == nullptr;
+  });
 }
 
 ShardObservation NodeProbes::Barrier(const TaskInCluster& at, ProbeReach reach, MetaIndex index,
@@ -191,8 +193,9 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     idle_from = std::max(idle_from, IdleFrom(node.id, *found, read->asked_at, freshness.since));
     if (found->HasQueueFor(operation.node, at.task().shard)) {
       const datanode::Deliveries& queue = found->queues.at({operation.node, at.task().shard});
-      std::string reason = node.tcp_address + " has a handoff queue for this shard on " +
-                           DataNodeWithId(at.cluster, operation.node)->tcp_address;
+      std::string reason =
+          node.tcp_address + " has a handoff queue for this shard on " +
+          model::FindDataNode(at.cluster.public_state(), operation.node)->tcp_address;
       const std::string write = "write a point of this shard through " + node.tcp_address;
       if (!queue.is_position_hidden) {
         reason += "; if it lasts for over a minute, ";

@@ -68,7 +68,7 @@ std::string WhyUndoingFails(const TaskInCluster& at, const ShardOperation& opera
   using enum fitness::Condition;
   const fitness::Judge judge(fitness::Evidence{census, at.cluster});
   for (const NodeId id : {operation.node, operation.target}) {
-    const model::Node* node = DataNodeWithId(at.cluster, id);
+    const model::Node* node = model::FindDataNode(at.cluster.public_state(), id);
     if (node == nullptr) continue;
     const fitness::Conditions is = judge.OfNode(id);
     if (is.Has(kHung)) return Describe(kHung, node->tcp_address);
@@ -89,7 +89,7 @@ copies::ShardIdentity IdentityOfTask(const TaskInCluster& at) {
 
 std::string DescribeOperation(const model::Cluster& cluster, const ShardOperation& operation) {
   const auto address = [&](NodeId id) {
-    const model::Node* node = DataNodeWithId(cluster, id);
+    const model::Node* node = model::FindDataNode(cluster.public_state(), id);
     return node != nullptr ? node->tcp_address : std::string();
   };
   const std::string node = address(operation.node);
@@ -134,7 +134,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
                                   Freshness& freshness, copies::Progress& progress,
                                   const std::stop_token& stop) {
   const OperationKind kind = operation.kind;
-  const model::Node* node = DataNodeWithId(at.cluster, operation.node);
+  const model::Node* node = model::FindDataNode(at.cluster.public_state(), operation.node);
   ShardObservation seen;
   const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census &&
                           kind != OperationKind::kIdentify;
@@ -147,8 +147,10 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     seen = probes_.Handoff(at, operation, freshness, stop);
   } else if (kind != OperationKind::kGrace && kind != OperationKind::kTurn) {
     CHECK(node != nullptr);
-    const Request request{at,       operation, *node, DataNodeWithId(at.cluster, operation.target),
-                          progress, stop};
+    const Request request{
+        at,       operation,
+        *node,    model::FindDataNode(at.cluster.public_state(), operation.target),
+        progress, stop};
     if (kind == OperationKind::kList) {
       seen = probes_.List(*node, at.task().shard, freshness.since, stop);
     } else if (kind == OperationKind::kWindow) {
@@ -180,7 +182,7 @@ std::string ShardIo::WhyOtherDisk(const Request& request) const {
 ShardObservation ShardIo::IdentifyOwners(const Request& request) {
   const TaskInCluster& at = request.at;
   for (const model::ShardOwner& owner : OwnersOfTask(at.cluster, at.task().shard)) {
-    const model::Node* node = DataNodeWithId(at.cluster, owner.node_id);
+    const model::Node* node = model::FindDataNode(at.cluster.public_state(), owner.node_id);
     if (node == nullptr || node == &request.node || !env_.why_unconfirmed ||
         std::ranges::count(at.job.absent, node->id) > 0) {
       continue;

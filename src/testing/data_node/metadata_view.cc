@@ -71,10 +71,8 @@ std::vector<std::string> MetadataView::DataAddresses() const {
 
 std::string MetadataView::TcpAddressOf(NodeId node) const {
   if (cluster_ == nullptr) return {};
-  for (const model::Node& known : cluster_->public_state().data_nodes->nodes) {
-    if (known.id == node) return known.tcp_address;
-  }
-  return {};
+  const model::Node* known = model::FindDataNode(cluster_->public_state(), node);
+  return known != nullptr ? known->tcp_address : "";
 }
 
 std::string MetadataView::ResolvePolicy(std::string_view database, std::string_view policy) const {

@@ -94,7 +94,7 @@ void JobChecker::OnEntry(const model::Cluster& before, const model::Command& com
     if (!was || !is) continue;
     for (const model::ShardOwner& owner : *was.owners) {
       const NodeId node = owner.node_id;
-      if (server::DataNodeWithId(after, node) == nullptr) {
+      if (model::FindDataNode(after.public_state(), node) == nullptr) {
         history.is_loss_known = history.is_loss_known || was.owners->size() == 1;
         // The operator has given the shard up, so any copy that its new owner has now counts.
         for (const NodeId heir : world_.Owners(shard)) {

@@ -73,11 +73,9 @@ ShardId JobParameters::Shard() {
 NodeId JobParameters::Node(std::string_view name) {
   const std::string text = call_->Parameter(name);
   const auto number = ParseUnsigned(text);
-  for (const model::Node& node : cluster_->public_state().data_nodes->nodes) {
-    if (number ? node.id == NodeId(*number) : !text.empty() && node.tcp_address == text) {
-      return node.id;
-    }
-  }
+  const model::Node* node = number ? model::FindDataNode(cluster_->public_state(), NodeId(*number))
+                                   : model::FindDataNode(*cluster_, text);
+  if (node != nullptr && !text.empty()) return node->id;
   Reject(text.empty() ? "'" + std::string(name) + "' is a required parameter"
                       : "no data node has the TCP address or id " + Echo(text) + "; see `show`");
   return {};

@@ -25,9 +25,8 @@ std::string WholeSeconds(std::int64_t unix_nanos) {
 
 std::string NodeAddress(const model::Cluster& cluster, NodeId id) {
   if (id == NodeId()) return "";
-  const auto& nodes = cluster.public_state().data_nodes->nodes;
-  const auto found = std::ranges::find(nodes, id, &model::Node::id);
-  return found != nodes.end() ? found->tcp_address : "node " + std::to_string(id.value());
+  const model::Node* found = model::FindDataNode(cluster.public_state(), id);
+  return found != nullptr ? found->tcp_address : "node " + std::to_string(id.value());
 }
 
 std::string_view ActionName(const model::ShardTask& task) {

@@ -116,15 +116,14 @@ boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_
 /// `list` is a comma-separated list of TCP addresses or ids.
 std::vector<NodeId> ReadHomes(const model::Cluster& cluster, const std::string& list,
                               JobParameters* parameters) {
-  const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
   std::vector<NodeId> homes;
   for (std::size_t begin = 0; begin <= list.size();) {
     const std::size_t end = std::min(list.find(',', begin), list.size());
     const std::string text = list.substr(begin, end - begin);
     const auto id = ParseUnsigned(text);
-    const auto node = id ? std::ranges::find(nodes, NodeId(*id), &model::Node::id)
-                         : std::ranges::find(nodes, text, &model::Node::tcp_address);
-    if (node == nodes.end()) {
+    const model::Node* node = id ? model::FindDataNode(cluster.public_state(), NodeId(*id))
+                                 : model::FindDataNode(cluster, text);
+    if (node == nullptr) {
       parameters->Reject("no data node has the TCP address or id \"" + model::EventText(text) +
                          "\"; see `show`");
       break;

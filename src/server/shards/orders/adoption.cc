@@ -260,9 +260,9 @@ copies::Outcome Adopter::Check(const copies::ShardIdentity& shard, NodeId node,
 copies::MergeReport Adopter::Compare(const copies::ShardIdentity& shard, NodeId from, NodeId to,
                                      const model::Cluster& cluster) const {
   copies::Progress unobserved;
-  return env_.copies.Merge(
-      {shard, DataNodeWithId(cluster, from)->tcp_address, DataNodeWithId(cluster, to)->tcp_address},
-      {.mode = copies::Mode::kCompare}, unobserved, env_.stop);
+  return env_.copies.Merge({shard, model::FindDataNode(cluster.public_state(), from)->tcp_address,
+                            model::FindDataNode(cluster.public_state(), to)->tcp_address},
+                           {.mode = copies::Mode::kCompare}, unobserved, env_.stop);
 }
 
 // Replaces the owners without a copy, which answer queries with nothing. Each is recorded as a

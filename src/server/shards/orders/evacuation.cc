@@ -122,7 +122,6 @@ Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
 Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
                                              const std::vector<model::Node>& asked) {
   const auto view = env_.store.view();
-  const auto& members = view->cluster->public_state().data_nodes->nodes;
   std::string why_unknown;
   for (const model::Node& sender : asked) {
     const datanode::NodeAddresses addresses{sender.tcp_address, sender.http_address};
@@ -134,8 +133,8 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
                     found.reason + ")";
     }
     for (const auto& [target, shard] : std::views::keys(found.queues)) {
-      const auto receiver = std::ranges::find(members, target, &model::Node::id);
-      if (receiver == members.end() || (sender.id != node.id && target != node.id) ||
+      const model::Node* receiver = model::FindDataNode(view->cluster->public_state(), target);
+      if (receiver == nullptr || (sender.id != node.id && target != node.id) ||
           !IsKeptShard(*view->cluster, shard)) {
         continue;
       }

@@ -176,7 +176,4 @@ inline constexpr std::chrono::seconds kBriefPatience{5};
 [[nodiscard]] TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory,
                                     Duration move_grace, std::uint64_t capacity_percent = 100);
 
-/// The data node with that id; null if there is none.
-[[nodiscard]] const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id);
-
 }  // namespace almanac::server

@@ -10,6 +10,7 @@
 #include "model/conditions/disks.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
+#include "model/lookups.h"
 #include "server/census/census_report.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
@@ -77,12 +78,6 @@ StepMemory StepMemory::After(model::TaskWait from, model::TaskWait to) && {
   next.is_merged = from == TaskWait::kCopied && to == TaskWait::kReady;
   if (from == TaskWait::kCopied && to == TaskWait::kNone) ++next.replaced_copies;
   return next;
-}
-
-const model::Node* DataNodeWithId(const model::Cluster& cluster, NodeId id) {
-  const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
-  const auto found = std::ranges::find(nodes, id, &model::Node::id);
-  return found == nodes.end() ? nullptr : &*found;
 }
 
 StepReplay::StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
@@ -322,10 +317,12 @@ bool StepReplay::IsExpendable() const {
 
 bool StepReplay::Owns(NodeId node) const { return std::ranges::count(owners_, node) > 0; }
 
-bool StepReplay::Exists(NodeId node) const { return DataNodeWithId(cluster_, node) != nullptr; }
+bool StepReplay::Exists(NodeId node) const {
+  return model::FindDataNode(cluster_.public_state(), node) != nullptr;
+}
 
 std::string StepReplay::Address(NodeId id) const {
-  const model::Node* node = DataNodeWithId(cluster_, id);
+  const model::Node* node = model::FindDataNode(cluster_.public_state(), id);
   return node != nullptr ? node->tcp_address : "node " + std::to_string(id.value());
 }
 
