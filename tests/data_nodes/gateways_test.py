@@ -29,7 +29,6 @@ class Case(volume_kit.VolumeCase):
             self.cluster.must("placement", "together", "-db", name, "-on", homes)
             asker.write(name, lines(range(10)), consistency="all")
         self.wait_readiness(returned, "ok")
-        self.cluster.let_the_leader_see()
         for server in self.cluster.nodes:  # A server notices a restart only after its first call to the node.
             server.get_json("/data-nodes?refresh=true")
         returned.kill()

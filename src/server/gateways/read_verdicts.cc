@@ -10,18 +10,21 @@
 namespace almanac::server {
 
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
-                                         const std::set<NodeId>& restarted) {
+                                         const std::set<NodeId>& restarted,
+                                         const std::set<NodeId>& unchecked) {
   std::map<NodeId, ReadVerdict> verdicts;
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
     if (shard.owners.size() < 2) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
-    fitness::Conditions waived;
+    bool accepts_next_best = false;
     const auto is_fit = [&](const fitness::JudgedCopy& copy) {
-      return IsFit(copy.conditions.Without(waived), fitness::Purpose::kRead) &&
-             !restarted.contains(copy.id());
+      fitness::Conditions conditions = copy.conditions;
+      if (accepts_next_best) conditions.Set(fitness::Condition::kCatchingUp, false);
+      return IsFit(conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id()) &&
+             (accepts_next_best || !unchecked.contains(copy.id()));
     };
-    // The next best owner is one that waits only for the handoff of other shards.
-    if (std::ranges::none_of(judged.copies, is_fit)) waived.Set(fitness::Condition::kCatchingUp);
+    // The next best owners are new ones, and those that wait only for the handoff of other shards.
+    accepts_next_best = std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     for (const fitness::JudgedCopy& copy : judged.copies) {
       if (fit_count == (is_fit(copy) ? 1 : 0)) continue;

@@ -22,9 +22,11 @@ struct ReadVerdict {
 };
 
 /// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
-/// starting. Visits every shard group.
+/// starting. Those in `unchecked` are new, and may have restarted unseen; they are read only if no
+/// owner is fit. Visits every shard group.
 [[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
-                                                       const std::set<NodeId>& restarted);
+                                                       const std::set<NodeId>& restarted,
+                                                       const std::set<NodeId>& unchecked);
 
 /// Whether a new leader has yet to learn if the node is still catching up.
 [[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node);

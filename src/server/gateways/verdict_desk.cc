@@ -46,6 +46,7 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
   const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
   std::set<NodeId> unfit;
   std::set<NodeId> restarted;
+  std::set<NodeId> unchecked;
   bool can_reuse = true;
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
@@ -56,7 +57,8 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
     if (!has_new_start && !census_.MayHaveRestarted(report, id)) continue;
     unfit.insert(id);
-    restarted.insert(id);
+    const bool is_certain = has_new_start || (node.listing && census_.HasRestartedSince(node));
+    (is_certain ? restarted : unchecked).insert(id);
     // Such a restart changes the verdicts, but not their inputs before the next report.
     if (IsBarredOnlyBy(conditions, fitness::Purpose::kRead, fitness::Condition::kCatchingUp)) {
       can_reuse = false;
@@ -65,7 +67,7 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
   Inputs inputs{report.shards, cluster->index(), unfit};
   if (can_reuse && inputs == inputs_) return;
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
-  verdicts_ = JudgeReads(judge, restarted);
+  verdicts_ = JudgeReads(judge, restarted, unchecked);
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
