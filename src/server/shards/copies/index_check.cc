@@ -22,6 +22,8 @@ constexpr std::size_t kCountedSeriesMin = 64;
 /// Reading the series starts again if a compaction removes a file before it is read, up to this
 /// many attempts in all.
 constexpr int kSeriesReadAttemptsMax = 4;
+/// An undecided check is made again, up to this many attempts in all. Each flushes the copy.
+constexpr int kIndexCheckAttemptsMax = 3;
 /// A check accepts cached statistics up to this age even if they lack the copy, so that several
 /// checks share one read.
 constexpr std::chrono::seconds kStatisticsAgeMax{30};
@@ -119,8 +121,7 @@ class IndexCheck {
     if (!counts && !is_forced) return {};
     // Count the index before the flush. A later count would include new series, which could conceal
     // missing ones.
-    const Attempt<std::uint64_t> before =
-        counts && mode != IndexMode::kCheck ? CountIndexed() : Attempt<std::uint64_t>(0);
+    const Attempt<std::uint64_t> before = counts ? CountIndexed() : Attempt<std::uint64_t>(0);
     if (!before) return tl::unexpected(before.error());
     const Status scanned =
         reader_.EnsureSafeToFlush().and_then([&] { return Scan(); }).and_then([&] {
@@ -132,14 +133,17 @@ class IndexCheck {
     if (mode != IndexMode::kCheck && (is_forced || surplus > 0 || series_.is_full())) {
       if (Attempt<> written = WriteSeries(); !written) return written;
     }
-    if (!counts) return {};
+    if (!counts || (mode == IndexMode::kCheck && surplus == 0)) return {};
     Attempt<> compared = Compare();
+    is_undecided_ = mode == IndexMode::kCheck && unindexed_ == 0;
     if (mode != IndexMode::kCheck) repaired_ = surplus - std::min(surplus, unindexed_);
     return compared;
   }
 
   [[nodiscard]] std::uint64_t unindexed() const { return unindexed_; }
   [[nodiscard]] std::uint64_t repaired() const { return repaired_; }
+  /// Series were added during the check, and may have concealed missing ones.
+  [[nodiscard]] bool is_undecided() const { return is_undecided_; }
 
  private:
   /// Whether the shard has its own index, or shares the database's. With kUnknown the counts can
@@ -256,15 +260,20 @@ class IndexCheck {
   std::size_t bytes_ = 0;  ///< The total size of `points_`.
   std::uint64_t unindexed_ = 0;
   std::uint64_t repaired_ = 0;
+  bool is_undecided_ = false;
 };
 
 }  // namespace
 
 IndexReport CheckIndexOfCopy(const Operation& operation, const std::string& node, IndexMode mode) {
-  IndexCheck check(operation, node);
-  const Attempt<> checked = check.Run(mode);
-  if (!checked) return {checked.error().outcome, checked.error().reason};
-  return {Outcome::kDone, "", check.unindexed(), check.repaired()};
+  for (int attempts = 1;; ++attempts) {
+    IndexCheck check(operation, node);
+    const Attempt<> checked = check.Run(mode);
+    if (!checked) return {checked.error().outcome, checked.error().reason};
+    if (!check.is_undecided() || attempts == kIndexCheckAttemptsMax) {
+      return {Outcome::kDone, "", check.unindexed(), check.repaired()};
+    }
+  }
 }
 
 }  // namespace almanac::server::copies

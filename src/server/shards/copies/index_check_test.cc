@@ -81,7 +81,16 @@ TEST_F(IndexCheckTest, DeletesAndNewSeriesDuringTheCheckAreNoFinding) {
     return std::numeric_limits<std::size_t>::max();
   };
   EXPECT_EQ(Check().unindexed, 0U);
-  EXPECT_EQ(counts, 2);
+  EXPECT_EQ(counts, 9) << "three attempts, each with one count before the flush and two after it";
+}
+
+TEST_F(IndexCheckTest, ASeriesThatBeginsAfterTheFlushConcealsNoMissingOne) {
+  FillHosts(10);
+  s_.copy->unindexed = {Host(4)};
+  s_.on_count = [&] {
+    if (s_.streamed_bytes > 0) s_.copy->Write(Integers(Host(100) + "#!~#a", 0, 1));
+  };
+  EXPECT_EQ(Check().unindexed, 1U);
 }
 
 TEST_F(IndexCheckTest, ReportsSeriesThatARepairDoesNotBringBack) {
