@@ -284,6 +284,24 @@ TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAnOwnersAbsence) {
   });
 }
 
+TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAJobOnTheShard) {
+  InWorld([](World& world) {
+    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    world.Verify(false);
+    WriteFor(world, shard, minutes(1));
+    world.node(kB).copies.at(shard).points.erase(1);
+    const JobId comparison(world
+                               .Commit(model::StartJob{.kind = model::JobKind::kCompare,
+                                                       .tasks = {{shard, TaskKind::kCompare}}})
+                               .value);
+    ASSERT_EQ(ResultOf(world, comparison), TaskResult::kDiffers);
+    world.Crash(kC, seconds(90));
+    StartTask(world, {shard, TaskKind::kAdd, kA, kC});
+    WriteFor(world, shard, minutes(5));
+    EXPECT_EQ(TallyOf(world).incomplete, 1U);
+  });
+}
+
 TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

@@ -204,8 +204,10 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     check.due_since = watch.due_since.value_or(now);
     due.checks.push_back(std::move(check));
   }
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
   std::erase_if(watches_, [&](const auto& entry) {
     const auto& [shard, watch] = entry;
+    if (watch.is_suspect && busy.contains(shard)) return false;
     return (!watch.was_compared || now - watch.ended > tick_ * kTicksUntilQuiet) &&
            !HasSilentOwner(cluster, report, shard);
   });

@@ -47,7 +47,8 @@ class CheckSchedule {
   /// `statistics_at` is as for LossWatch::Observe().
   [[nodiscard]] DueChecks Due(const model::Cluster& cluster, const CensusReport& report,
                               Instant statistics_at, Instant now, WallTime wall);
-  /// Makes the shard due at once, provided that the next call of Due() finds it changed.
+  /// Makes the shard due at once, provided that Due() finds it changed. The suspicion outlasts a
+  /// job on the shard, and an owner's absence.
   void Suspect(ShardId shard) { watches_[shard] = {.is_suspect = true}; }
   /// Returns whether to record the verdict. Writes in flight can look like a difference, so a
   /// finding needs a second comparison. `verdict` is null if the comparison failed.
