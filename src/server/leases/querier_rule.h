@@ -12,6 +12,23 @@
 // - Its first run since its start only notes the time, unless a query has a RESAMPLE clause.
 // - Each later run computes all intervals since its own previous run, however long ago that was.
 //
+// The *holder* is the node that has the lease. In a *handover*, a holder that is draining or in
+// maintenance passes the lease to a *successor*. In a *pause*, the holder keeps the lease, but its
+// requests are refused, because a run could read a node that lacks points.
+//
+// For example, a query computes one result per minute. A and B own all its shards, and each asks
+// every two seconds. B has never had the lease. A runs at 11:59:57, and then enters maintenance:
+//
+//   time      caller  Ask() returns  effect
+//   11:59:59  A       kPass to B     A does not run.
+//   12:00:00  B       kAcquire       B runs for the first time, so it only notes the time.
+//   12:00:02  B       kPass to A     B does not run. The request proves that its run has ended.
+//   12:00:03  A       kAcquire       A computes the minute from 11:59, which B would skip.
+//   12:00:05  A       kPass to B     A does not run, and may now stop.
+//   12:00:06  B       kAcquire       B keeps the lease, and will compute the minutes from 12:00 on.
+//
+// The requests that the table omits come from the node without the lease, and get kRefuse.
+//
 // A *former holder* has had the lease, and has not restarted since. It is *unsafe* if its next run
 // would overwrite results, because source points are gone. A *gap* is a time without results.
 //

@@ -5,6 +5,33 @@
 // (model::DatabaseMove), and the refills of one database on one node.
 //
 // Layer: server/shards. Pure.
+//
+// A database is *split* if the shards of one retention policy have different owners. Queries on a
+// split database can return wrong results (docs/placement.md), and moving its shards one by one
+// would split it. A *database move* therefore changes the owners of all its shards in the same log
+// entry. Each shard still has its own task (steps/next_action.h).
+//
+// A destination *joins* when it becomes an owner, and a source *leaves* when it ceases to be one. A
+// *waiting copy* is a finished copy on a destination that has not joined, so it gets no writes from
+// clients. A task records in model::TaskWait how far it has come, and continues from there only
+// when its *gate* is open. Gates are not stored: the driver derives them from the tasks.
+//
+// For example, a database moves from A to B. Its first task is for shard 1, whose group has ended,
+// and its second is for shard 2, to which clients write.
+// 1. Task 1 copies its shard, and waits at kCopied. Its gate is kAwaitsCopies until task 2 has
+//    reached kCopied too.
+// 2. Task 1 merges A's new values into its waiting copy, and waits at kReady. Only then does task 2
+//    do the same, so that shard 2 lacks as few points as possible when B joins.
+// 3. The gate opens for task 1, the first task at kReady. It commits MoveDatabase with kJoined,
+//    after which A and B own both shards.
+// 4. Each task merges the writes that B has missed, and waits at kCaughtUp. The faster one has the
+//    gate kAwaitsCatchUp meanwhile.
+// 5. The gate opens for task 1, which commits MoveDatabase with kEnded. Only B owns the shards now,
+//    and each task verifies and deletes its copy on A without a further gate.
+//
+// If a task of a rebalance fails before step 5, the move is *abandoned*, and A keeps both shards. A
+// heal keeps the replicas that it could copy. If its copying takes too long, it also lets the
+// shards join one by one (kJoinsAlone), because they lack a replica while they wait.
 #pragma once
 
 #include <cstddef>

@@ -5,6 +5,42 @@
 // (decision 0034).
 //
 // Layer: server/shards. No clock, no I/O.
+//
+// A *task* is the work on one shard. It passes through *steps* (model::TaskStep), and its current
+// step is in the replicated state. A step is a sequence of *operations*, most of which are requests
+// to data nodes. The result of an operation is an *observation*. Only the leader's memory holds
+// the observations (StepMemory).
+//
+// NextAction() reads the task and its observations, and returns one *action*: an operation to
+// perform, a command to commit, or a retry. The *driver* (job_driver.h) carries out the action, and
+// calls NextAction() again.
+//
+// A *donor* is an owner from which a task reads values. An *upload* copies a shard's files, whereas
+// a *merge* compares two copies and writes individual values. After a change of owners, a *barrier*
+// proves that the data nodes know the change, and the *grace* is the wait for writes that they had
+// routed before it.
+//
+// For example, a task moves a shard from its only owner A to B, while clients write to it:
+//
+//   step      owners  work
+//   kQueued   A       None.
+//   kClear    A       Check that B has no copy, and that no writes are queued for one.
+//   kCopy     A       Upload A's files to B, check them, and merge what A has received since.
+//   kAdmit    A, B    After a barrier, merge A's newest values, because B now answers queries.
+//   kCatchUp  A, B    After a barrier and the grace, merge until B lacks nothing.
+//   kRetire   B       After a barrier and the grace, wait until no writes are queued for A's copy.
+//                     Then prove by another merge that B has all its points.
+//   kDelete   B       Delete A's copy, unless it has changed since that proof.
+//
+// The step kClear takes three calls:
+//
+//   StepMemory::seen                  NextAction() returns
+//   empty                             the operation kHandoff for B
+//   kHandoff: kOk                     the operation kList for B
+//   kHandoff: kOk, kList: kUnlisted   the command AdvanceTask, to kCopy
+//
+// If the leader crashes after the second call, the next leader finds the task at kClear with no
+// observations, and begins again with kHandoff. Every operation must therefore be safe to repeat.
 #pragma once
 
 #include <cstddef>
