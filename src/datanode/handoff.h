@@ -31,8 +31,8 @@ struct Deliveries {
   std::uint64_t bytes_written = 0;
   std::uint64_t bytes_read = 0;
   std::uint64_t disk_bytes = 0;  ///< Includes delivered points, until their segment is deleted.
-  /// It is unused long after the node's start, so it is probably empty. But the node shows that
-  /// only to an admin.
+  /// The queue is still unused long after the node's start, so it is probably empty. Its read
+  /// position would prove that, but the node shows the position only to an admin.
   bool is_position_hidden = false;
 
   [[nodiscard]] bool is_unused() const { return succeeded + failed + bytes_written == 0; }
@@ -69,7 +69,7 @@ struct HandoffQueues {
   }
 };
 
-/// Of one copy, since the node opened it.
+/// The statistics of one copy. Unless noted otherwise, they count from when the node opened it.
 struct ShardCounters {
   std::uint64_t requests = 0;
   std::uint64_t stored = 0;         ///< Requests that succeeded, even if they dropped bad points.

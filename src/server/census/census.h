@@ -40,8 +40,8 @@ enum class CensusRole : std::uint8_t {
   kLeader,
 };
 
-/// Whether a read of the statistics may follow another at once. If not, a node is left out until it
-/// has rested from the last one (datanode::NodeObserver::PauseBefore).
+/// Whether a node's statistics may be read again at once. kSparing skips a node until the pause
+/// after its last read has ended (datanode::NodeObserver::PauseBefore).
 enum class Urgency : std::uint8_t { kSparing, kAtOnce };
 
 /// The referenced objects must outlive the census. The functions with a default may be empty.
@@ -56,7 +56,7 @@ struct CensusEnvironment {
   std::shared_ptr<const ShardTally> (*tally)(const CensusReport& last, const CensusReport& next);
   /// Called with the report of each round, on the round's thread. Must not block.
   std::function<void(const CensusReport&)> on_round = nullptr;
-  /// For UnownedCopy::is_refused. Must not block.
+  /// Returns the value of UnownedCopy::is_refused for a copy. It must not block.
   std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
   std::function<CensusRole()> role = nullptr;  ///< Must not block.
   /// Whether a job of this server is uploading to the node. Must not block.
@@ -83,8 +83,9 @@ class Census {
   /// Whether the node's process has ended since the listing in `node`. It looks at the connection
   /// now, so it also knows what no report has yet. Never blocks.
   [[nodiscard]] bool HasRestartedSince(const DataNodeReport& node) const;
-  /// The same, but also true for a new node that may have missed writes in an unseen restart. The
-  /// census contacts such a node only after its first announcement.
+  /// Like HasRestartedSince(), but also true for a new node that may own shards and whose start
+  /// time is not checked yet. The census contacts a new node only after its first announcement, so
+  /// it can miss an early restart.
   [[nodiscard]] bool MayHaveRestarted(const CensusReport& report, NodeId id) const;
 
   // These three block, so call them on a worker. Simultaneous callers share their calls to the
@@ -108,6 +109,7 @@ class Census {
   void Stop();
 
  private:
+  /// The state and the results of this server's calls to one data node.
   struct Contact {
     model::Node node;
     bool is_pinging = false;
@@ -151,7 +153,8 @@ class Census {
   // census.cc
   [[nodiscard]] CensusRole role() const;
   void BackgroundRound();
-  /// Lists every node, and again if that leaves shards in doubt.
+  /// Lists the shards of every node. If a listing may predate a shard's first write, it waits for
+  /// kFirstWriteSpread and lists them once more, provided that the deadline allows it.
   void ListEverything(Duration patience, Deadline deadline);
   [[nodiscard]] ReportResult Outcome() const;
   void Publish();
@@ -167,7 +170,8 @@ class Census {
 
   // census_calls.cc
   void UpdateContacts();
-  /// Needs mutex_.
+  /// Whether the address is known to belong to a data node, so that background rounds may contact
+  /// it. The caller must hold mutex_.
   [[nodiscard]] bool IsKnown(const Contact& contact) const;
   /// Pings the nodes, lists those with a listing from before `stale_before`, and waits for both.
   void AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline);

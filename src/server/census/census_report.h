@@ -59,12 +59,14 @@ struct ShardListing {
   std::vector<ShardId> lost{};
   std::uint64_t internal_bytes = 0;   ///< The part of `bytes` in `_internal`.
   std::vector<ListedCopy> markers{};  ///< They are not in `copies`.
-  DiskFinding disk{};                 ///< Compared with the epoch in `cluster`.
+  /// The result of comparing `markers` with the disk that `cluster` records for the node.
+  DiskFinding disk{};
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
   [[nodiscard]] bool OmitsWrittenShard(NodeId node, ShardId shard) const;
-  /// Sets the rest from `cluster` and the response of `node`. `previous` may be null.
+  /// Computes the listing from `listed`, the response of `node`. The caller must set `cluster`
+  /// first. `previous` is the node's previous listing, or null.
   void Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
             const ShardListing* previous, Instant now);
 };
@@ -89,26 +91,31 @@ struct DataNodeReport {
   model::Node node;
   DataNodeState state = DataNodeState::kUp;
   bool is_draining = false;
-  bool is_refused = false;  ///< It runs with a wrong cluster token; kDown if it started so.
-  bool is_full = false;     ///< It had no space for a copy.
+  /// The node uses a wrong cluster token. If it was started with that token, `state` is kDown.
+  bool is_refused = false;
+  bool is_full = false;  ///< It had no space for a copy.
   std::map<std::string, std::string> labels;
-  std::optional<WallTime> last_contact;  ///< Nothing: none since this server started.
-  std::optional<Instant> down_since;     ///< When this server first found it down; only if kDown.
-  std::optional<Instant> returned_at;    ///< When it last responded after an outage or a restart.
-  std::string problem;                   ///< Why it is down, or why its last listing failed.
-  std::size_t shard_count = 0;           ///< Live shards that it owns, without `_internal`.
-  std::shared_ptr<const ShardListing> listing;  ///< The newest; kept while down. Null: none yet.
-  std::vector<UnownedCopy> unowned;             ///< Of `listing`.
+  /// When the node last responded. Unset if it has not responded since this server started.
+  std::optional<WallTime> last_contact;
+  std::optional<Instant> down_since;   ///< When this server first found it down; only if kDown.
+  std::optional<Instant> returned_at;  ///< When it last responded after an outage or a restart.
+  std::string problem;                 ///< Why it is down, or why its last listing failed.
+  std::size_t shard_count = 0;         ///< Live shards that it owns, without `_internal`.
+  /// The newest listing, which is kept while the node is down. Null before the first one.
+  std::shared_ptr<const ShardListing> listing;
+  /// The copies in `listing` that the node does not own.
+  std::vector<UnownedCopy> unowned;
   /// It has been kBusy for too long, and no upload by this cluster explains that.
   bool is_hung = false;
   std::optional<Instant> uploaded_at;  ///< When it was last seen to receive an upload of ours.
-  /// On the leader: the newest; kept while down. Null: none yet.
+  /// The newest statistics, which are kept while the node is down. Only the leader reads them. Null
+  /// before the first response.
   std::shared_ptr<const NodeActivity> activity;
   std::string activity_problem;  ///< Why the last call for its statistics failed.
   bool is_in_maintenance = false;
   bool is_detached = false;  ///< It has lost its list of meta servers, and rejects all writes.
-  datanode::Incarnation
-      incarnation{};         ///< At its last response; 0 if this server cannot notice a restart.
+  /// The incarnation that last responded to a ping; 0 if this server cannot notice a restart.
+  datanode::Incarnation incarnation{};
   bool is_starting = false;  ///< It has restarted since `listing`.
   /// On the leader: handoff that was queued for it at its return may not have arrived yet.
   bool is_catching_up = false;
@@ -117,15 +124,19 @@ struct DataNodeReport {
   /// writes fail.
   std::set<ShardId> behind{};
   std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
-  bool hides_statistics = false;         ///< `activity_problem` lasts until a setting is changed.
-  bool has_too_many_statistics = false;  ///< Or until it has fewer shards.
+  /// The node withholds its statistics, so a retry will not end `activity_problem`.
+  bool hides_statistics = false;
+  /// The statistics exceed a size limit, and stay unreadable until the node has fewer shards.
+  bool has_too_many_statistics = false;
   /// On the leader: the shards of which it may lack writes (missed_writes.h), and when that was
   /// last seen. An entry ends when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> missed_writes{};
   ProcessStart start{};
-  /// On the leader: a restart since `add-data` is ruled out or has set `returned_at`.
+  /// The leader has checked whether the node has restarted since `add-data`. If it has,
+  /// `returned_at` is set.
   bool is_start_checked = false;
-  /// On the leader: the entries that have ended, but are still in the replicated state.
+  /// On the leader: the shards that have left `missed_writes`, but whose missed writes are still
+  /// recorded in the replicated state.
   std::set<ShardId> recovered_writes{};
   /// Set if its last response to a ping came through a gateway; see wire::kGatewayHeader.
   std::optional<std::uint64_t> gateway_start{};
@@ -177,7 +188,7 @@ struct ShardStanding {
   std::vector<NodeId> unconfirmed{};
   /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
   std::vector<NodeId> behind{};
-  /// Those of `missing` that incarnation on another disk, while a running owner has the shard's
+  /// The owners in `missing` that run on another disk, while a running owner has the shard's
   /// points.
   std::vector<NodeId> displaced{};
   std::vector<NodeId> unindexed{};  ///< Owners whose index lacks series that their files have.
@@ -190,7 +201,7 @@ struct ShardFault {
   ShardStanding standing;
 };
 
-/// Of the shards that ForEachKeptShard() visits.
+/// Summarizes the health of the shards that ForEachKeptShard() visits.
 struct ShardTally {
   /// Bounds `faults`, and with it the memory and the responses; the counts are exact.
   static constexpr std::size_t kFaultsMax = 10'000;
@@ -256,7 +267,7 @@ struct CensusReport {
 /// group counts until a data node deletes it, because this server's clock may be wrong.
 [[nodiscard]] bool IsKept(const model::Database& database, const model::ShardGroup& group);
 
-/// For a datanode::NodeDirectory.
+/// Returns the TCP and HTTP addresses of each data node, as a datanode::NodeDirectory needs them.
 [[nodiscard]] std::vector<datanode::NodeAddresses> AddressesOfDataNodes(
     const model::Cluster& cluster);
 
@@ -265,7 +276,8 @@ using GroupVisitor = std::function<void(const model::Database&, const model::Ret
 using ShardVisitor =
     std::function<void(const model::Database&, const model::RetentionPolicy&, const model::Shard&)>;
 
-/// Each of these is a pass over all groups: for worker threads.
+/// These visit the groups for which IsKept() holds, or their shards. They pass over all groups, so
+/// call them on a worker thread.
 void ForEachKeptGroup(const model::Cluster& cluster, const GroupVisitor& visit);
 void ForEachKeptShard(const model::Cluster& cluster, const ShardVisitor& visit);
 

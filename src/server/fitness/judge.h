@@ -82,6 +82,8 @@ class Judge {
   [[nodiscard]] bool HasDroppedHandoff(ShardId shard) const;
 
  private:
+  /// Returns the node's conditions that are marks in the replicated state: kMaintenance, kDraining
+  /// and kFull.
   [[nodiscard]] Conditions MarksOf(NodeId id) const;
   [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
@@ -89,7 +91,7 @@ class Judge {
   void AddComparisons(const model::Shard& shard, JudgedShard* judged) const;
   void AddMissedWrites(JudgedShard* judged) const;
   [[nodiscard]] bool IsLogLossRepaired(ShardId shard, NodeId node) const;
-  /// Null if the history has none.
+  /// Returns the newest job that made or found the shard's replicas equal, or null.
   [[nodiscard]] const model::ShardJob* LastRepairOf(ShardId shard) const;
 
   const Evidence evidence_;

@@ -21,7 +21,7 @@ namespace {
 using enum Condition;
 
 /// The most shards or causes that one explanation names.
-constexpr std::size_t kExposureItemsMax = 5;
+constexpr std::size_t kExplainedItemsMax = 5;
 
 /// Returns the list in `standing` to which a copy with these conditions belongs.
 std::vector<NodeId>& OwnerListFor(Conditions conditions, ShardStanding& standing) {
@@ -238,9 +238,9 @@ std::vector<std::string> DependentShards::Explain(const std::string& before,
                                                   const std::string& after) const {
   std::vector<std::string> texts;
   for (const auto& [cause, group] : by_cause_) {
-    if (texts.size() == kExposureItemsMax) break;
+    if (texts.size() == kExplainedItemsMax) break;
     const std::set<ShardId> shards(group.shards.begin(), group.shards.end());
-    texts.push_back(before + NameList("shard", shards, kExposureItemsMax) + after + ": " + cause +
+    texts.push_back(before + NameList("shard", shards, kExplainedItemsMax) + after + ": " + cause +
                     "; " + group.remedy +
                     (group.is_remedy_per_shard ? ", and the same for each other shard" : ""));
   }

@@ -32,7 +32,8 @@ class QuerierRoster {
   /// The record with this leader's exact times, for a node that loses the lease.
   [[nodiscard]] std::optional<model::QueryRunner> FinalRecordOf(const QuerierSituation& at,
                                                                 NodeId node) const;
-  /// The time of the run that the node may remember.
+  /// Returns the time of the node's previous run, from which its next run would compute results.
+  /// Returns nothing if the node is not known to have run since its start.
   [[nodiscard]] std::optional<WallTime> RememberedRun(const QuerierSituation& at,
                                                       NodeId node) const;
   /// Whether the node's last request was granted, so that it may still be running the queries.
@@ -40,7 +41,8 @@ class QuerierRoster {
   [[nodiscard]] bool WasGranted(NodeId node) const { return Of(node).granted_at.has_value(); }
   /// The time of the node's last request, if it came after the node's last return.
   [[nodiscard]] std::optional<Instant> LastRequest(const QuerierSituation& at, NodeId node) const;
-  /// Whether the node may yet ask, judged by its pace. It has at least the time `patience`.
+  /// Whether the node's next request is not overdue yet. It is overdue after a little more than
+  /// twice the node's pace, or after `patience` if that is longer.
   [[nodiscard]] bool IsExpected(const QuerierSituation& at, NodeId node, Duration patience) const;
   /// Whether the node counts as down only because the census has not noticed its return yet.
   [[nodiscard]] bool HasJustReturned(const QuerierSituation& at, NodeId node) const;

@@ -140,7 +140,7 @@ class QuerierRule {
   /// Completes a step after which `node` runs.
   [[nodiscard]] QuerierStep Grant(const QuerierSituation& at, NodeId node, QuerierStep step);
   [[nodiscard]] bool MustPause(const QuerierSituation& at, std::set<NodeId> awaited);
-  /// Continues what an earlier leader has begun.
+  /// Reconstructs from the lease's records a handover that an earlier leader has begun.
   void ResumeHandover(const QuerierSituation& at);
   void NoteAbsences(const QuerierFacts& facts);
 
@@ -152,7 +152,8 @@ class QuerierRule {
   /// lease. It need not have asked yet.
   [[nodiscard]] std::optional<NodeId> Successor(const QuerierSituation& at,
                                                 Duration patience) const;
-  /// The same for a handover, which can wait longer.
+  /// Returns the successor for a handover, which waits at least one lease duration for a node to
+  /// ask. A draining node qualifies only if the holder is in maintenance.
   [[nodiscard]] std::optional<NodeId> PlannedSuccessor(const QuerierSituation& at) const;
   [[nodiscard]] bool IsUnsafe(const QuerierSituation& at, NodeId node) const;
   /// Whether the holder is unsafe, or its process is known to have ended.

@@ -21,8 +21,8 @@ namespace almanac::server::placement {
 /// A position in Layout::shards.
 using ShardIndex = std::size_t;
 
-/// Bounds on a shard's settled size, which is what balancing counts. A listed size includes the
-/// write-ahead log, which shrinks many times over when the node flushes it.
+/// Bounds on the size that a shard will have once it is flushed and compacted. Balancing uses them
+/// because a listed size includes the write-ahead log, which a flush shrinks many times over.
 struct Mass {
   std::int64_t most = 0;
   std::int64_t least = 0;
@@ -49,7 +49,8 @@ class Board {
   [[nodiscard]] const Mass& mass_on(NodeIndex node) const { return node_masses_[node]; }
   /// The node's capacity relative to the mean of the declared ones; 1 if it has none.
   [[nodiscard]] double share(NodeIndex node) const { return counts_.share(node); }
-  /// Bytes per share.
+  /// The upper bound of the node's bytes, divided by share(), so that nodes of different capacities
+  /// can be compared.
   [[nodiscard]] double load(NodeIndex node) const {
     return static_cast<double>(node_masses_[node].most) / share(node);
   }

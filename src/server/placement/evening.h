@@ -33,10 +33,13 @@ bool SpreadPolicies(const std::vector<ShardIndex>& movable, Board* board);
 /// policies stay spread. `is_under_way`: the plan moves shards anyway, so small differences count.
 bool BalanceBytes(const std::vector<ShardIndex>& movable, bool is_under_way, Board* board);
 
+/// The result of an attempt to move or exchange replicas between a node that has too much (the
+/// *giver*) and one that has too little (the *taker*).
 enum class Trade : std::uint8_t {
   kMade,
   kNone,
-  kNoneInZone,  ///< Nor is there one with any other node in the taker's zone.
+  /// The giver cannot trade with any node in the taker's zone.
+  kNoneInZone,
 };
 
 /// The first of `nodes`, which is not empty, with the lowest value. It computes each value once.

@@ -66,9 +66,10 @@ struct Replica {
 struct Shard {
   ShardId id;
   std::size_t replica_n = 1;
-  std::vector<Replica> owners;        ///< No node twice.
-  bool is_over = false;               ///< Its time has passed, so only late points reach it.
-  bool is_expendable = false;         ///< `_internal`: not balanced, and its loss is no refusal.
+  std::vector<Replica> owners;  ///< No node twice.
+  bool is_over = false;         ///< Its time has passed, so only late points reach it.
+  /// The shard belongs to `_internal`. Balancing ignores it, and a plan accepts its loss.
+  bool is_expendable = false;
   std::uint64_t job = 0;              ///< An unfinished job that works on it; 0: none.
   NodeIndex job_waits_for = kNoNode;  ///< A node that is down, and without which `job` cannot end.
   bool is_uncompared = false;         ///< `heal` could not compare its replicas in time.

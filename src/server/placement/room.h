@@ -40,7 +40,7 @@ class Room {
   [[nodiscard]] bool Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const;
   /// The message for a node on which Has() is false.
   [[nodiscard]] std::string WhyNot(NodeIndex node, std::int64_t bytes) const;
-  /// A negative size returns a reservation.
+  /// Reserves space on the node for a planned copy. A negative size releases reserved space.
   void Reserve(NodeIndex node, std::int64_t bytes);
 
   /// Records that the plan would have sent more to this node.

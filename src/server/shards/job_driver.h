@@ -74,6 +74,8 @@ class JobDriver {
     bool is_gated = false;        ///< It waits for other tasks, and holds no slot either.
     bool is_blocked = false;      ///< Has failed repeatedly, and not queued or transferred since.
     bool is_interrupted = false;  ///< `circumstances` changed, so the step must start again.
+    /// One bit for each fact whose change interrupts the task: whether it has a result, and whether
+    /// its shard, its source and its destination still exist.
     unsigned circumstances = 0;
     NodeId turn;          ///< The node on which it holds the turn (see turns_), or 0.
     NodeId awaited_turn;  ///< Since `awaited_since`.
@@ -83,6 +85,7 @@ class JobDriver {
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
 
+    /// Whether the task counts towards its job's limit, ShardsConfig::concurrent_shards.
     [[nodiscard]] bool holds_slot() const { return !is_waiting && !is_gated; }
     /// A retry that transfers data may last for hours, and does not count as blocked.
     [[nodiscard]] bool IsBlocked() const {
@@ -97,7 +100,7 @@ class JobDriver {
     enum class Rank : std::uint8_t { kCurrentAdmission, kAdmission, kOther } rank;
     bool is_urgent;  ///< An admission, a cancelled task, or one that a request waits for.
   };
-  /// When this term first saw a move in one of its phases.
+  /// The time and the metadata version at which this leader first saw a database move in a phase.
   struct PhaseStart {
     Instant at;
     MetaIndex index;
@@ -116,6 +119,7 @@ class JobDriver {
   /// Updates ActiveTask::delayed_deletion, and returns the positions of the tasks that have one.
   [[nodiscard]] std::set<std::size_t> FindDelayedDeletions(const model::Cluster& cluster,
                                                            const model::ShardJob& job);
+  /// Records in `active` whether the task must wait for other tasks (task_gates.h), and why.
   void PassGate(const TaskInCluster& at, const TaskGates& gates, ActiveTask& active);
   /// Whether a move or a refill has left shards without a replica for so long that they join
   /// without waiting for each other.
@@ -163,7 +167,9 @@ class JobDriver {
   std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts_;
   /// The databases whose refills have joined out of order, so that each is logged once.
   std::set<std::pair<model::JobId, std::string>> split_by_refills_;
-  std::set<NodeId> turns_;  ///< Nodes that a worker lists, uploads to or deletes on.
+  /// The nodes that are reserved. One task at a time has a node's *turn*, which it needs to upload
+  /// to the node or to delete a copy on it.
+  std::set<NodeId> turns_;
   unsigned working_ = 0;
   Chore upkeep_;
   Chore recheck_;

@@ -69,6 +69,7 @@ class ShardIo {
   [[nodiscard]] std::optional<ShardObservation> DownNode(const Request& request, bool asks);
   /// Commits that the node's disk is full, which stops uploads to it in all jobs and later terms.
   void MarkFull(NodeId node, const std::string& cause);
+  /// Converts the outcome of an operation on copies into an observation.
   [[nodiscard]] ShardObservation Judge(const Request& request, copies::Outcome outcome,
                                        const std::string& reason);
 

@@ -95,7 +95,8 @@ class TaskGates {
   TaskGates(const model::Cluster& cluster, const model::ShardJob& job, const TaskWindow& window,
             const std::set<std::size_t>& delayed, WallTime now);
 
-  /// `is_overdue`: the task's move or refill has left shards without a replica for too long.
+  /// Returns the task's gate. `is_overdue` says that the task's move or refill has left shards
+  /// without a replica for too long.
   [[nodiscard]] Gate Of(const PlacedTask& placed, bool is_overdue) const;
 
  private:
@@ -117,7 +118,8 @@ class TaskGates {
   struct RefillTally {
     std::optional<std::size_t> clearing;  ///< It may have to delete a copy.
     std::optional<std::size_t> unjoined;  ///< It has nothing to delete.
-    std::optional<std::size_t> uncopied;  ///< Nor has it a finished copy.
+    /// The first refill that has nothing to delete, and has no finished copy yet.
+    std::optional<std::size_t> uncopied;
     bool has_delayed_deletion = false;
     bool is_order_free = false;  ///< Set only with a delayed deletion; see IsOnAllOtherNodes().
   };

@@ -156,8 +156,10 @@ enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow, kDisk 
 /// What the leader has done in a task's current step. Losing it only repeats the step.
 struct StepMemory {
   std::vector<ShardObservation> seen{};
-  std::uint64_t written = 0;  ///< Values merged in this step; the task's total lacks them.
-  unsigned rounds = 0;        ///< Restarts of the step that no failure caused.
+  /// The number of values that this step has merged. ShardTask::missing_values does not include
+  /// them yet.
+  std::uint64_t written = 0;
+  unsigned rounds = 0;  ///< Restarts of the step that no failure caused.
   /// The time spent on failed attempts and the pauses after them.
   std::map<WaitCause, Duration> waited{};
   /// The destination holds a finished upload in which no comparison has found a fault.
@@ -173,9 +175,12 @@ struct StepMemory {
   unsigned replaced_copies = 0;  ///< How often a waiting copy had to be copied again.
   std::set<NodeId> created{};    ///< The task created the shard on these nodes.
   NodeId donor{};                ///< Sent the last upload.
-  NodeId fuller{};  ///< Has so many more values that the next upload must come from it.
+  /// An owner that has too many additional values for a merge. The next upload comes from it.
+  NodeId fuller{};
   bool has_uploaded_again = false;  ///< Catch-up has gone back to replace the destination's copy.
-  LogIndex disks_as_of{};  ///< The disks that all this was read from (model/conditions/evidence.h).
+  /// Identifies the version of the disk records under which the observations were made
+  /// (model/conditions/evidence.h).
+  LogIndex disks_as_of{};
 
   /// Call this before NextAction. If a disk of the task has changed, it forgets what was read, and
   /// returns true.
