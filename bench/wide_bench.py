@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from move_bench import verdict
 from move_rig import process_number, process_path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests", "data_nodes"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests/data_nodes/kits"))
 
 import scenario  # noqa: E402
 import wide_kit  # noqa: E402

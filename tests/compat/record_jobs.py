@@ -12,7 +12,7 @@ import access_kit
 import data_node
 import wire
 
-sys.path.insert(0, str(HERE.parent / "data_nodes"))
+sys.path.insert(0, str(HERE.parent / "data_nodes/kits"))
 
 import job_kit  # noqa: E402
 import operator_kit  # noqa: E402

@@ -14,7 +14,7 @@ import offered
 import shapes
 import wire
 
-sys.path.insert(0, str(HERE.parent / "data_nodes"))
+sys.path.insert(0, str(HERE.parent / "data_nodes/kits"))
 
 import job_kit  # noqa: E402
 import operator_kit  # noqa: E402

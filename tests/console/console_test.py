@@ -13,14 +13,14 @@ from unittest import mock
 
 from selenium.webdriver.common.keys import Keys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "data_nodes"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "data_nodes/kits"))
 
 import scenario  # noqa: E402
 import access_kit as kit  # noqa: E402
 import wire  # noqa: E402
 from browser import Browser  # noqa: E402
 from scenario import DAY, START, data_node, harness, pc  # noqa: E402
-from secure_test import self_signed  # noqa: E402
+from certificate_kit import self_signed  # noqa: E402
 
 MARKUP = "<img src=x onerror=alert(1)>"
 META, DATA = '[aria-label="Meta servers"] tbody tr', '[aria-label="Data nodes"] tbody tr'

@@ -22,7 +22,7 @@ import production_test as production
 from nspawn import TESTS, harness, network, pc
 from production_test import BALANCER, METAS
 
-sys.path.append(str(TESTS / "data_nodes"))
+sys.path.append(str(TESTS / "data_nodes/kits"))
 
 import bucket_kit  # noqa: E402
 import s3_server  # noqa: E402

@@ -21,7 +21,7 @@ import yaml
 
 import shipped
 
-sys.path.insert(0, os.fspath(shipped.ROOT / "tests/data_nodes"))
+sys.path.insert(0, os.fspath(shipped.ROOT / "tests/data_nodes/kits"))
 
 import scenario  # noqa: E402
 from prometheus import Prometheus  # noqa: E402

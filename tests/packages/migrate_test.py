@@ -16,7 +16,7 @@ import threading
 import unittest
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("data_nodes", "docs")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("data_nodes/kits", "docs")]
 
 import scenario  # noqa: E402
 

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cases that a real server cannot produce quickly. tests/data_nodes/bucket_test.py has the
-// rest.
+// The cases that a real server cannot produce quickly. tests/data_nodes/backups/bucket_test.py has
+// the rest.
 //
 // Layer: backup.
 #include "backup/store/bucket_store.h"

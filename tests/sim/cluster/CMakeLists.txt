@@ -39,7 +39,7 @@ target_link_options(planted_cases PRIVATE $<TARGET_PROPERTY:raft_scenarios_test,
 set_target_properties(planted_cases PROPERTIES LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_dependencies(cluster_teeth_test planted_cases)
 
-# The server with planted bugs, for the control of tests/data_nodes/moves_test.py. Never installed.
+# The server with planted bugs, for the control of tests/data_nodes/jobs/moves_test.py. Never installed.
 add_executable(influxd-meta-planted $<TARGET_OBJECTS:influxd-meta>)
 target_link_libraries(influxd-meta-planted PRIVATE almanac_planted almanac_influxd_meta)
 if(NOT ALMANAC_SANITIZE)

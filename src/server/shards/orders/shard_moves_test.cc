@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The checks of copy-shard, remove-shard and remove-data, and what they do without a job.
-// tests/data_nodes/no_loss_test.py covers the jobs.
+// tests/data_nodes/jobs/no_loss_test.py covers the jobs.
 //
 // Layer: server/shards (test).
 #include "server/shards/orders/shard_moves.h"

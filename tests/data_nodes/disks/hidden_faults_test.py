@@ -4,11 +4,11 @@
 import os
 import unittest
 
+import certificate_kit
 import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
-import secure_test
 from job_kit import DATABASE, GIVING_UP_SECONDS, INDEXES, lines, numbers_on
 from scenario import START, data_node, pc
 from status_kit import codes, status, wait_status, wait_verified
@@ -98,7 +98,7 @@ class MissedFiles(job_kit.JobCase):
 class HiddenStatistics(unittest.TestCase):
     def test_over_tls_only_an_exact_listing_confirms_a_copy(self):
         with kit.Cluster(1) as cluster:
-            certificate, key = secure_test.self_signed(cluster.root)
+            certificate, key = certificate_kit.self_signed(cluster.root)
             cluster.nodes[0].settings = {"data-use-tls": True, "https-ca-certificate": certificate}
             cluster.form()
             guarded = data_node.Settings(auth=True, tcp_tls=(certificate, key),

@@ -6,11 +6,11 @@ import re
 import time
 import unittest
 
+import certificate_kit
 import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
-import secure_test
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, START, data_node, pc, shard_load
 from status_kit import codes, status, wait_status, wait_verified
@@ -55,7 +55,7 @@ class WithDefaults(unittest.TestCase):
 class Secured(unittest.TestCase):
     def test_replicas_are_compared_over_tls_and_hidden_queues_are_a_warning(self):
         with kit.Cluster(1, QUICK) as cluster:
-            certificate, key = secure_test.self_signed(cluster.root)
+            certificate, key = certificate_kit.self_signed(cluster.root)
             (server,) = cluster.nodes
             server.settings = {"data-use-tls": True, "https-ca-certificate": certificate}
             first, second = cluster.begin(2, 2, data_node.Settings(tcp_tls=(certificate, key), quick_handoff=True))

@@ -14,8 +14,8 @@ from unittest import mock
 
 import scenario
 from backup_kit import WITH_DOUBTS, back_up, metrics, owned_values
+from certificate_kit import SECRET, self_signed
 from scenario import DAY, START, data_node, pc
-from secure_test import SECRET, self_signed
 
 
 def filled(cluster: scenario.Cluster, nodes: int = 2, copies: int = 2, **shape: int) -> None:

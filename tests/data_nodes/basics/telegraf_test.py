@@ -5,9 +5,9 @@ import random
 import threading
 import unittest
 
+import certificate_kit
 import operator_kit as kit
 import scenario
-import secure_test
 from operator_kit import DATABASE, TO_THE_END
 from scenario import DAY, START, data_node
 
@@ -50,7 +50,7 @@ class Agents:
 class Telegraf(unittest.TestCase):
     def run_jobs(self, index, has_tls):
         cluster, agents = self.enterContext(kit.Cluster(1)), Agents()
-        pair = secure_test.self_signed(cluster.root) if has_tls else None
+        pair = certificate_kit.self_signed(cluster.root) if has_tls else None
         if pair:
             cluster.nodes[0].settings = {"data-use-tls": True, "https-ca-certificate": pair[0]}
         settings = data_node.Settings(quick_handoff=True, announce_interval="300ms", index=index, tcp_tls=pair)

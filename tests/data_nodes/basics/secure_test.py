@@ -1,25 +1,14 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Data nodes work with meta servers that require TLS and authentication."""
-import os
 import ssl
-import subprocess
 import threading
 import unittest
 from unittest import mock
 
 import scenario
+from certificate_kit import SECRET, self_signed
 from scenario import START, data_node, pc
-
-SECRET = "between the servers and the data nodes"
-
-
-def self_signed(directory):
-    certificate, key = os.path.join(directory, "certificate.pem"), os.path.join(directory, "key.pem")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-days", "30", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
-                    "-keyout", key, "-out", certificate], check=True, capture_output=True, timeout=60)
-    return certificate, key
 
 
 class Secure(unittest.TestCase):

@@ -19,8 +19,8 @@ import restore_kit as kit
 import scenario
 import shard_load
 from backup_kit import WITH_DOUBTS, back_up
+from certificate_kit import SECRET, self_signed
 from scenario import DAY, START, data_node, harness, pc
-from secure_test import SECRET, self_signed
 
 ODD = 'a b,c"d\x1b[31m\u202e'
 ODD_SERIES = 'a\\ b\\,c"d\x1b[31m\u202e,k\\ \\,\\==v\\ \\,\\="\x07'

@@ -17,8 +17,8 @@ from unittest import mock
 
 import restore_kit as kit
 import scenario
+from certificate_kit import SECRET, self_signed
 from scenario import START, data_node, harness, pc
-from secure_test import SECRET, self_signed
 
 
 class Restore(unittest.TestCase):

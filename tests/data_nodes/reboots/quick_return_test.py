@@ -17,8 +17,8 @@ from pathlib import Path
 import scenario
 import shipped_kit
 import status_kit
+from certificate_kit import self_signed
 from scenario import START, data_node, pc
-from secure_test import self_signed
 
 VARIANTS = {"default": status_kit.DEFAULTS, "shipped": shipped_kit.SETTINGS}
 WRITERS, POINTS_PER_WRITE, DOWNTIME = 30, 100, 10

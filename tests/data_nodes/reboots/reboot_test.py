@@ -24,7 +24,7 @@ import uuid
 from pathlib import Path
 from unittest import mock
 
-sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("docs", "mission")]
+sys.path += [str(Path(__file__).resolve().parents[2] / name) for name in ("docs", "mission")]
 
 import scenario  # noqa: E402
 

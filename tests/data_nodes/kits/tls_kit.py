@@ -7,8 +7,8 @@ from unittest import mock
 
 import job_kit
 import operator_kit as kit
+from certificate_kit import self_signed
 from scenario import data_node, pc
-from secure_test import self_signed
 
 
 class TlsCase(job_kit.JobCase):

@@ -10,8 +10,8 @@ import unittest
 import disk_kit
 import scenario
 import tsm_files
+from certificate_kit import self_signed
 from scenario import DAY, START, data_node, pc, shard_load
-from secure_test import self_signed
 
 
 def lines(numbers, start=START):

@@ -7,9 +7,9 @@ import itertools
 import unittest
 import urllib.parse
 
+import certificate_kit
 import operator_kit as kit
 import scenario
-import secure_test
 from scenario import START, data_node, pc
 
 AWKWARD = [
@@ -175,7 +175,7 @@ class Merges(unittest.TestCase):
 
     def test_a_move_over_tls_finds_the_scheme_of_each_http_port(self):
         with kit.Cluster(1) as cluster:
-            certificate, key = secure_test.self_signed(cluster.root)
+            certificate, key = certificate_kit.self_signed(cluster.root)
             cluster.nodes[0].settings = {"data-use-tls": True, "https-ca-certificate": certificate}
             nodes = cluster.begin(2, 1, data_node.Settings(tcp_tls=(certificate, key)))
             nodes[0].write(kit.DATABASE, f"m v=1 {START}")

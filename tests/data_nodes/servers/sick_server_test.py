@@ -14,8 +14,8 @@ from unittest import mock
 
 import scenario
 import access_kit
+import certificate_kit
 import failover_kit as kit
-import secure_test
 import status_kit
 from scenario import DAY, START, pc
 from wrong_clock_test import FAKETIME, clock_texts
@@ -48,7 +48,7 @@ class SickServer(unittest.TestCase):
     def begin(self, wrong_clocks=0):
         """Forms a cluster with TLS and authentication, whose first server leads."""
         self.cluster = cluster = scenario.Cluster(settings=access_kit.SETTINGS)
-        certificate, key = secure_test.self_signed(cluster.root)
+        certificate, key = certificate_kit.self_signed(cluster.root)
         for server in cluster.nodes:
             server.settings = {**server.settings, "https-enabled": True, "https-certificate": certificate,
                                "https-private-key": key, "https-ca-certificate": certificate, "data-use-tls": True}

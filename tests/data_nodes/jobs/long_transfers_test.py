@@ -13,9 +13,9 @@ import job_kit
 import operator_kit
 import restore_kit
 import scenario
+from certificate_kit import self_signed
 from job_kit import DATABASE, SLOW, bulk, is_receiving, lines
 from scenario import DAY, START, pc
-from secure_test import self_signed
 
 
 class LongTransfers(job_kit.JobCase):
