@@ -36,7 +36,9 @@ _SUBJECTS = {
 }
 #: A test belongs to the first part of its build that matches. The last part of each build takes the rest.
 PARTS = [
+    Part("seeds", "release", "(cluster|raft)_seeds"),
     Part("short", "release", without=("long", "real-nodes")),
+    Part("fake-matrix-2", "release", "fake_nodes_matrix_2"),
     *(Part(f"{kind}-{subject}", "release", f"{kind}_nodes_.*({names})")
       for kind in ("fake", "real") for subject, names in _SUBJECTS.items()),
     Part("chart-upgrades", "release", "chart_.*(upgrade|released|reference)"),

@@ -145,9 +145,11 @@ add_test(NAME fault_injector_test COMMAND ${ALMANAC_PYTHON} ${CMAKE_CURRENT_SOUR
 set_tests_properties(fault_injector_test PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77 LABELS unit)
 # The matrix of commands and conditions: a sample for the quick tier, every cell on fakes, and a sample on real nodes.
 almanac_scenario(fake_nodes_matrix_sample_test matrix_test 600 cluster --quick 6 --seed 1)
-almanac_scenario(fake_nodes_matrix_test matrix_test 7200 "cluster;long")
+foreach(half 1 2)
+  almanac_scenario(fake_nodes_matrix_${half}_test matrix_test 3600 "cluster;long" --half ${half})
+  set_tests_properties(fake_nodes_matrix_${half}_test PROPERTIES PROCESSORS 2)
+endforeach()
 almanac_scenario(real_nodes_matrix_test matrix_test 1800 "real-nodes;long" --nodes real --minutes 14)
-set_tests_properties(fake_nodes_matrix_test PROPERTIES PROCESSORS 2)
 set_tests_properties(real_nodes_matrix_test real_nodes_fault_sweep_test PROPERTIES PROCESSORS 1)
 
 # upgrades/

@@ -47,7 +47,8 @@ def main() -> None:
         print(f"skipped: {reason}")
         sys.exit(scenario.SKIPPED)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    command = ["python3", "-B", sys.argv[0], "--bin", options.bin, *(("--index", options.index) * bool(options.index))]
+    command = ["tests/data_nodes/run", "fault_sweep_test", "--bin", options.bin,
+               *(("--index", options.index) * bool(options.index))]
     report = Report(shlex.join(command), options.seed)
     if case := options.case:
         began = time.monotonic()

@@ -28,6 +28,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--gateways", action="store_true", help="put a gateway in front of each data node")
     parser.add_argument("--cell", nargs="+", default=["*"], metavar="NAME",
                         help="only these cells, as COMMAND/CONDITION/ROLE; * stands for any text")
+    parser.add_argument("--half", type=int, choices=(1, 2), help="only every second cell, starting with this one")
     parser.add_argument("--list", action="store_true", help="print the names of the cells, and run none")
     parser.add_argument("--quick", type=int, metavar="N", help="only N cells of those that wait little")
     parser.add_argument("--minutes", type=float, help="repeat the cells, and start none after this time")
@@ -89,6 +90,8 @@ def main() -> None:
         sys.exit(f"no cell is named {unknown[0]}; --list prints the names")
     chosen = {name for pattern in options.cell for name in fnmatch.filter(cells.CELLS, pattern)}
     names = [name for name in sorted(chosen) if not options.quick or cells.CELLS[name].is_quick]
+    if options.half:
+        names = names[options.half - 1::2]
     if options.list:
         return print(*names, sep="\n")
     if options.cell == ["*"] and (gaps := completeness.gaps(harness.BIN)):
@@ -106,8 +109,8 @@ def main() -> None:
     print(f"{len(results['ok'])} cells passed, {len(results['known'])} failed as is known, "
           f"and {len(results['FAILED'])} failed, in {(time.monotonic() - began) / 60:.1f} minutes")
     for outcome in results["FAILED"]:
-        print(f"repeat: python3 -B {sys.argv[0]} --bin {options.bin} --nodes {options.nodes} --index {outcome.index} "
-              f"--cell {outcome.name}{' --gateways' * options.gateways}")
+        print(f"repeat: tests/data_nodes/run matrix_test --bin {options.bin} --nodes {options.nodes} "
+              f"--index {outcome.index} --cell {outcome.name}{' --gateways' * options.gateways}")
     sys.exit(1 if results["FAILED"] or not results["ok"] + results["known"] else 0)
 
 
