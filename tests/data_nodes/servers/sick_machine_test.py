@@ -23,12 +23,22 @@ import network  # noqa: E402
 ADMIN, READER = ("admin", "secret"), ("reader", "secret")
 #: Go's keep-alive gives up after 30 s and nine probes, which are 15 s or 30 s apart.
 VANISHED_SECONDS = 330
+REAL_HOST = "127.0.0.2"
+
+
+def route_to_loopback(servers):
+    """Lets the servers reach a real node. A leader pauses the continuous queries of a node that it cannot reach."""
+    for prefix in ((), *(server.prefix for server in servers)):
+        network.run(*prefix, "sysctl", "net.ipv4.conf.all.route_localnet=1")
+    for server in servers:
+        network.run(*server.prefix, "ip", "route", "add", "table", "local", REAL_HOST, "via", network.BRIDGE_ADDRESS)
 
 
 def attach(cluster, auth=False):
-    """Registers a data node without add-data, because the meta servers cannot reach a real node on loopback."""
+    """Registers a data node, and then starts it."""
+    route_to_loopback(cluster.nodes)
     # The fake connects from the address that it listens on.
-    host = pc.LOOPBACK if scenario.REAL else network.BRIDGE_ADDRESS
+    host = REAL_HOST if scenario.REAL else network.BRIDGE_ADDRESS
     node = cluster.new_data(data_node.Settings(host=host, auth=auth))
     command = harness.wire.command("CreateDataNode", HTTPAddr=node.http, TCPAddr=node.tcp)
     pc.Writer(cluster.nodes).write(harness.wire.encode_command(command))
