@@ -201,11 +201,11 @@ class Changes(unittest.TestCase):
             self.assertEqual((saved, len(saved)), (owned_values(cluster, "db"), 2 * 6 * 20 * 4))
 
     def test_a_handoff_queue_is_polled_less_and_less_often(self):
-        asked = []
+        asked = {}
 
         class Statistics(harness.Answering):
             def do_GET(self):
-                asked.append(time.monotonic())
+                asked.setdefault(self.path.split("?")[0], []).append(time.monotonic())
                 entry = json.dumps({"name": "hh_processor", "tags": queue, "values": {}}, separators=(",", ":"))
                 body = sender.request("GET", self.path)[1].replace(b",\n", f',\n"queue": {entry},\n'.encode(), 1)
                 self.answer(200, body)
@@ -219,7 +219,9 @@ class Changes(unittest.TestCase):
             cluster.write_command("UpdateDataNode", ID=cluster.node_id(sender), HTTPAddr=address, TCPAddr=sender.tcp)
             self.assertEqual(list(back_up(cluster, "-wait", "7s", status=WITH_DOUBTS).doubts), [shard])
             # After 0, 1 and 3 seconds. The wait ends after 7, and the flushes then need the statistics too.
-            self.assertIn(sum(when < asked[0] + 6.9 for when in asked), (2, 3))
+            self.assertEqual(set(asked), {"/debug/vars", "/query"})
+            for times in asked.values():
+                self.assertIn(sum(when < asked["/debug/vars"][0] + 6.9 for when in times), (2, 3))
             with paused_backup(cluster, "Waiting up to", "-wait", "1h") as (_, ended):
                 restore_kit.drop(cluster, "db")
             self.assertEqual(ended[0], 0, ended[1])
