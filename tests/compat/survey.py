@@ -318,7 +318,7 @@ class Survey:
 
     def rebuild(self):
         """A new cluster takes the place of the stopped one."""
-        if "-cluster" not in self.offered["influxd-ctl"]["restore"]:
+        if "-cluster" not in self.offered["influxd-ctl"].get("restore", ()):
             return
         with operator_kit.Cluster(1) as cluster:
             cluster.nodes[0].bin_dir = self.cluster.bin_dir
