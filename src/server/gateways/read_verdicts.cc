@@ -11,7 +11,13 @@ namespace almanac::server {
 
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
                                          const std::set<NodeId>& restarted,
-                                         const std::set<NodeId>& unchecked) {
+                                         const std::set<NodeId>& unchecked,
+                                         const std::map<NodeId, ReadVerdict>& previous) {
+  // If a refusal moved from one owner to the other, a query could meet both, and would fail.
+  const auto was_served = [&](NodeId node, ShardId shard) {
+    const auto found = previous.find(node);
+    return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard);
+  };
   std::map<NodeId, ReadVerdict> verdicts;
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
     if (shard.owners.size() < 2) return;
@@ -19,11 +25,13 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     bool accepts_next_best = false;
     const auto is_fit = [&](const fitness::JudgedCopy& copy) {
       fitness::Conditions conditions = copy.conditions;
-      if (accepts_next_best) conditions.Set(fitness::Condition::kCatchingUp, false);
+      if (accepts_next_best || was_served(copy.id(), shard.id)) {
+        conditions.Set(fitness::Condition::kCatchingUp, false);
+      }
       return IsFit(conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id()) &&
              (accepts_next_best || !unchecked.contains(copy.id()));
     };
-    // The next best owners are new ones, and those that wait only for the handoff of other shards.
+    // The next best owners are unchecked, or wait only for the handoff of other shards.
     accepts_next_best = std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     for (const fitness::JudgedCopy& copy : judged.copies) {
@@ -36,7 +44,19 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     }
   });
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });
+  for (auto& [node, verdict] : verdicts) std::ranges::sort(verdict.behind);
   return verdicts;
+}
+
+bool MayHaveUnseenHandoff(const CensusReport& report, const DataNodeReport& node) {
+  return node.returned_at > report.taken_at - kCatchUpMax &&
+         std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
+           const bool has_failed =
+               sender.is_hung || (!sender.activity_problem.empty() && !sender.hides_statistics);
+           return has_failed && sender.state != DataNodeState::kDown &&
+                  sender.node.id != node.node.id &&
+                  (!sender.activity || sender.activity->asked_at < node.returned_at);
+         });
 }
 
 bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node) {

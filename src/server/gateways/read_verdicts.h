@@ -22,11 +22,14 @@ struct ReadVerdict {
 };
 
 /// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
-/// starting. Those in `unchecked` are new, and may have restarted unseen; they are read only if no
-/// owner is fit. Visits every shard group.
-[[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
-                                                       const std::set<NodeId>& restarted,
-                                                       const std::set<NodeId>& unchecked);
+/// starting. Those in `unchecked` may have missed writes, and are read only if no owner is fit.
+/// `previous` is the last result. Visits every shard group.
+[[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(
+    const fitness::Judge& judge, const std::set<NodeId>& restarted,
+    const std::set<NodeId>& unchecked, const std::map<NodeId, ReadVerdict>& previous);
+
+/// Whether the node has returned lately, and a running node has failed to show its queues since.
+[[nodiscard]] bool MayHaveUnseenHandoff(const CensusReport& report, const DataNodeReport& node);
 
 /// Whether a new leader has yet to learn if the node is still catching up.
 [[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node);

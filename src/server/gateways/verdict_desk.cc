@@ -55,6 +55,7 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
         node.gateway_start && starts.contains(id) && node.gateway_start != starts.at(id);
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
+    if (MayHaveUnseenHandoff(report, node)) unchecked.insert(id);
     if (!has_new_start && !census_.MayHaveRestarted(report, id)) continue;
     unfit.insert(id);
     const bool is_certain = has_new_start || (node.listing && census_.HasRestartedSince(node));
@@ -64,10 +65,10 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
       can_reuse = false;
     }
   }
-  Inputs inputs{report.shards, cluster->index(), unfit};
+  Inputs inputs{report.shards, cluster->index(), unfit, unchecked};
   if (can_reuse && inputs == inputs_) return;
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
-  verdicts_ = JudgeReads(judge, restarted, unchecked);
+  verdicts_ = JudgeReads(judge, restarted, unchecked, verdicts_);
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {

@@ -49,8 +49,10 @@ class VerdictDesk {
     VerdictRequest request;
     Instant until;
   };
-  /// All that the verdicts depend on: the tally, the metadata, and the nodes unfit for any read.
-  using Inputs = std::tuple<std::shared_ptr<const ShardTally>, MetaIndex, std::set<NodeId>>;
+  /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, and
+  /// the unchecked nodes.
+  using Inputs =
+      std::tuple<std::shared_ptr<const ShardTally>, MetaIndex, std::set<NodeId>, std::set<NodeId>>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report, const std::map<NodeId, std::uint64_t>& starts);

@@ -9,7 +9,7 @@ import operator_kit as kit
 import scenario
 import volume_kit
 from job_kit import DATABASE, lines
-from scenario import data_node, pc
+from scenario import data_node, harness, pc
 
 #: The test ends before any handoff is delivered.
 NO_DELIVERY = data_node.Settings(announce_interval="300ms", extra={
@@ -20,7 +20,7 @@ class Case(volume_kit.VolumeCase):
     def setUp(self):
         self.assertTrue(scenario.GATEWAYS, "run this test with --gateways")
 
-    def begin_with_returned_node(self, servers):
+    def begin_with_returned_node(self, servers, before_return=lambda: None):
         """The first node has 10 of the database's 30 points, the second has all, and the third is no owner."""
         self.cluster = self.enterContext(kit.Cluster(servers))
         returned, other, asker = self.cluster.begin(3, settings=NO_DELIVERY)
@@ -34,6 +34,7 @@ class Case(volume_kit.VolumeCase):
         returned.kill()
         asker.write(DATABASE, lines(range(10, 30)))
         pc.wait_for("the points are queued", asker.handoff_queues)
+        before_return()
         return returned.start(), other, asker
 
 
@@ -65,9 +66,10 @@ class NewLeader(Case):
 class TwoReturns(Case):
     def test_each_shard_is_read_from_the_owner_that_has_no_handoff_pending_for_it(self):
         first, second, asker = self.begin_with_returned_node(1)
-        self.cluster.create_database("side", 2)
-        self.cluster.must("placement", "together", "-db", "side", "-on", f"{first.tcp},{second.tcp}")
-        first.write("side", lines(range(10)), consistency="all")
+        for name in ("side", "calm"):
+            self.cluster.create_database(name, 2)
+            self.cluster.must("placement", "together", "-db", name, "-on", f"{first.tcp},{second.tcp}")
+            first.write(name, lines(range(10)), consistency="all")
         second.kill()
         first.write("side", lines(range(10, 30)))
         pc.wait_for("the points are queued", first.handoff_queues)
@@ -77,6 +79,12 @@ class TwoReturns(Case):
         pc.wait_for("each gateway refuses one shard", lambda: all(
             node.gateway.metrics()["shards_behind"] == 1 for node in (first, second)), 20, 0.1)
         self.assertEqual({asker.count(name) for name in (DATABASE, "side") * 30}, {30})
+
+        # When the second node is fit again, the first still serves the shard of "calm".
+        asker.query('DROP DATABASE "side"')
+        self.wait_readiness(second, "ok")
+        time.sleep(1)
+        self.assertEqual([node.gateway.metrics()["shards_behind"] for node in (first, second)], [1, 0])
 
 
 class Reads(Case):
@@ -94,6 +102,25 @@ class Reads(Case):
 
         other.kill()
         pc.wait_for("the last owner is read", lambda: counts() == {10}, 30, 0.1)
+
+
+class UnknownQueues(Case):
+    def test_a_returned_node_is_not_read_while_a_sender_fails_to_show_its_queues(self):
+        class Failing(harness.Answering):
+            def do_GET(self):
+                self.close_connection = True
+
+        def break_statistics():
+            sender = self.cluster.data[2]
+            self.cluster.write_command("UpdateDataNode", ID=self.cluster.node_id(sender), TCPAddr=sender.tcp,
+                                       HTTPAddr=self.enterContext(harness.serving(Failing)))
+            pc.wait_for("the warning", lambda: "handoff-unknown" in self.cluster.ctl("status").stdout, 60, 0.3)
+        returned, other, asker = self.begin_with_returned_node(1, break_statistics)
+        self.wait_readiness(returned, "ok")
+        time.sleep(1)  # A lifted verdict would now have reached the gateway.
+        self.assertEqual({asker.count(DATABASE) for _ in range(30)}, {30})
+        other.kill()
+        pc.wait_for("the last owner is read", lambda: asker.count(DATABASE) == 10, 30, 0.1)
 
 
 class Reports(Case):
