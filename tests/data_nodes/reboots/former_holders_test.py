@@ -41,7 +41,12 @@ class FormerHolders(QuerierCase):
         time.sleep(14)
         results = self.results()
         for shard in old:
-            self.serving[0].query(f"DROP SHARD {shard}")
+            if scenario.REAL:
+                self.serving[0].query(f"DROP SHARD {shard}")
+            else:  # The fake lacks that statement.
+                self.cluster.write_command("DropShard", ID=int(shard))
+                for node in self.cluster.data:
+                    node.wipe_shard(int(shard))
         return results
 
     def assert_unchanged(self, results):
