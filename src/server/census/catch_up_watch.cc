@@ -45,8 +45,8 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
   const bool is_recent = report.taken_at - watched.at < kCatchUpMax;
   std::erase_if(watched.backlogs,
                 [&](const auto& backlog) { return report.Find(backlog.first) == nullptr; });
+  // The node's own statistics are awaited too: they show whether it has created a lost copy again.
   for (const DataNodeReport& sender : report.nodes) {
-    if (sender.node.id == id) continue;
     const NodeActivity* activity = sender.activity.get();
     if (activity == nullptr || activity->asked_at < watched.at) {
       // Do not wait for a sender whose queues cannot be read; the status reports it separately.

@@ -34,6 +34,7 @@ class CatchingUp : public ::testing::Test {
     report.nodes[0].node.id = NodeId(1);
     report.nodes[1].node.id = NodeId(2);
     report.nodes[1].returned_at = returned_at_;
+    report.nodes[1].activity = std::make_shared<const NodeActivity>(NodeActivity{own_read_at_});
     NodeActivity watched = activity;
     static_cast<void>(queues_.Observe(report, &watched));
     activity.untried = watched.untried;
@@ -45,6 +46,7 @@ class CatchingUp : public ::testing::Test {
   }
 
   const Instant returned_at_ = Instant() + std::chrono::hours(1);
+  Instant own_read_at_ = returned_at_;  ///< When node 2 was read.
   std::shared_ptr<const model::Cluster> cluster_ = model::EmptyCluster();
   std::uint64_t failures_ = 1;
   bool has_new_node_ = false;
@@ -66,6 +68,13 @@ TEST_F(CatchingUp, LastsUntilTheBytesThatWereQueuedAtTheReturnAreDelivered) {
 }
 
 TEST_F(CatchingUp, EndsAtOnceIfNothingIsQueued) {
+  EXPECT_FALSE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
+}
+
+TEST_F(CatchingUp, LastsUntilTheReturnedNodeHasBeenReadToo) {
+  own_read_at_ = returned_at_ - std::chrono::seconds(1);
+  EXPECT_TRUE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
+  own_read_at_ = returned_at_;
   EXPECT_FALSE(Report(returned_at_, 0, false).nodes[1].is_catching_up);
 }
 
