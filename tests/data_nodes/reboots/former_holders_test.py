@@ -62,7 +62,7 @@ class FormerHolders(QuerierCase):
         found = wait_status(self.cluster, "the note", lambda found: found["verdict"] == "ok" and unsafe_notes(found))
         self.assertIn(f"restart {former.tcp}, which causes no outage", unsafe_notes(found)[0]["advice"])
 
-        former.query("ALTER RETENTION POLICY rp ON db DURATION 2d")
+        self.cluster.write_command("UpdateRetentionPolicy", Database="db", Name="rp", Duration=2 * scenario.DAY)
         self.serving = [former]
         self.assertRegex(" ".join(self.maintain("start", holder).split()),
                          f"no safe node.*restart {former.tcp}.*can be recomputed until 2")
