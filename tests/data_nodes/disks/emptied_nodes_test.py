@@ -23,16 +23,25 @@ class Case(volume_kit.VolumeCase):
 
 
 class Refills(Case):
+    def empty_and_write(self, node, source, number):
+        """Gives the node a new copy of shard 1 with one point, and returns its old volume. The refill then waits for
+        move-grace in the step `clear`. The source is paused so that the refill cannot overtake the write."""
+        source.pause()
+        volume = self.swap(node)
+        node.write_shard(DATABASE, 1, lines([number]))
+        source.resume()
+        return volume
+
     def test_an_emptied_node_is_disowned_and_refilled(self):
         for index in job_kit.INDEXES:
             with self.subTest(index):
                 kept, emptied = self.begin(2, REFILLING, index)
                 kept.write(DATABASE, lines(range(1000), day=1), consistency="all")
                 self.cluster.let_the_leader_see()
-                disk_kit.restart(emptied, emptied.wipe)
+                self.empty_and_write(emptied, kept, 1000)
                 began = time.monotonic()
-                emptied.write_shard(DATABASE, 1, lines([1000]))
-                while self.owners(1) | self.owners(2) != {kept}:
+                # Shard 2 has no copy to clear, so the node can leave and rejoin its owners between two polls.
+                while self.owners(1) != {kept}:
                     self.assertLess(time.monotonic() - began, 60)
                     self.assertNotEqual(self.readiness(emptied.tcp), "ok")
                     time.sleep(0.1)
@@ -60,8 +69,7 @@ class Refills(Case):
         self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, emptied.wipe)
         emptied.write(DATABASE, lines([1000]), consistency="all")
-        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
-        self.assert_ends(1)
+        self.assert_ends(self.wait_for_job())
         self.assert_only_on([kept, emptied], range(1001))
 
     def test_a_node_without_its_list_of_servers_gets_no_clients_until_it_is_added(self):
@@ -115,26 +123,31 @@ class Refills(Case):
         self.assertIn("failed to open", self.assert_ends(self.start("heal"), "refused"))
         self.assertEqual((self.owners(), damaged.shard_files(DATABASE, 1)), ({kept, damaged}, files))
 
-    def test_a_volume_that_is_mounted_late_is_a_stray(self):
+    def mount_late(self, step):
+        """A node starts without its volume, and gets it back after a DELETE, while its refill waits in `step`."""
         kept, late = self.begin(2, {**REFILLING, "move-grace": "15s", "sweep-interval": "1s"})
+        kept.flush_shard(1)  # A real node does not delete the points that the refill is making it flush.
         late.flush_shard(1)
         self.cluster.let_the_leader_see()
-        volume = late.root + "-volume"
-
-        def unmount():
-            shutil.copytree(late.data_dir, volume)
-            late.wipe()
-
-        def mount():
-            late.wipe()
-            shutil.copytree(volume, late.data_dir)
-        disk_kit.restart(late, unmount)
-        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        volume = self.empty_and_write(late, kept, 1) if step == "clear" else self.swap(late)
+        self.wait_step(self.wait_for_job(), step)
+        self.assertEqual(self.owners(), {kept} if step == "clear" else {kept, late})
         kept.query("DELETE FROM m WHERE s = '0'", DATABASE)
-        disk_kit.restart(late, mount)
+        self.swap(late, volume)
+        return kept, late
+
+    def test_a_volume_that_is_mounted_late_is_a_stray(self):
+        kept, late = self.mount_late("clear")
         self.assertIn("strays merge", self.assert_ends(1, "refused", 120))
         self.assert_stray_stays(late)
         self.assertIn("unknown", self.cluster.must("strays"))
+        self.assertEqual(numbers_on(kept), [number for number in range(1000) if number % 8])
+
+    def test_a_volume_that_is_mounted_after_the_node_has_joined_again_is_a_stray(self):
+        kept, late = self.mount_late("catch-up")
+        self.assertIn("has changed its disk", self.assert_ends(1, "node-failed", 120))
+        self.assert_stray_stays(late)
+        self.assertEqual(self.owners(), {kept})
         self.assertEqual(numbers_on(kept), [number for number in range(1000) if number % 8])
 
 

@@ -43,7 +43,7 @@ class DelayedDeletion(tls_kit.TlsCase):
                                    Timestamp=time.time_ns() + (MARGIN + 1) * 10**9)
         disk_kit.restart(emptied, emptied.wipe)
         emptied.write_shard(DATABASE, OLD_SHARDS + 1, lines([50], self.today))
-        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        pc.wait_for("the refill starts", lambda: self.cluster.leader().get_json("/jobs")["jobs"], 60, 0.1)
         self.began = time.time()
         return kept, emptied
 
