@@ -184,23 +184,30 @@ void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
   }
 }
 
-// A copy whose node has changed its disk is kDisplaced if another owner may have the points.
+// A copy whose node has changed its disk is kDisplaced if another owner may have the points. If all
+// points were deleted, an owner's empty copy is also better than an old disk that still has them.
 // Otherwise no better copy exists, and it is only kOtherDisk.
 void Judge::AddDisks(JudgedShard* judged) const {
+  const auto bytes_of = [&](const JudgedCopy& copy) {
+    return census().BytesOf(copy.id(), judged->id);
+  };
   bool is_any_displaced = false;
+  bool may_revive = false;
   for (JudgedCopy& copy : judged->copies) {
     if (!IsDisplaced(cluster(), *copy.node, judged->id)) continue;
     copy.conditions.Set(kOtherDisk);
     const model::NodeDisk* disk = model::DisksOf(cluster()).Find(copy.id());
     copy.conditions.Set(kOldDisk, disk != nullptr && disk->may_hold_deleted_points());
     is_any_displaced = true;
+    may_revive = may_revive || (copy.conditions.Has(kOldDisk) &&
+                                bytes_of(copy) > datanode::kBytesWithoutAPointMax);
   }
-  const auto may_have_points = [&](const JudgedCopy& copy) {
+  const auto is_better = [&](const JudgedCopy& copy) {
     return !copy.conditions.Has(kOtherDisk) &&
            (HasHadPoints(cluster(), judged->id) ||
-            census().BytesOf(copy.id(), judged->id) > datanode::kBytesWithoutAPointMax);
+            bytes_of(copy) > datanode::kBytesWithoutAPointMax || (may_revive && bytes_of(copy)));
   };
-  if (!is_any_displaced || std::ranges::none_of(judged->copies, may_have_points)) return;
+  if (!is_any_displaced || std::ranges::none_of(judged->copies, is_better)) return;
   for (JudgedCopy& copy : judged->copies) {
     if (!copy.conditions.Has(kOtherDisk)) continue;
     copy.conditions = copy.conditions.Without({kOtherDisk}).With({kDisplaced});

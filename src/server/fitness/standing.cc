@@ -33,12 +33,14 @@ std::vector<NodeId>& OwnerListFor(Conditions conditions, ShardStanding& standing
   return IsBarredOnlyBy(conditions, purpose, kUnindexed) ? standing.unindexed : standing.behind;
 }
 
-/// Whether an owner that is neither down nor displaced lists the shard's points.
-bool IsServed(const Judge& judge, const JudgedShard& shard) {
+/// Whether an owner that is neither down nor displaced lists the shard's points. An empty copy
+/// suffices in place of an old disk, whose points may have been deleted.
+bool IsServedWithout(const Judge& judge, const JudgedShard& shard, const JudgedCopy& displaced) {
   return std::ranges::any_of(shard.copies, [&](const JudgedCopy& copy) {
     const std::optional<std::uint64_t> bytes = judge.census().BytesOf(copy.id(), shard.id);
     return bytes && !copy.conditions.HasAny({kDown, kDisplaced}) &&
-           (bytes > datanode::kBytesWithoutAPointMax || HasHadPoints(judge.cluster(), shard.id));
+           (bytes > datanode::kBytesWithoutAPointMax || HasHadPoints(judge.cluster(), shard.id) ||
+            displaced.conditions.Has(kOldDisk));
   });
 }
 
@@ -145,7 +147,8 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   for (const JudgedCopy& copy : judged.copies) {
     OwnerListFor(copy.conditions, out).push_back(copy.id());
     if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
-    if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) && IsServed(judge, judged)) {
+    if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) &&
+        IsServedWithout(judge, judged, copy)) {
       out.displaced.push_back(copy.id());
     }
   }

@@ -98,11 +98,17 @@ class OtherDisks(Case):
         swapped.start()
         self.wait_ok()
         self.cluster.let_the_leader_see()
+        for node in (kept, swapped):
+            node.flush_shard(1)   # A real node would keep its log, and list that size.
         kept.query("DROP MEASUREMENT m", DATABASE)
+        pc.wait_for("the copies are empty", lambda: not any(
+            node.flush_shard(1) and node.shards()[1]["size"] for node in (kept, swapped)), 60, 0.5)
         self.cluster.let_the_leader_see()
         self.swap(swapped, volume)
         pc.wait_for("the leader records the disk", lambda: "data-node.disk" in self.cluster.must("events"), 60, 0.3)
         self.cluster.let_the_leader_see()
+        self.wait_readiness(swapped, "incomplete")
+        self.assertIn("shards-under-replicated", codes(status(self.cluster)))
         self.assertIn("strays delete", self.assert_ends(self.start("heal"), "refused"))
         self.cluster.wait_for_count(DATABASE, 0, 5)
 

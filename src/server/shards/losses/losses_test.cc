@@ -181,6 +181,22 @@ TEST(Refill, WithoutAutoRefillAVolumeThatWasLeftStaysOld) {
   });
 }
 
+TEST(Refill, AnOldDiskIsUnfitIfAllPointsOfItsShardWereDeleted) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kB}, 10);
+    Leader leader(world, Refiller::kNobody);
+    const Volume volume = world.node(kB).copies;
+    ASSERT_EQ(leader.Restart(kB, volume), DiskKind::kSame);
+    for (const NodeId node : {kA, kB}) world.node(node).copies[shard].points.clear();
+    world.Commit(model::NoteShards{.notes = {{.shard = shard}}});
+
+    ASSERT_EQ(leader.Restart(kB, volume), DiskKind::kOld);
+    EXPECT_EQ(leader.Refill(), JobId());
+    EXPECT_EQ(leader.Lacking(kB), 1U);
+    EXPECT_EQ(world.TakeCensus()->shards->under_replicated, 1U);
+  });
+}
+
 TEST(Refill, AnOldCopyWithoutAValueOfItsOwnIsReplaced) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);

@@ -37,14 +37,10 @@ class RefillPlanner {
       return plan_.sound.push_back({copy.shard, disk.node});
     }
     if (busy_.contains(copy.shard) || !IsListedSince(disk.node, disk)) return;
-    model::ShardTask task = RefillOf(copy.shard, disk);
-    // If all points of the shard were deleted, only the old disk still has them.
-    const bool may_revive =
-        disk.may_hold_deleted_points() && task.source != NodeId() &&
-        census_.BytesOf(disk.node, copy.shard).value_or(0) > datanode::kBytesWithoutAPointMax;
-    if (!may_revive && HadNoPoints(copy.shard, *shard.owners, disk)) {
+    if (HadNoPoints(copy.shard, *shard.owners, disk) && !HasBetterCopy(copy.shard, disk.node)) {
       return plan_.sound.push_back({copy.shard, disk.node});
     }
+    model::ShardTask task = RefillOf(copy.shard, disk);
     if (task.source == NodeId()) return;
     if (refiller_ == Refiller::kOperator ||
         (refiller_ == Refiller::kLeader && disk.kind != model::DiskKind::kForeign)) {
@@ -114,6 +110,12 @@ class RefillPlanner {
                      (model::DisksOf(cluster_).IsDisplaced(shard, id) ||
                       census_.BytesOf(id, shard).value_or(0) <= datanode::kBytesWithoutAPointMax));
            });
+  }
+
+  [[nodiscard]] bool HasBetterCopy(ShardId shard, NodeId node) const {
+    const fitness::JudgedShard judged = judge_.OfShard(shard);
+    const fitness::JudgedCopy* copy = judged.Find(node);
+    return copy != nullptr && copy->conditions.Has(fitness::Condition::kDisplaced);
   }
 
   /// Returns a refill whose source is the owner with the largest valid copy. The source is 0 if no
