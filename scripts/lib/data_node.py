@@ -318,7 +318,11 @@ class DataNode:
 
     def read_shard(self, database: str, shard: int, policy: str = "rp") -> dict[tsm_files.Place, tsm_files.Value]:
         """All values in the copy's files, after a flush; none if the node does not list the shard."""
-        files = tsm_files.files_in(self.backup_shard(shard)) if self.flush_shard(shard) else {}
+        if not self.flush_shard(shard):
+            return {}
+        # A real node can fail to send a sound copy once. It gives no reason.
+        (files,) = pc.wait_for(f"{self.name} sends shard {shard}",
+                               lambda: [tsm_files.files_in(self.backup_shard(shard))], 10, 0.2)
         if foreign := [path for path in files if not path.startswith(f"{database}/{policy}/{shard}/")]:
             raise RequestError(0, f"shard {shard} on {self.name} has the file {foreign[0]}")
         return tsm_files.values_in(files)
