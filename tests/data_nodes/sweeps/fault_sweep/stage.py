@@ -119,26 +119,43 @@ class Stage(contextlib.ExitStack):
             node.wait_up(60)
 
     def restart_with_faults(self) -> None:
-        """If a fault stops or hangs the node's start, that fault ends, and the start is repeated with the others."""
+        """If a fault stops, hangs or crashes a starting node, that fault ends, and the node starts with the others."""
         for node in self.nodes.values():
             node.kill()
         for subject in self.subjects:
             self.arm(subject)
-        for role, node in self.nodes.items():
-            armed = [subject for subject in self.subjects if subject.case.role == role]
-            while not self._starts(role):
-                node.kill()
-                if not (reached := [subject for subject in armed if subject.watches[role].failing_since]):
-                    node.start()
-                    break
-                armed.remove(last := max(reached, key=lambda subject: subject.watches[role].failing_since))
-                self.disarm(last)
-                for subject in armed:
-                    subject.watches[role].rewind()
-        for subject in self.subjects:
-            if subject.case.fault:
-                subject.note_start(self.nodes[subject.case.role])
-        self.wait_listed()
+        armed = {role: [subject for subject in self.subjects if subject.case.role == role] for role in self.nodes}
+        for role in self.nodes:
+            self._start_with(role, armed[role])
+        while True:
+            try:
+                for subject in self.subjects:
+                    if subject.case.fault:
+                        subject.note_start(self.nodes[subject.case.role])
+                return self.wait_listed()
+            except (*NODE_ERRORS, pc.ClusterError):
+                # A node compacts a second after its start, and crashes if it then fails to replace a file.
+                crashed = next((role for role, node in self.nodes.items() if not node.alive()), None)
+                if crashed is None or not self._end_last_fault(crashed, armed[crashed]):
+                    raise
+                self._start_with(crashed, armed[crashed])
+
+    def _start_with(self, role: str, armed: list[Subject]) -> None:
+        while not self._starts(role):
+            self.nodes[role].kill()
+            if not self._end_last_fault(role, armed):
+                self.nodes[role].start()
+                return
+
+    def _end_last_fault(self, role: str, armed: list[Subject]) -> bool:
+        """Removes the fault that the node has reached last from `armed`. False if it has reached none."""
+        if not (reached := [subject for subject in armed if subject.watches[role].failing_since]):
+            return False
+        armed.remove(last := max(reached, key=lambda subject: subject.watches[role].failing_since))
+        self.disarm(last)
+        for subject in armed:
+            subject.watches[role].rewind()
+        return True
 
     def _starts(self, role: str) -> bool:
         node, injector = self.nodes[role], self.injectors[role]
