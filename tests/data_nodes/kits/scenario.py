@@ -191,6 +191,9 @@ def main() -> None:
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
     parser.add_argument("--gateways", action="store_true")
     options, sys.argv[1:] = parser.parse_known_args()
+    # A scenario has its own authorities. Each command would parse the caller's too, within its time to connect.
+    for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
+        os.environ.pop(name, None)
     if options.nodes == "real":
         use_real_nodes()
     if options.gateways:
