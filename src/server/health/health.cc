@@ -213,7 +213,9 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
     out->push_back(
         {Verdict::kDegraded, "silent-nodes",
          "no announcement within announcement-expiration from " + FormatList(facts.silent_nodes),
-         "start them, or check that they reach this server's HTTP port"});
+         "start those that are down, and check that the others reach this server's HTTP port; "
+         "if a meta server's host has just gone down, see "
+         "docs/troubleshooting.md#data-nodes-hang-after-a-meta-servers-machine-vanished"});
   }
 }
 

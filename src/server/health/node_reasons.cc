@@ -87,10 +87,12 @@ HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& no
                             fitness::Conditions is) {
   HealthReason reason{.code = "data-node-down",
                       .text = DataNodeName(node) + " is down: " + node.problem,
-                      .advice = "start or restart it; only if it is lost permanently, ",
+                      .advice = node.gateway_start
+                                    ? "check that its host and its gateway run, and then start or "
+                                      "restart the node if it is still down"
+                                    : "start or restart it",
                       .dangerous = {DataNodeRemoval(census, node)}};
-  if (node.gateway_start)
-    reason.advice.insert(0, "start its gateway if that has stopped, or else ");
+  reason.advice += "; only if it is lost permanently, ";
   if (CanHealReplace(census, node)) {
     reason.advice += "restore its replicas and remove it";
     reason.commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)};

@@ -116,6 +116,18 @@ TEST_F(NodeReasonsTest, AfterAHealTheNextStepIsTheRemoval) {
   EXPECT_FALSE(healed.dangerous.at(0).is_premature);
 }
 
+TEST_F(NodeReasonsTest, TheAdviceForADownNodeNamesAGatewayOnlyIfItHadOne) {
+  node_.state = DataNodeState::kDown;
+  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::StartsWith("start or restart it; only"));
+  node_.gateway_start = 1;
+  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("its host and its gateway"));
+}
+
+TEST_F(NodeReasonsTest, TheAdviceForASilentNodeNamesTheWaitForAVanishedServer) {
+  facts_.health.silent_nodes = {"a:8086"};
+  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("#data-nodes-hang-after"));
+}
+
 TEST_F(NodeReasonsTest, ANodeThatHasJustReturnedIsNotSilentYet) {
   facts_.health.silent_nodes = {"a:8086"};
   node_.returned_at = facts_.instant - 5s;
