@@ -121,19 +121,20 @@ class Changes(unittest.TestCase):
 
     def test_a_shard_that_moves_or_whose_owner_restarts_is_read_again(self):
         with operator_kit.Cluster(1, {"move-grace": "1s"}) as cluster:
-            filled(cluster, nodes=1, copies=1, days=2)
+            filled(cluster, nodes=1, copies=1, days=3, hosts=12)
             (old,), (new,) = cluster.data[:], cluster.join_data(1, data_node.Settings(quick_handoff=True))
-            expected, (first, second) = owned_values(cluster, "db"), sorted(cluster.shards("db"))
+            expected, (first, second, third) = owned_values(cluster, "db"), sorted(cluster.shards("db"))
             with paused_backup(cluster, "Backing up node", "-db", "db", "-rate", "4KB") as (tool, ended):
                 cluster.must("move-shard", old.tcp, new.tcp, str(first), "-y", "-wait", "60s")
                 old.stop()
                 tool.send_signal(signal.SIGCONT)
                 waiting = next(line for line in tool.stdout if line.startswith("Waiting for a job or a data node"))
-                self.assertIn(f"shards {first}, {second} again", waiting)
+                # The whole second shard may have reached the tool's socket before the pause.
+                self.assertRegex(waiting, f"shards {first}, ({second}, )?{third} again")
                 old.start()
             self.assertEqual(ended[0], 0, ended[1])
             directory = os.path.join(cluster.root, "backups")
-            self.assertEqual(len(glob.glob(directory + "/*.tar.gz")), 2)
+            self.assertEqual(len(glob.glob(directory + "/*.tar.gz")), 3)
             self.assertIn("intact", cluster.must("backup", "-verify", directory))
             cluster.must("restore", "-y", "-db", "db", "-newdb", "copy", directory)
             self.assertEqual(owned_values(cluster, "copy"), expected)
