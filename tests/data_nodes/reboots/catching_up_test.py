@@ -64,6 +64,14 @@ class CatchingUp(VolumeCase):
         pc.wait_for("the node is ready", lambda: self.readiness(added.tcp) == "ok", 60, 0.1)
         self.assertEqual(numbers_on(added), list(range(800)))
 
+    def test_the_first_write_to_a_new_cluster_leaves_a_node_for_clients(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        # The leader checks a node's start only after its first announcement.
+        nodes = self.cluster.begin(2, settings=data_node.Settings(announce_interval="1h"))
+        nodes[0].write(DATABASE, lines([0]), consistency="all")
+        self.cluster.leader().get_json("/data-nodes?refresh=true")
+        self.assertEqual([self.readiness(node.tcp) for node in nodes], ["ok", "ok"])
+
     def test_a_delivered_queue_that_was_opened_again_holds_no_node_back(self):
         """A real node keeps the file of such a queue, and never makes an attempt that would show that it is empty."""
         self.cluster = self.enterContext(kit.Cluster(1))
