@@ -1394,7 +1394,7 @@ paths:
                 node: {type: string, description: "A data node's TCP address, a meta node's HTTP address, or the id of either."}
                 for: {type: string, description: 'The lifetime of the mark: 1h by default, and at most 168h.'}
                 force: {type: boolean, description: Accepts an outage of unreplicated shards or of the quorum.}
-                when-ready: {type: boolean, description: "For `end`: keeps the mark while the node is down, starting or catching up."}
+                when-ready: {type: boolean, description: "For `end`: keeps the mark while the node is down, starting or catching up, and until a server has announced itself."}
                 dry-run: *dry-run
       responses:
         <<: *job-errors

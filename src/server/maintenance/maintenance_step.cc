@@ -78,13 +78,22 @@ class MaintenanceStep {
     return IsMarked(request_.node) && !request_.is_dry_run ? Propose(0) : Status();
   }
 
+  void CheckServerReturn() {
+    ReadVoters();
+    const auto voter = std::ranges::find(voters_, request_.node, &VoterFact::node);
+    is_on_its_way_ = voter == voters_.end() || !voter->is_current;
+    if (is_on_its_way_) return AddNotReady("it is down or behind");
+    // Raft can catch up before the announcement arrives. Without the mark, the status would warn.
+    is_on_its_way_ =
+        request_.keeps_mark && IsMarked(request_.node) &&
+        std::ranges::count(GatherHealth(env_.health).silent_nodes, request_.address) > 0;
+    if (is_on_its_way_) AddNotReady("the leader has not received its announcement yet");
+  }
+
   Status CheckReturn() {
     ReadMetadata();
     if (request_.is_server) {
-      ReadVoters();
-      const auto voter = std::ranges::find(voters_, request_.node, &VoterFact::node);
-      is_on_its_way_ = voter == voters_.end() || !voter->is_current;
-      if (is_on_its_way_) AddNotReady("it is down or behind");
+      CheckServerReturn();
       return {};
     }
     if (Status read = ReadCensus(Urgency::kSparing); !read) return read;

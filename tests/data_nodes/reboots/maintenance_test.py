@@ -210,6 +210,27 @@ class Maintenance(unittest.TestCase):
             self.succeeds(cluster, "end", leader)
             self.succeeds(cluster, "start", successor)
 
+    def test_end_waits_for_a_servers_announcement(self):
+        settings = {"gossip-frequency": "250ms", "announcement-expiration": "5s"}
+        with scenario.Cluster(3, settings) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            cluster.form()
+            server = cluster.nodes[-1]
+            self.succeeds(cluster, "start", server)
+            server.stop()
+            server.environment |= {"INFLUXDB_META_GOSSIP_FREQUENCY": "1h",
+                                   "INFLUXDB_META_ANNOUNCEMENT_EXPIRATION": "2h"}
+            server.start()
+            # The announcement that it sends at its start expires.
+            time.sleep(7)
+            ending = pool.submit(self.succeeds, cluster, "end", server)
+            concurrent.futures.wait([ending], 3)
+            self.assertNotIn("silent-nodes", str(status_kit.status(cluster)["reasons"]))
+            server.stop()
+            server.environment["INFLUXDB_META_GOSSIP_FREQUENCY"] = "250ms"
+            server.start()
+            self.assertIn("Maintenance has ended", ending.result())
+            self.assertNotIn("silent-nodes", str(status_kit.status(cluster)["reasons"]))
+
     def test_start_continues_when_the_leader_dies(self):
         with kit.Cluster(3) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
             node, _ = cluster.begin(2)
