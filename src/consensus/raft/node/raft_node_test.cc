@@ -155,7 +155,11 @@ TEST_F(RaftNodeTest, AStopDuringALongApplyAnswersAtOnceAndTheNextStartAppliesThe
 }
 
 TEST_F(RaftNodeTest, EntriesThatAreWrittenInTheBackgroundSurviveARestart) {
+  // Under a sanitizer, replicating these entries can outlast the usual election timeout.
+  const RaftNodeOptions usual = options_;
+  if (kSlownessOfBuild > 1) options_.election_timeout = std::chrono::seconds(20);
   FoundThree();
+  options_ = usual;
   EXPECT_EQ(Propose(*Leader(), "large", 2, 5 * limits::kMiB), 2U);
   EXPECT_EQ(Propose(*Leader(), "small", 3), 3U);
   for (auto& each : nodes_) StopNode(*each);
