@@ -222,8 +222,17 @@ class Maintenance(unittest.TestCase):
             server.start()
             # The announcement that it sends at its start expires.
             time.sleep(7)
+            expired = run(cluster, "end", server, wait="2s")
+            self.assertEqual(expired.returncode, 1)
+            self.assertIn("has not received its announcement", expired.stderr)
+            self.assertIn("silent-nodes", str(status_kit.status(cluster)["reasons"]))
+
+            self.succeeds(cluster, "start", server)
             ending = pool.submit(self.succeeds, cluster, "end", server)
-            concurrent.futures.wait([ending], 3)
+            concurrent.futures.wait([ending], 1)
+            successor = next(each for each in cluster.nodes if each not in (cluster.leader(), server))
+            cluster.must("transfer-leader", successor.http)
+            self.assertFalse(concurrent.futures.wait([ending], 3).done)
             self.assertNotIn("silent-nodes", str(status_kit.status(cluster)["reasons"]))
             server.stop()
             server.environment["INFLUXDB_META_GOSSIP_FREQUENCY"] = "250ms"
