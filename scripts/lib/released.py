@@ -15,6 +15,8 @@ LEVEL_6 = "bfe9eca"
 LEVEL_7 = "dc631c1"
 #: Version 0.5.0.
 LEVEL_8 = "fdfbe36"
+#: Version 0.6.0.
+LEVEL_9 = "270517e"
 
 
 def prefix(commit: str) -> Path:

@@ -89,5 +89,9 @@ class InterfacesOfLevel8Test(InterfacesTest):
     release = released.LEVEL_8
 
 
+class InterfacesOfLevel9Test(InterfacesTest):
+    release = released.LEVEL_9
+
+
 if __name__ == "__main__":
     harness.main()

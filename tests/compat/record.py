@@ -14,7 +14,7 @@ import tarfile
 import time
 from pathlib import Path
 
-from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
+from compat_kit import (RELEASES, SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
                         program, released, run, wait_ready, write_journal)
 import command_ids
 import offered
@@ -22,6 +22,7 @@ import record_disks
 import record_jobs
 import record_moves
 import record_notes
+import record_runners
 import s3_server
 import wire
 
@@ -181,6 +182,8 @@ def main():
             write_json(release, "disks.json", record_disks.record(out))
         if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6, released.LEVEL_7):
             write_json(release, "moves.json", record_moves.record(out))
+        if release not in RELEASES[:RELEASES.index(released.LEVEL_9)]:
+            write_json(release, "runners.json", record_runners.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

@@ -146,6 +146,10 @@ class StoredFilesOfLevel8Test(StoredFilesTest):
     release = released.LEVEL_8
 
 
+class StoredFilesOfLevel9Test(StoredFilesTest):
+    release = released.LEVEL_9
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -180,6 +184,10 @@ class JobsAndRestoresOfLevel7Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfLevel8Test(JobsAndRolesTest):
     release = released.LEVEL_8
+
+
+class JobsAndRestoresOfLevel9Test(JobsAndRolesTest):
+    release = released.LEVEL_9
 
 
 class ShardNotesTest(ServerCase):
@@ -225,6 +233,10 @@ class ShardNotesOfLevel8Test(ShardNotesTest):
     release = released.LEVEL_8
 
 
+class ShardNotesOfLevel9Test(ShardNotesTest):
+    release = released.LEVEL_9
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -267,6 +279,10 @@ class DisksAndPlacementOfLevel8Test(DisksAndPlacementTest):
     release = released.LEVEL_8
 
 
+class DisksAndPlacementOfLevel9Test(DisksAndPlacementTest):
+    release = released.LEVEL_9
+
+
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -282,6 +298,29 @@ class DatabaseMovesTest(ServerCase):
         self.assert_moves_are_whole()
         self.restart_at_the_supported_level()
         self.assert_moves_are_whole()
+
+
+class DatabaseMovesOfLevel9Test(DatabaseMovesTest):
+    release = released.LEVEL_9
+
+
+class QueryRunnersTest(ServerCase):
+    release = released.LEVEL_9
+
+    def assert_only_the_holder_is_safe(self):
+        expected = recorded(self.release, "runners.json")
+        wait_ready(self.node.start())
+        for node, status in (*((node, 409) for node in expected["unsafe"]), (expected["holder"], 200)):
+            pc.wait_for("the lease expires", lambda: not self.node.get_json("/leases")["leases"][0]["held"], 20, 0.1)
+            target = f"/lease?name=continuous_querier&nodeid={node}"
+            self.assertEqual(pc.request(self.node.http, "GET", target)[0], status)
+
+    def test_snapshot_and_log(self):
+        self.node.settings = {**SETTINGS, "lease-duration": "1s"}
+        self.place("runners")
+        self.assert_only_the_holder_is_safe()
+        self.restart_at_the_supported_level()
+        self.assert_only_the_holder_is_safe()
 
 
 if __name__ == "__main__":

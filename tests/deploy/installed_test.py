@@ -142,7 +142,7 @@ class Released(release.Case):
 
 
 class LastReleased(Released):
-    commit, version = released.LEVEL_8, "0.5.0"
+    commit, version = released.LEVEL_9, "0.6.0"
 
 
 class Others(kubernetes.Case):

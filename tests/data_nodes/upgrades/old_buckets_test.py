@@ -55,5 +55,9 @@ class BucketOfLevel8(bucket_kit.BucketCase):
             self.assertEqual(self.restored_values(url(self.prefix)), values([0], 2) | values(range(number + 1), 1))
 
 
+class BucketOfLevel9(BucketOfLevel8):
+    release = released.LEVEL_9
+
+
 if __name__ == "__main__":
     bucket_kit.main()

@@ -65,5 +65,9 @@ class ToolOfLevel8(ToolOfLevel5):
     release = released.LEVEL_8
 
 
+class ToolOfLevel9(ToolOfLevel5):
+    release = released.LEVEL_9
+
+
 if __name__ == "__main__":
     scenario.main()

@@ -128,6 +128,10 @@ class MovesOfLevel8(MovesOfLevel4):
     release, level = released.LEVEL_8, 8
 
 
+class MovesOfLevel9(MovesOfLevel4):
+    release, level = released.LEVEL_9, 9
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -250,6 +254,10 @@ class RefillsOfLevel8(Refills):
     release = released.LEVEL_8
 
 
+class RefillsOfLevel9(Refills):
+    release = released.LEVEL_9
+
+
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
@@ -332,6 +340,10 @@ class RestoresOfLevel6(Restores):
 
 class RestoresOfLevel8(Restores):
     release, level = released.LEVEL_8, 8
+
+
+class RestoresOfLevel9(Restores):
+    release, level = released.LEVEL_9, 9
 
 
 class LostShards(UpgradeCase):
