@@ -31,6 +31,13 @@ struct QueryRunner {
   std::int64_t started = 0;        ///< The start time that the node showed then, or 0.
   /// Its next run would overwrite results, because a shard with their source points is gone.
   bool is_unsafe = false;
+
+  // The other fields are 0 below FeatureLevel::kTurns.
+
+  /// Not 0 if only ordinary expiry has made it unsafe: the end of the newest such shard group.
+  std::int64_t expired_until = 0;
+  std::int64_t granted_at = 0;  ///< The time of its last request, or 0 if that was not granted.
+  std::int64_t period = 0;      ///< The usual nanoseconds between its requests, or 0 if unknown.
   friend bool operator==(const QueryRunner&, const QueryRunner&) = default;
 };
 

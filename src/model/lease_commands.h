@@ -40,6 +40,8 @@ struct GrantQueries {
   std::vector<QueryRunner> runners{};
   /// If not 0, the new holder computes the results since this time again. It is for the event.
   std::int64_t recomputes_since = 0;
+  /// `to` has missed no run, so it becomes safe again if it has an `expired_until`.
+  bool excuses_expiry = false;
 };
 
 /// Ends the record of a node that has restarted. It does nothing if the record has another

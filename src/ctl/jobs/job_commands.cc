@@ -110,7 +110,8 @@ JsonReply PlanRestOfDrain(JobClient& client, const std::string& node, Duration w
   };
   if (!PollUntil(clock, now + std::min(wait, Instant::max() - now), std::chrono::seconds(2),
                  is_over)) {
-    client.invocation().Warn(text + "; `remove-data` refuses it until then");
+    client.invocation().Warn(text +
+                             "; if you remove it before it has, their results can have a gap");
   }
   return rest;
 }

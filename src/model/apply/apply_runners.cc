@@ -13,6 +13,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/rejections.h"
 #include "model/conditions/observations.h"
+#include "model/expiry.h"
 #include "model/lookups.h"
 #include "model/queries/query_reach.h"
 
@@ -60,6 +61,16 @@ bool IsShardTakenAway(const Cluster& before, const Draft& after, const Shard& sh
   });
 }
 
+void ExcuseExpiry(Draft& draft, NodeId node) {
+  EditRunners(draft, [&](std::vector<QueryRunner>& runners) {
+    for (QueryRunner& runner : runners) {
+      if (runner.node != node || runner.expired_until == 0) continue;
+      runner.is_unsafe = false;
+      runner.expired_until = 0;
+    }
+  });
+}
+
 }  // namespace
 
 Outcome ApplyTo(Draft& draft, const GrantQueries& command, const EntryContext& entry) {
@@ -68,15 +79,18 @@ Outcome ApplyTo(Draft& draft, const GrantQueries& command, const EntryContext& e
   if (pass.from != (lease == nullptr ? NodeId() : lease->owner)) return Rejected(text::kLeaseHeld);
   const bool is_plain = lease == nullptr || (pass.from == pass.to && pass.idle_since == 0);
   const AcquireLease plain{std::string(kContinuousQuerier), pass.to, pass.duration};
+  if (command.excuses_expiry) ExcuseExpiry(draft, pass.to);
   Outcome outcome = is_plain ? ApplyTo(draft, plain, entry) : ApplyTo(draft, pass, entry);
   if (!outcome.ok()) return outcome;
   EditRunners(draft, [&](std::vector<QueryRunner>& runners) {
     for (const QueryRunner& given : command.runners) {
       auto place = std::ranges::lower_bound(runners, given.node, {}, &QueryRunner::node);
       if (place == runners.end() || place->node != given.node) place = runners.emplace(place);
-      const bool was_unsafe = place->is_unsafe;
-      *place = given;
-      place->is_unsafe = was_unsafe;
+      const QueryRunner stored = std::exchange(*place, given);
+      place->is_unsafe = stored.is_unsafe;
+      place->expired_until = stored.expired_until;
+      if (draft.internal.feature_level < FeatureLevel::kTurns)
+        place->granted_at = place->period = 0;
     }
     std::erase_if(runners, [&](const QueryRunner& runner) {
       return FindDataNode(draft.state, runner.node) == nullptr;
@@ -100,17 +114,22 @@ void MarkUnsafeRunners(const Cluster& before, Draft& after, const Command& comma
   if (lease == nullptr || lease->runners.empty() || !CanTakeShardsAway(command)) return;
   const std::vector<QueryReach> queries = ReachesOfQueries(after.state);
   const UnixNanos now = entry.wall_now.unix_nanos;
+  const bool may_be_expiry = std::holds_alternative<DeleteShardGroup>(command) &&
+                             before.feature_level() >= FeatureLevel::kTurns;
+  const auto is_taken = [&](const Shard& shard) { return IsShardTakenAway(before, after, shard); };
   EditRunners(after, [&](std::vector<QueryRunner>& runners) {
     for (QueryRunner& runner : runners) {
       // The record of an active holder lags behind its runs, which are all ordinary ones.
       const bool is_active = runner.node == lease->owner && now < runner.granted_until;
-      if (is_active || runner.is_unsafe) continue;
-      ForEachRereadGroup(before, queries, runner.last_run, now,
-                         [&](const RetentionPolicy& /*policy*/, const ShardGroup& group) {
-                           for (const Shard& shard : group.shards) {
-                             if (IsShardTakenAway(before, after, shard)) runner.is_unsafe = true;
-                           }
-                         });
+      if (is_active || (runner.is_unsafe && runner.expired_until == 0)) continue;
+      const auto check = [&](const RetentionPolicy& policy, const ShardGroup& group) {
+        if (std::ranges::none_of(group.shards, is_taken)) return;
+        const bool is_expiry =
+            may_be_expiry && CountsAsExpired(ExpiryOf(policy, group), entry.wall_now);
+        runner.is_unsafe = true;
+        runner.expired_until = is_expiry ? std::max(runner.expired_until, group.end_time) : 0;
+      };
+      ForEachRereadGroup(before, queries, runner.last_run, now, check);
     }
   });
 }

@@ -73,7 +73,11 @@ void Leases::Tick() {
   }
 }
 
-Duration Leases::querier_silence() const {
+Duration Leases::querier_silence() {
+  const std::lock_guard lock(mutex_);
+  const auto view = store_.view();
+  const std::optional<QuerierSituation> at = Observe(*view);
+  if (at && querier_ && querier_->rule.ExpectsRun(*at)) return {};
   const Instant now = clock_.Now();
   return now - std::min(now, querier_silent_since_.load());
 }
@@ -147,8 +151,10 @@ QuerierClearance Leases::CheckStop(NodeId node) {
   const auto view = store_.view();
   const std::optional<QuerierSituation> at = Observe(*view);
   if (!at || !querier_) return {};
-  QuerierClearance found{
-      querier_->rule.CheckStop(*at, node), {}, querier_->rule.FindRecomputation(*at, node)};
+  QuerierClearance found{querier_->rule.CheckStop(*at, node),
+                         {},
+                         querier_->rule.FindRecomputation(*at, node),
+                         querier_->rule.StartOfGap(*at, node)};
   if (found.stop == QuerierStop::kHarmless) {
     querier_->waiting_since.erase(node);
   } else if (at->facts.Of(node).is_leaving()) {
@@ -189,8 +195,13 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
   if (view->cluster->feature_level() < model::GrantQueries::kLevel) {
     return Order(pass, std::move(name), owner, std::move(done));
   }
-  Order(model::GrantQueries{pass, step.records, step.recomputes_since.unix_nanos}, std::move(name),
-        owner, std::move(done));
+  model::GrantQueries grant{pass, step.records, step.recomputes_since.unix_nanos,
+                            step.excuses_expiry};
+  if (view->cluster->feature_level() < model::FeatureLevel::kTurns) {
+    grant.excuses_expiry = false;
+    for (model::QueryRunner& record : grant.runners) record.granted_at = record.period = 0;
+  }
+  Order(grant, std::move(name), owner, std::move(done));
 }
 
 void Leases::AcquirePlainly(std::string name, NodeId owner, Done done) {

@@ -37,6 +37,7 @@ struct QuerierClearance {
   QuerierStop stop = QuerierStop::kHarmless;
   Duration waited{};  ///< Since the first check that found `stop` harmful.
   std::optional<Recomputation> recomputation{};
+  WallTime gap_start{};  ///< Results from this time on can be missing, unless `stop` is harmless.
 };
 
 /// Thread-safe; never blocks. What is answered from memory is what was replicated: a member that
@@ -59,8 +60,8 @@ class Leases {
   /// Call it a few times a second, from one thread.
   void Tick();
   /// For how long continuous queries have existed under this leader, and no data node has asked for
-  /// their lease. Zero on a follower.
-  [[nodiscard]] Duration querier_silence() const;
+  /// their lease. Zero on a follower, and while a node that runs them rarely is not late.
+  [[nodiscard]] Duration querier_silence();
 
   /// What the stop of a node in maintenance or draining would do to the continuous queries now.
   [[nodiscard]] QuerierClearance CheckStop(NodeId node);

@@ -60,6 +60,15 @@ std::string DescribeRecomputeDeadline(const fitness::Judge& judge, WallTime gap_
 
 }  // namespace
 
+std::string FormatGapStart(WallTime start) {
+  return start == WallTime() ? "their creation" : FormatWholeSeconds(start.unix_nanos);
+}
+
+std::string DescribeGap(WallTime start) {
+  return "a gap in their results from " + FormatGapStart(start) +
+         " until the next run on any node (see docs/maintenance.md#recompute-a-gap)";
+}
+
 RestartAdvice AdviseRestart(const fitness::Judge& judge, const std::vector<NodeId>& unsafe,
                             WallTime gap_start) {
   const auto address_of = [&](NodeId id) {

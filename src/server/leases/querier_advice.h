@@ -21,6 +21,11 @@ struct RestartAdvice {
   bool needs_outage = false;
 };
 
+/// A time, or "their creation" if the queries have not run since then.
+[[nodiscard]] std::string FormatGapStart(WallTime start);
+/// Names the results that the stop of a node can leave missing, and how to compute them.
+[[nodiscard]] std::string DescribeGap(WallTime start);
+
 /// `unsafe` is not empty. `gap_start` is when the gap in the results began, or would begin. Visits
 /// every shard group.
 [[nodiscard]] RestartAdvice AdviseRestart(const fitness::Judge& judge,

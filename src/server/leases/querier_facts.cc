@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/numbers.h"
+#include "model/expiry.h"
 #include "model/lookups.h"
 
 namespace almanac::server {
@@ -47,10 +47,8 @@ bool LacksSources(const fitness::Judge& judge, const std::vector<model::QueryRea
                   const model::QueryRunner& runner) {
   const std::int64_t now = judge.now().unix_nanos;
   bool lacks = false;
-  const auto check = [&](const model::RetentionPolicy& policy, const model::ShardGroup& group) {
-    const bool expires = policy.duration > 0 &&
-                         ClampedSum(group.end_time, policy.duration) < now + kExpiryNotice.count();
-    lacks = lacks || expires || std::ranges::any_of(group.shards, [&](const model::Shard& shard) {
+  const auto check = [&](const model::RetentionPolicy& /*policy*/, const model::ShardGroup& group) {
+    lacks = lacks || std::ranges::any_of(group.shards, [&](const model::Shard& shard) {
               return !ReadsAllPoints(judge.OfShard(shard), runner.node);
             });
   };
@@ -107,6 +105,17 @@ WallTime QuerierFacts::FirstResultAfter(WallTime last_run) const {
   return first;
 }
 
+bool HasExpiringSources(const model::Cluster& cluster,
+                        const std::vector<model::QueryReach>& queries,
+                        const model::QueryRunner& runner, WallTime now) {
+  bool expires = false;
+  const auto check = [&](const model::RetentionPolicy& policy, const model::ShardGroup& group) {
+    expires = expires || model::ExpiryOf(policy, group) < now.unix_nanos + kExpiryNotice.count();
+  };
+  model::ForEachRereadGroup(cluster, queries, runner.last_run, now.unix_nanos, check);
+  return expires;
+}
+
 QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
   const model::Cluster& cluster = judge.cluster();
   QuerierFacts facts{.queries = model::ReachesOfQueries(cluster.public_state())};
@@ -118,14 +127,16 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
     const fitness::Conditions conditions = judge.OfNode(id);
     const model::QueryRunner* former =
         lease == nullptr || lease->owner == id ? nullptr : lease->FindRunner(id);
+    const bool may_run = former != nullptr && (!former->is_unsafe || former->expired_until != 0);
     facts.nodes[id] = {
         QuerierStateOf(conditions, resamples),
         conditions.Has(fitness::Condition::kMaintenance),
         node.returned_at,
         node.start,
         conditions.Has(fitness::Condition::kDraining),
-        former != nullptr && !former->is_unsafe && LacksSources(judge, facts.queries, *former),
-        Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos)};
+        may_run && LacksSources(judge, facts.queries, *former),
+        Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos),
+        may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now())};
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,

@@ -35,11 +35,15 @@ struct QuerierNode {
   std::optional<Instant> returned_at{};  ///< When it came back from its last restart or outage.
   ProcessStart start{};
   bool is_draining = false;
-  /// It is a former holder, and would now recompute results from a shard that is about to expire,
-  /// or from a copy that lacks points.
+  /// It is a former holder, and would now recompute results from a copy that lacks points.
   bool lacks_sources = false;
   Duration clock_offset{};  ///< Its clock minus this server's, as far as is known.
+  /// It is a former holder, and would now recompute results from a shard that is about to expire.
+  bool has_expiring_sources = false;
 
+  [[nodiscard]] bool is_absent() const {
+    return state == QuerierState::kDown || state == QuerierState::kHung;
+  }
   [[nodiscard]] bool is_ready() const {
     return state == QuerierState::kSound && !is_in_maintenance;
   }
@@ -81,6 +85,11 @@ struct QuerierSituation {
                      0, wall_now.unix_nanos - std::max<std::int64_t>(0, time)));
   }
 };
+
+/// The value of QuerierNode::has_expiring_sources for a former holder.
+[[nodiscard]] bool HasExpiringSources(const model::Cluster& cluster,
+                                      const std::vector<model::QueryReach>& queries,
+                                      const model::QueryRunner& runner, WallTime now);
 
 /// Visits every data node and continuous query, but only the shard groups that are recent or that a
 /// former holder would read.

@@ -68,7 +68,8 @@ std::optional<model::QueryRunner> QuerierRoster::NoteGrant(const QuerierSituatio
   const model::QueryRunner next{node, LastRunOf(at, node), ClampedSum(now, at.lease.duration),
                                 at.facts.Of(node).start.shown};
   const model::QueryRunner* record = RecordOf(at, node);
-  const bool is_covered = record != nullptr && record->granted_until <= next.granted_until &&
+  const bool is_covered = record != nullptr && !record->is_unsafe &&
+                          record->granted_until <= next.granted_until &&
                           record->granted_until > ClampedSum(now, at.lease.duration / 2);
   Requests& its = nodes_[node];
   its.may_be_running = true;

@@ -21,6 +21,8 @@ class QuerierRoster {
   explicit QuerierRoster(Instant leads_since) : leads_since_(leads_since) {}
 
   void NoteRequest(const QuerierSituation& at, NodeId node);
+  /// Notes that the node has made the run that was granted at that time.
+  void NoteRun(NodeId node, WallTime granted) { nodes_[node].finished_wall = granted; }
   /// Returns the record that must be stored before the node runs, unless the stored one covers it.
   [[nodiscard]] std::optional<model::QueryRunner> NoteGrant(const QuerierSituation& at,
                                                             NodeId node);

@@ -26,13 +26,24 @@ Duration TimeSinceExpiry(const QuerierSituation& at) {
 
 QuerierStep QuerierRule::Ask(const QuerierSituation& at, NodeId asker) {
   roster_.NoteRequest(at, asker);
+  const bool is_turn = turns_.NoteRequest(at, asker) && roster_.RecordOf(at, asker) != nullptr;
+  if (is_turn) roster_.NoteRun(asker, turns_.LastGrant(at, asker));
   NoteAbsences(at.facts);
   if (!last_run_) ResumeHandover(at);
   last_run_ = LastRun(at);
-  if (IsUnsafe(at, asker)) return {StepKind::kRefuse};
   const model::QueryRunner* stored = at.lease.FindRunner(asker);
   const bool is_outdated = stored != nullptr && roster_.RecordOf(at, asker) == nullptr;
-  QuerierStep step = asker == at.lease.owner ? AnswerHolder(at) : AnswerOtherNode(at, asker);
+  QuerierStep step{StepKind::kRefuse};
+  if (is_turn ? !IsUnsafe(at, asker) : !MayOverwrite(at, asker)) {
+    step = asker == at.lease.owner ? AnswerHolder(at) : AnswerOtherNode(at, asker, is_turn);
+  }
+  if (step.to == asker) {
+    turns_.NoteGrant(at, asker);
+    step.excuses_expiry = is_turn;
+  } else {
+    turns_.NoteRefusal(asker);
+  }
+  for (model::QueryRunner& record : step.records) turns_.Describe(at, &record);
   if (is_outdated) step.forget = model::ForgetRunner{asker, stored->granted_until};
   return step;
 }
@@ -79,12 +90,25 @@ Instant QuerierRule::HolderActiveAt(const QuerierSituation& at) const {
   return std::max(LastRun(at).at, handover_ ? handover_->since : Instant::min());
 }
 
-bool QuerierRule::IsUnsafe(const QuerierSituation& at, NodeId node) const {
+bool QuerierRule::MayOverwrite(const QuerierSituation& at, NodeId node) const {
   const model::QueryRunner* record = roster_.RecordOf(at, node);
   if (record == nullptr) return false;
   const bool is_active =
       node == at.lease.owner || (handover_ && (node == handover_->from || node == handover_->to));
-  return record->is_unsafe || (!is_active && at.facts.Of(node).lacks_sources);
+  const QuerierNode seen = at.facts.Of(node);
+  return record->is_unsafe || (!is_active && (seen.lacks_sources || seen.has_expiring_sources));
+}
+
+bool QuerierRule::IsUnsafe(const QuerierSituation& at, NodeId node) const {
+  if (!MayOverwrite(at, node)) return false;
+  const model::QueryRunner* record = at.lease.FindRunner(node);
+  const bool has_lost_sources = record->is_unsafe && record->expired_until == 0;
+  return has_lost_sources || at.facts.Of(node).lacks_sources || !turns_.IsRegular(at, node);
+}
+
+bool QuerierRule::IsBetweenRuns(const QuerierSituation& at, NodeId node) const {
+  return roster_.RecordOf(at, node) != nullptr && !at.facts.Of(node).is_absent() &&
+         turns_.IsRegular(at, node) && !IsUnsafe(at, node);
 }
 
 bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
@@ -96,8 +120,8 @@ bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
 bool QuerierRule::IsHolderAwaited(const QuerierSituation& at) const {
   const NodeId id = at.lease.owner;
   const QuerierNode holder = at.facts.Of(id);
-  if (!at.facts.nodes.contains(id) || holder.state == QuerierState::kDown ||
-      holder.state == QuerierState::kHung || holder.start.after > HolderActiveAt(at)) {
+  if (!at.facts.nodes.contains(id) || holder.is_absent() ||
+      holder.start.after > HolderActiveAt(at)) {
     return false;
   }
   return TimeSinceExpiry(at) < kLongRunMax &&
@@ -149,9 +173,19 @@ QuerierStep QuerierRule::EndGap(const QuerierSituation& at, NodeId node) {
   return Grant(at, node, std::move(step));
 }
 
-QuerierStep QuerierRule::AnswerOtherNode(const QuerierSituation& at, NodeId asker) {
+QuerierStep QuerierRule::AnswerOtherNode(const QuerierSituation& at, NodeId asker, bool is_turn) {
   const bool is_sound = at.facts.Of(asker).state == QuerierState::kSound;
+  if (is_turn && is_sound && !at.is_held()) {
+    QuerierStep step = EndGap(at, asker);
+    // The node continues from its own last run, so the history needs no event.
+    step.idle_since = step.recomputes_since = WallTime();
+    return step;
+  }
   if (!IsVacant(at) || (at.is_held() && !is_sound)) return {StepKind::kRefuse};
+  // A first run computes nothing, so it cannot replace the turn of another node.
+  if (IsBetweenRuns(at, at.lease.owner) && turns_.WouldBlockATurn(at, asker)) {
+    return {StepKind::kRefuse};
+  }
   // A better node will ask within its pace.
   if (Successor(at, {}).value_or(asker) != asker) return {StepKind::kRefuse};
   return EndGap(at, asker);
@@ -183,7 +217,8 @@ QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
 std::optional<QuerierStep> QuerierRule::HandOver(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
   const auto can_run = [&](NodeId node) {
-    return !IsDownOrReturning(at.facts.Of(node)) && !IsUnsafe(at, node);
+    return at.facts.nodes.contains(node) && !IsDownOrReturning(at.facts.Of(node)) &&
+           !MayOverwrite(at, node);
   };
   if (handover_ && holder == handover_->to) {
     if (!std::exchange(handover_->has_successor_run, true)) return std::nullopt;
@@ -242,18 +277,20 @@ std::set<NodeId> QuerierRule::FindHazardousNodes(const QuerierSituation& at, Nod
 }
 
 std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duration patience) const {
+  // The successor of an interrupted handover has already noted the time, so it comes first.
   // A former holder is the last choice, because it would also recompute the results of points that
   // a user has deleted. An owner of the shards needs no pause when another node stops.
-  using Rank = std::tuple<bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
+  using Rank = std::tuple<bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
   std::optional<Rank> best;
   for (const auto& [id, node] : at.facts.nodes) {
-    if (id == at.lease.owner || !node.is_ready() || IsUnsafe(at, id) ||
+    if (id == at.lease.owner || !node.is_ready() || MayOverwrite(at, id) ||
         !roster_.IsExpected(at, id, patience)) {
       continue;
     }
     const std::optional<WallTime> remembered = roster_.RememberedRun(at, id);
     const std::optional<Instant> asked_at = roster_.LastRequest(at, id);
     const Rank rank{node.is_draining,
+                    !handover_ || handover_->to != id,
                     remembered.has_value(),
                     !asked_at,
                     at.facts.CountSetsWithout(id),
@@ -289,7 +326,7 @@ UnsafeQueriers QuerierRule::FindUnsafe(const QuerierSituation& at) const {
   for (const auto& [id, node] : at.facts.nodes) {
     if (node.state == QuerierState::kDown) continue;
     if (!IsUnsafe(at, id)) {
-      can_continue = can_continue || roster_.IsExpected(at, id, {});
+      can_continue = can_continue || roster_.IsExpected(at, id, {}) || IsBetweenRuns(at, id);
     } else if (node.state != QuerierState::kReturning) {  // That node may have restarted.
       found.nodes.push_back(id);
     }
@@ -310,13 +347,25 @@ QuerierStop QuerierRule::CheckStop(const QuerierSituation& at, NodeId node) cons
       !IsUnsafe(at, node) && roster_.IsExpected(at, node, Duration(at.lease.duration))) {
     return QuerierStop::kHandingOver;
   }
-  if (has_no_runner) return QuerierStop::kHarmless;
+  const QuerierStop otherwise =
+      IsBetweenRuns(at, node) ? QuerierStop::kBetweenRuns : QuerierStop::kHarmless;
+  if (has_no_runner) return otherwise;
   const std::set<NodeId> hazards = FindHazardousNodes(at, holder, /*can_wait=*/true);
   const bool is_settled = pause_ ? pause_->awaited == hazards : !hazards.contains(node);
   // A holder in maintenance pauses only for a node that is returning.
   const bool will_settle = !at.facts.Of(holder).is_in_maintenance;
-  return is_catching_up_ || (!is_settled && will_settle) ? QuerierStop::kRunning
-                                                         : QuerierStop::kHarmless;
+  return is_catching_up_ || (!is_settled && will_settle) ? QuerierStop::kRunning : otherwise;
+}
+
+WallTime QuerierRule::StartOfGap(const QuerierSituation& at, NodeId node) const {
+  if (handover_ && handover_->from == node) return handover_->last_run;
+  return IsBetweenRuns(at, node) ? turns_.LastGrant(at, node) : LastRun(at).wall;
+}
+
+bool QuerierRule::ExpectsRun(const QuerierSituation& at) const {
+  return std::ranges::any_of(at.facts.nodes, [&](const auto& each) {
+    return IsBetweenRuns(at, each.first) && turns_.PeriodOf(at, each.first);
+  });
 }
 
 }  // namespace almanac::server

@@ -37,6 +37,9 @@
 // - On Wednesday, Monday's shard expires. A would now store zeros for Monday, so it is unsafe.
 // - On Thursday, B crashes, and C takes over. Without C, no node would run the queries until A or B
 //   has restarted, because a gap can be recomputed and an overwritten result cannot.
+//
+// If the nodes ask more rarely than the lease lasts, several can take turns. Expiry makes none of
+// them unsafe while it is *regular*, which querier_turns.h defines.
 #pragma once
 
 #include <chrono>
@@ -50,14 +53,13 @@
 #include "model/lease_commands.h"
 #include "server/leases/querier_facts.h"
 #include "server/leases/querier_roster.h"
+#include "server/leases/querier_turns.h"
 
 namespace almanac::server {
 
 /// The longest pause of the continuous queries. A pause delays every result, and the postponed
 /// intervals are lost if the holder crashes.
 inline constexpr std::chrono::minutes kQuerierPauseMax{10};
-/// A holder that is up and has not ended its run keeps the lease for this long after its expiry.
-inline constexpr std::chrono::minutes kLongRunMax{10};
 
 struct QuerierStep {
   enum class Kind : std::uint8_t {
@@ -73,6 +75,7 @@ struct QuerierStep {
   std::vector<model::QueryRunner> records{};  ///< They must be stored before the response.
   /// Set if the caller has restarted. It must be proposed first.
   std::optional<model::ForgetRunner> forget{};
+  bool excuses_expiry = false;  ///< As in model::GrantQueries.
 };
 
 /// A former holder that gets the lease, and the time of the oldest result that it computes again.
@@ -93,6 +96,7 @@ enum class QuerierStop : std::uint8_t {
   kHandingOver,  ///< The node holds the lease, and another node is about to take over.
   kRunning,      ///< The holder has not ended a run that may read the node.
   kNoSuccessor,  ///< The node holds the lease, and no ready and safe node asks for it.
+  kBetweenRuns,  ///< The node runs the queries so rarely that it holds no lease to hand over.
 };
 
 /// Holds the in-memory state of one leader. Each new leader creates a new instance.
@@ -107,6 +111,10 @@ class QuerierRule {
   /// What is recomputed because `node` gives up the lease, or would be if it did so now.
   [[nodiscard]] std::optional<Recomputation> FindRecomputation(const QuerierSituation& at,
                                                                NodeId node) const;
+  /// The time from which results can be missing if the node stops now.
+  [[nodiscard]] WallTime StartOfGap(const QuerierSituation& at, NodeId node) const;
+  /// Whether a node is known to run the queries regularly, and is not late.
+  [[nodiscard]] bool ExpectsRun(const QuerierSituation& at) const;
   [[nodiscard]] UnsafeQueriers FindUnsafe(const QuerierSituation& at) const;
   /// Call it while no continuous query exists, so that this time does not count as a gap.
   void NoteNoQueries(Instant now);
@@ -131,7 +139,7 @@ class QuerierRule {
     std::set<NodeId> awaited;
   };
 
-  [[nodiscard]] QuerierStep AnswerOtherNode(const QuerierSituation& at, NodeId asker);
+  [[nodiscard]] QuerierStep AnswerOtherNode(const QuerierSituation& at, NodeId asker, bool is_turn);
   [[nodiscard]] QuerierStep AnswerHolder(const QuerierSituation& at);
   [[nodiscard]] std::optional<QuerierStep> HandOver(const QuerierSituation& at);
   /// Lets `node` run after a gap, unless that run could read a node that lacks points.
@@ -155,7 +163,11 @@ class QuerierRule {
   /// Returns the successor for a handover, which waits at least one lease duration for a node to
   /// ask. A draining node qualifies only if the holder is in maintenance.
   [[nodiscard]] std::optional<NodeId> PlannedSuccessor(const QuerierSituation& at) const;
+  /// Whether a run of the node could overwrite results, if only because a shard has expired.
+  [[nodiscard]] bool MayOverwrite(const QuerierSituation& at, NodeId node) const;
+  /// The same, except that expiry does not count while the node is regular.
   [[nodiscard]] bool IsUnsafe(const QuerierSituation& at, NodeId node) const;
+  [[nodiscard]] bool IsBetweenRuns(const QuerierSituation& at, NodeId node) const;
   /// Whether the holder is unsafe, or its process is known to have ended.
   [[nodiscard]] bool IsHolderGone(const QuerierSituation& at) const;
   /// Whether the holder keeps the lease although it has expired.
@@ -167,6 +179,7 @@ class QuerierRule {
   [[nodiscard]] Instant HolderActiveAt(const QuerierSituation& at) const;
 
   QuerierRoster roster_;
+  QuerierTurns turns_;
   std::optional<Run> last_run_;  ///< The newest run of any node.
   std::optional<Handover> handover_;
   /// By node that has handed the lease to a former holder, until that node is ready again.

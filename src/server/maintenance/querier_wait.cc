@@ -21,11 +21,12 @@ constexpr std::chrono::milliseconds kBetweenQuerierChecks{50};
 /// How long `remove-data` waits for a handover. It allows for a few seconds in each run.
 constexpr std::chrono::seconds kDrainedHandoverTime{20};
 
-std::string WarnOfMissingSuccessor(const MaintenanceEnvironment& env, const std::string& address) {
+std::string WarnOfMissingSuccessor(const MaintenanceEnvironment& env, const std::string& address,
+                                   WallTime gap_start) {
   const std::vector<NodeId> unsafe = env.leases.FindUnsafe().nodes;
   std::string text = address + " runs the continuous queries, and no " +
                      (unsafe.empty() ? "ready" : "safe") +
-                     " node asks to take over; its stop can leave a gap in their results";
+                     " node asks to take over; its stop can leave " + DescribeGap(gap_start);
   if (unsafe.empty()) return text;
   const auto report = env.census.report();
   const RestartAdvice advice =
@@ -44,8 +45,9 @@ void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& r
   QuerierClearance found;
   static_cast<void>(PollUntil(clock, clock.Now() + kHandoverTime, kBetweenQuerierChecks, [&] {
     found = env.leases.CheckStop(request.node);
-    return !waits || found.stop == QuerierStop::kHarmless ||
-           found.stop == QuerierStop::kNoSuccessor || found.waited >= kHandoverTime;
+    return !waits ||
+           (found.stop != QuerierStop::kHandingOver && found.stop != QuerierStop::kRunning) ||
+           found.waited >= kHandoverTime;
   }));
   const auto cluster = env.store.view()->cluster;
   const Recomputation again = found.recomputation.value_or(Recomputation());
@@ -57,10 +59,17 @@ void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& r
         "source points");
   }
   if (found.stop == QuerierStop::kNoSuccessor) {
-    outcome->warnings.push_back(WarnOfMissingSuccessor(env, request.address));
+    outcome->warnings.push_back(WarnOfMissingSuccessor(env, request.address, found.gap_start));
+  } else if (found.stop == QuerierStop::kBetweenRuns) {
+    outcome->warnings.push_back(
+        request.address +
+        " runs the continuous queries too rarely to hand them over; its stop can leave " +
+        DescribeGap(found.gap_start));
   } else if (waits && found.stop == QuerierStop::kHandingOver) {
     outcome->obstacles.push_back(
-        {ObstacleKind::kQueries, request.address + " has not handed over the continuous queries"});
+        {ObstacleKind::kQueries,
+         request.address + " has not handed over the continuous queries, whose results after " +
+             FormatGapStart(found.gap_start) + " depend on it"});
   } else if (waits && found.stop == QuerierStop::kRunning) {
     outcome->obstacles.push_back(
         {ObstacleKind::kQueries,
@@ -68,16 +77,16 @@ void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& r
   }
 }
 
-Status AwaitDrainedQuerier(Leases& leases, const Clock& clock, const model::Node& node) {
-  if (PollUntil(clock, clock.Now() + kDrainedHandoverTime, kBetweenQuerierChecks,
-                [&] { return leases.CheckStop(node.id).stop != QuerierStop::kHandingOver; })) {
-    return {};
-  }
-  return Fail(ErrorCode::kPrecondition,
-              node.tcp_address +
-                  " has not handed over the continuous queries, so its removal would leave a gap "
-                  "in their results; repeat the command, because that takes up to five times the "
-                  "data nodes' run-interval");
+std::string AwaitDrainedQuerier(Leases& leases, const Clock& clock, const model::Node& node) {
+  QuerierClearance found;
+  static_cast<void>(
+      PollUntil(clock, clock.Now() + kDrainedHandoverTime, kBetweenQuerierChecks, [&] {
+        found = leases.CheckStop(node.id);
+        return found.stop != QuerierStop::kHandingOver;
+      }));
+  if (found.stop == QuerierStop::kHarmless || found.stop == QuerierStop::kRunning) return "";
+  return node.tcp_address + " had not handed over the continuous queries; its removal can leave " +
+         DescribeGap(found.gap_start);
 }
 
 }  // namespace almanac::server

@@ -6,6 +6,8 @@
 // Layer: server/maintenance. Blocking: for worker threads.
 #pragma once
 
+#include <string>
+
 #include "base/clock.h"
 #include "server/leases/leases.h"
 #include "server/maintenance/maintenance_step.h"
@@ -17,9 +19,9 @@ namespace almanac::server {
 void AwaitQuerier(const MaintenanceEnvironment& env, const MaintenanceRequest& request,
                   MaintenanceOutcome* outcome);
 
-/// Waits a few seconds for a draining node to hand the queries over. kPrecondition if it needs
-/// longer. It succeeds at once if no node can take over.
-[[nodiscard]] Status AwaitDrainedQuerier(Leases& leases, const Clock& clock,
-                                         const model::Node& node);
+/// Waits a few seconds for a draining node to hand the queries over. Returns a warning if
+/// its removal can still leave a gap, and otherwise an empty text.
+[[nodiscard]] std::string AwaitDrainedQuerier(Leases& leases, const Clock& clock,
+                                              const model::Node& node);
 
 }  // namespace almanac::server

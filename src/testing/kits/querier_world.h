@@ -182,7 +182,9 @@ class QuerierWorld {
     if (step.kind == QuerierStep::Kind::kRefuse) return false;
     const bool is_pause = step.kind == QuerierStep::Kind::kPause;
     const model::GrantQueries grant{{holder(), step.to, kLeaseNanos, step.idle_since.unix_nanos},
-                                    step.records};
+                                    step.records,
+                                    0,
+                                    step.excuses_expiry};
     EXPECT_TRUE(step.kind == QuerierStep::Kind::kPass || id == holder());
     EXPECT_TRUE(is_pause ? Renew(id) : Commit(grant));
     passes += step.kind == QuerierStep::Kind::kPass ? 1 : 0;

@@ -311,6 +311,7 @@ void Read(Line& l, PassLease& c) {
 void Read(Line& l, GrantQueries& c) {
   Read(l, c.pass);
   if (l.MaybeText("ran")) c.runners = {{c.pass.to, l.Time("ran"), l.Time("until")}};
+  c.excuses_expiry = l.NumberOr("excuses-expiry", 0) != 0;
 }
 void Read(Line& l, ForgetRunner& c) { c = {NodeId(l.Number("node")), l.Time("until")}; }
 /// Each sound=ID and outdated=ID is a shard on the node. With kind=, the line describes a job too.

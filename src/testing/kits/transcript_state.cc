@@ -359,9 +359,11 @@ std::vector<std::string> Dump(const Cluster& cluster) {
                     Shown("until", FormatDuration(lease.expires_at)) +
                     Shown("token", lease.token.value()));
     for (const QueryRunner& runner : lease.runners) {
-      lines.push_back("runner" + Shown("node", runner.node.value()) +
-                      Shown("ran", FormatTime(runner.last_run)) +
-                      (runner.is_unsafe ? " unsafe" : ""));
+      lines.push_back(
+          "runner" + Shown("node", runner.node.value()) +
+          Shown("ran", FormatTime(runner.last_run)) + (runner.is_unsafe ? " unsafe" : "") +
+          (runner.expired_until == 0 ? ""
+                                     : Shown("expired-until", FormatTime(runner.expired_until))));
     }
   }
   for (const RemovalJob& job : cluster.private_state().removals->jobs) {

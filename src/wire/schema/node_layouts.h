@@ -120,10 +120,14 @@ struct Layout<model::PassLease> {
 template <>
 struct Layout<model::QueryRunner> {
   using T = model::QueryRunner;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "node", &T::node), Required(2, "last_run", &T::last_run),
-                 Required(3, "granted_until", &T::granted_until),
-                 Required(4, "started", &T::started), Required(5, "is_unsafe", &T::is_unsafe)};
+  static constexpr auto kRows = std::tuple{Required(1, "node", &T::node),
+                                           Required(2, "last_run", &T::last_run),
+                                           Required(3, "granted_until", &T::granted_until),
+                                           Required(4, "started", &T::started),
+                                           Required(5, "is_unsafe", &T::is_unsafe),
+                                           Defaulted(6, "expired_until", &T::expired_until),
+                                           Defaulted(7, "granted_at", &T::granted_at),
+                                           Defaulted(8, "period", &T::period)};
 };
 
 template <>
@@ -131,7 +135,8 @@ struct Layout<model::GrantQueries> {
   using T = model::GrantQueries;
   static constexpr auto kRows =
       std::tuple{Required(1, "pass", &T::pass), Repeated(2, "runners", &T::runners),
-                 Required(3, "recomputes_since", &T::recomputes_since)};
+                 Required(3, "recomputes_since", &T::recomputes_since),
+                 Defaulted(4, "excuses_expiry", &T::excuses_expiry)};
 };
 
 template <>

@@ -45,7 +45,7 @@ class QuerierCase(unittest.TestCase):
         if statement:
             self.serving[0].query(f"CREATE RETENTION POLICY year ON db DURATION 52w REPLICATION {count}")
         self.serving[0].query(statement or downsample_kit.create_statement("rp"))
-        self.assertTrue(data_node.continuous_query_runners(cluster.data, 90))
+        self.assertTrue(data_node.continuous_query_runners(cluster.data, 150))
         self.start = downsample_kit.next_boundary()
         self.serving = list(cluster.data)
         return list(nodes)
@@ -88,8 +88,9 @@ class QuerierCase(unittest.TestCase):
         time.sleep((end - time.time_ns()) / 10**9)
         for _ in range(2):
             self.assertEqual(len(data_node.continuous_query_runners(self.serving, 60)), 1)
-        if not scenario.REAL:
-            return {}
+        return self.compare_results(end) if scenario.REAL else {}
+
+    def compare_results(self, end):
         bad = downsample_kit.bad_intervals(
             lambda statement: [(row["time"], row["count"]) for row in self.serving[0].query(statement, "db")],
             self.start, end)

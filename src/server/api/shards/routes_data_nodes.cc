@@ -99,14 +99,15 @@ void RemoveListed(const CallPtr& call, std::string address) {
   on_worker(call, [call, address = std::move(address), force, listed = *node] {
     const ApiContext& context = call->context();
     const NodeId id = listed.id;
+    std::string gap;
     if (force == Force::kNo &&
         model::PlacementOf(*context.store.view()->cluster).MarksOf(id).is_draining) {
-      const Status handed = AwaitDrainedQuerier(context.data.leases, context.clock, listed);
-      if (!handed) return FailOperation(call, handed.error());
+      gap = AwaitDrainedQuerier(context.data.leases, context.clock, listed);
     }
     const OrphanedShards orphans(*context.store.view()->cluster, id);
     auto removed = context.data.nodes.Remove(address, force, call->origin());
     if (!removed) return FailOperation(call, removed.error());
+    if (!gap.empty()) removed->warning += (removed->warning.empty() ? "" : "; ") + gap;
     const std::string loss = orphans.Describe(*context.store.view()->cluster, force == Force::kYes);
     // As recorded, scripts hear nothing of the node's own shards: influxd-ctl prints a notice only
     // for people and with -o json.
