@@ -108,6 +108,21 @@ std::string AdviseOnStrays(const std::string& address, const std::vector<Unowned
   return advice;
 }
 
+std::string WarnOfRepeatingIds(const model::Cluster& cluster,
+                               const std::vector<UnownedCopy>& copies) {
+  std::vector<ShardId> shards;
+  for (const UnownedCopy& copy : copies) {
+    if (copy.shard > cluster.public_state().max_shard_id) shards.push_back(copy.shard);
+  }
+  if (shards.empty()) return "";
+  return "shard ids will repeat, so another database can return the points of " +
+         NameShards(shards) +
+         "; stop the node now, move the directories of these shards out of its dir and wal-dir, "
+         "and "
+         "start it; if it was a single InfluxDB, follow "
+         "docs/move_from_single_node.md#reuse-the-old-host instead";
+}
+
 std::vector<std::string> RescueCommands(const CensusReport& report) {
   std::set<ShardId> lost;
   for (const ShardFault& fault : report.shards->faults) {

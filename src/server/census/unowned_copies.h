@@ -52,6 +52,10 @@ struct UnownedCopy {
 /// The same as prose, with the consequences.
 [[nodiscard]] std::string AdviseOnStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);
+/// A warning with its remedy if the cluster has yet to hand out the id of a copy, and otherwise an
+/// empty text. A node serves its existing files for a new shard with that id, in any database.
+[[nodiscard]] std::string WarnOfRepeatingIds(const model::Cluster& cluster,
+                                             const std::vector<UnownedCopy>& copies);
 /// For each running node, the command that merges its copies of the unavailable shards that an
 /// owner lacks. It includes recorded copies, which would otherwise wait for the sweep.
 [[nodiscard]] std::vector<std::string> RescueCommands(const CensusReport& report);

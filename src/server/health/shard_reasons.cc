@@ -95,6 +95,9 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
                       "points included; delete the others",
                       {"influxd-ctl strays"}};
   AddStrayCommands(node, &reason);
+  const std::string repeats =
+      report.cluster ? WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
+  if (!repeats.empty()) reason.advice = repeats;
   if (!IsOnOldDisk(report, node)) return reason;
   const std::string& address = node.node.tcp_address;
   reason.advice =

@@ -40,6 +40,21 @@ class Strays(job_kit.JobCase):
         self.assertEqual((node.shard_files("payroll", 1), owner.count(DATABASE, "salary")), ([], 0))
         pc.wait_for("health recovers", lambda: not self.stray_reasons(), 45, 0.2)
 
+    def test_the_shard_ids_of_a_former_single_server_would_repeat(self):
+        self.begin()
+        node = self.cluster.new_data(self.settings).start()
+        for shard in (2, 3):
+            node.write_shard("old", shard, [f"salary,who=p v=1i {START}"])
+        warning = "shard ids will repeat, so another database can return the points of shards 2, 3"
+        self.assertIn(warning, " ".join(self.cluster.ctl("add-data", node.tcp).stderr.split()))
+        self.cluster.let_the_leader_see()
+        self.assertIn(warning, " ".join(self.cluster.ctl("status").stdout.split()))
+        disk_kit.restart(node, lambda: node.lose_shards("old"))
+        self.cluster.create_database("new", 2)
+        node.write("new", lines(range(10)), consistency="all")
+        self.assertEqual((node.count("new"), node.count("new", "salary")), (10, 0))
+        pc.wait_for("the status is OK", lambda: self.cluster.ctl("status").returncode == 0, 45, 0.5)
+
     def test_a_listed_copy_without_its_directory_is_not_deleted(self):
         """A write during a DROP DATABASE can leave one, and its removal would crash the node."""
         (node,) = self.begin()

@@ -348,7 +348,9 @@ std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
   const std::vector<UnownedCopy> unowned =
       FindUnownedCopies(*env_.store.view()->cluster, node, listing);
   const std::string strays = DescribeStrays(address, unowned);
-  return strays.empty() ? "" : strays + "; " + AdviseOnStrays(address, unowned);
+  if (strays.empty()) return "";
+  const std::string repeats = WarnOfRepeatingIds(*listing.cluster, unowned);
+  return strays + "; " + (repeats.empty() ? AdviseOnStrays(address, unowned) : repeats);
 }
 
 Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::string& to,
