@@ -2254,7 +2254,7 @@ components:
               version: {type: string}
               capacity: {type: integer, description: "Bytes, from the label."}
               user_bytes: {type: integer, description: Without _internal.}
-              certificate_expires: {type: string, description: Of its TCP port. RFC 3339; absent without TLS.}
+              certificate_expires: {type: string, description: The earlier one of its two ports. RFC 3339; absent without TLS.}
               listing_age_seconds: {type: integer, description: Absent before the first listing.}
               workload: {$ref: "#/components/schemas/Workload"}
         shards:

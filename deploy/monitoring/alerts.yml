@@ -24,6 +24,10 @@ groups:
         expr: >-
           max by (job, id, address) (almanac_data_node_maintenance and on (job, instance) almanac_raft_role{role="leader"} == 1)
           or on (job) max by (job, id, address) (almanac_data_node_maintenance)
+      - record: job:almanac_data_node_gateway
+        expr: >-
+          max by (job, id, address) (almanac_data_node_gateway and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or on (job) max by (job, id, address) (almanac_data_node_gateway)
       - record: job:almanac_shards
         expr: >-
           min by (job, health) (almanac_shards and on (job, instance) almanac_raft_role{role="leader"} == 1)
@@ -143,6 +147,21 @@ groups:
           summary: "Data node {{ $labels.address }} is down"
           description: Start the node. If it is lost, restore its replicas with influxd-ctl heal.
           command: influxd-ctl show -v
+
+      # If the redirect outlasts its gateway, the node counts as down instead.
+      - alert: AlmanacGatewayLost
+        expr: >-
+          (job:almanac_data_node_gateway == 0 and max_over_time(job:almanac_data_node_gateway[7d]) == 1
+            and job:almanac_data_node_up == 1)
+          unless job:almanac_data_node_maintenance == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} has lost its gateway"
+          description: >-
+            Queries that read this node can be wrong. Check the unit influxd-gateway on its host. If you have removed
+            the gateway, silence this alert for a week.
+          command: influxd-ctl status
 
       - alert: AlmanacDataNodeHung
         expr: job:almanac_data_node_hung == 1
@@ -267,9 +286,12 @@ groups:
           command: systemctl reload influxd-meta
 
       # The window bridges a change of leader. A server that has not seen a renewal yet reports the earlier time.
+      # Only the leader also sees the certificate of the HTTP port.
       - alert: AlmanacDataNodeCertificateExpiring
         expr: >-
-          max by (job, id, address) (last_over_time(almanac_data_node_certificate_expiry_time_seconds[5m]))
+          (max by (job, id, address) (almanac_data_node_certificate_expiry_time_seconds
+            and on (job, instance) almanac_raft_role{role="leader"} == 1)
+          or max by (job, id, address) (last_over_time(almanac_data_node_certificate_expiry_time_seconds[5m])))
           - time() < 14 * 86400
         for: 5m
         labels: {severity: warning}

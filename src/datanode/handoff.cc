@@ -95,6 +95,12 @@ struct HandoffProbe::Page {
   }
 
   [[nodiscard]] NodeStatistics Statistics(const std::string& address) const {
+    NodeStatistics statistics = Parse(address);
+    if (response) statistics.certificate_expiry = response->certificate_expiry;
+    return statistics;
+  }
+
+  [[nodiscard]] NodeStatistics Parse(const std::string& address) const {
     using enum HandoffQueues::State;
     if (!response && !parser->is_too_large()) {
       return Unread(kUnreachable, address, response.error().message);
@@ -148,6 +154,7 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
   http::ClientRequest request;
   request.url = UrlOnNode(address, use_tls, "/debug/vars");
   request.deadline = clock_.Now() + patience;
+  request.describes_peer = true;
   request.on_body = [parser](std::string_view piece) { return parser->Add(piece); };
   return {Get(std::move(request), use_tls, stop), parser, WhyUnauthorized(access_, use_tls)};
 }

@@ -105,6 +105,8 @@ struct NodeStatistics {
   std::uint64_t queries = 0;             ///< Finished.
   std::uint64_t query_nanos = 0;
   std::map<std::string, std::uint64_t> database_series{};  ///< With `_internal`.
+  /// Of the HTTP port. It is also set if the node hides its statistics.
+  std::optional<WallTime> certificate_expiry{};
 
   [[nodiscard]] bool is_listed() const { return handoff.state == HandoffQueues::State::kListed; }
   /// Null if the node has no such copy.

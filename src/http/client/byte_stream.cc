@@ -14,7 +14,6 @@
 
 #include "http/client/tls.h"
 #include "http/client/transfer.h"
-#include "tls/expiry.h"
 
 namespace almanac::http {
 namespace {
@@ -82,14 +81,7 @@ ByteStream::ByteStream(std::unique_ptr<State> state) : state_(std::move(state)) 
 ByteStream::~ByteStream() = default;
 
 std::optional<WallTime> ByteStream::CertificateExpiry() const {
-  curl_tlssessioninfo* session = nullptr;
-  curl_easy_getinfo(state_->easy.get(), CURLINFO_TLS_SSL_PTR, &session);
-  if (session == nullptr || session->backend != CURLSSLBACKEND_OPENSSL) return std::nullopt;
-  const auto expiry = tls::EarliestPeerExpiry(static_cast<const ssl_st*>(session->internals));
-  if (!expiry) return std::nullopt;
-  // Certificates can outlast the year 2262, and WallTime cannot.
-  const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
-  return WallTime{Duration(std::clamp(expiry->time_since_epoch(), -last, last)).count()};
+  return PeerCertificateExpiry(state_->easy.get());
 }
 
 Result<std::unique_ptr<ByteStream>> ByteStream::Connect(const Clock& clock,

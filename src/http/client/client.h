@@ -48,12 +48,16 @@ struct ClientRequest {
   bool needs_own_connection = false;
   /// Runs before `done`, on the client's thread, if the host has refused the connection. Optional.
   std::function<void()> on_refusal = nullptr;
+  bool describes_peer = false;  ///< Sets the last two fields of the response.
 };
 
 struct ClientResponse {
   int status = 0;
   Headers headers;
   std::string body;  ///< As sent: a Content-Encoding is the caller's to undo.
+  std::string peer_ip{};
+  /// The earliest expiry among the server's certificates; nothing without TLS.
+  std::optional<WallTime> certificate_expiry{};
 };
 
 /// How https servers prove who they are.

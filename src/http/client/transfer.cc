@@ -12,6 +12,7 @@
 
 #include "http/client/environment.h"
 #include "http/client/tls.h"
+#include "tls/expiry.h"
 
 namespace almanac::http {
 namespace {
@@ -108,6 +109,17 @@ std::string DescribeFailure(const ClientRequest& request, std::string_view cause
     if (text[i] >= 'A' && text[i] <= 'Z') text[i] = static_cast<char>(text[i] - 'A' + 'a');
   }
   return text.append(" \"").append(PublicUrl(request.url)).append("\": ").append(cause);
+}
+
+std::optional<WallTime> PeerCertificateExpiry(CURL* easy) {
+  curl_tlssessioninfo* session = nullptr;
+  curl_easy_getinfo(easy, CURLINFO_TLS_SSL_PTR, &session);
+  if (session == nullptr || session->backend != CURLSSLBACKEND_OPENSSL) return std::nullopt;
+  const auto expiry = tls::EarliestPeerExpiry(static_cast<const ssl_st*>(session->internals));
+  if (!expiry) return std::nullopt;
+  // Certificates can outlast the year 2262, and WallTime cannot.
+  const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
+  return WallTime{Duration(std::clamp(expiry->time_since_epoch(), -last, last)).count()};
 }
 
 Transfer::Transfer(ClientRequest request, Client::Done done)
@@ -240,6 +252,12 @@ void Transfer::AddHeaderLine(std::string_view line) {
   while (line.ends_with('\n') || line.ends_with('\r')) line.remove_suffix(1);
   if (line.starts_with("HTTP/")) {
     response_ = {};  // What came before belongs to an interim answer or a redirect.
+    if (request_.describes_peer) {
+      char* ip = nullptr;
+      curl_easy_getinfo(easy_.get(), CURLINFO_PRIMARY_IP, &ip);
+      response_.peer_ip = ip == nullptr ? "" : ip;
+      response_.certificate_expiry = PeerCertificateExpiry(easy_.get());
+    }
     return;
   }
   const std::size_t colon = line.find(':');

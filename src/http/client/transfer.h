@@ -35,6 +35,9 @@ using EasyHandle = std::unique_ptr<CURL, FreeEasy>;
 /// `Get "http://h:1/status": cause`.
 [[nodiscard]] std::string DescribeFailure(const ClientRequest& request, std::string_view cause);
 
+/// The earliest expiry among the certificates of the handle's open connection; nothing without TLS.
+[[nodiscard]] std::optional<WallTime> PeerCertificateExpiry(CURL* easy);
+
 /// Confined to the client's thread. libcurl keeps pointers into it: neither copied nor moved.
 class Transfer {
  public:

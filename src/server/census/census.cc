@@ -265,6 +265,12 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   out.gateway_start = contact.gateway_start;
   out.is_start_checked = contact.is_start_checked;
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
+  // Only periodic reads would show that the certificate has been renewed.
+  if (!leads_since_ || !env_.watches_activity) contact.http_certificate_expiry.reset();
+  if (const std::optional<WallTime> http = contact.http_certificate_expiry) {
+    out.certificate_expiry =
+        WallTime{std::min(http->unix_nanos, out.certificate_expiry.value_or(*http).unix_nanos)};
+  }
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.returned_at = contact.returned_at;

@@ -142,6 +142,7 @@ class Census {
     std::optional<Instant> linked_at;  ///< Since then, this server notices every restart.
     bool is_start_checked = false;
     std::optional<std::uint64_t> gateway_start;
+    std::optional<WallTime> http_certificate_expiry;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;

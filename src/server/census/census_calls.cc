@@ -312,6 +312,10 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   // its HTTP port is unreachable.
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
+  // Once a certificate has expired, the handshake fails, so the last known expiry must stay.
+  if (statistics.is_listed() || statistics.certificate_expiry) {
+    contact->http_certificate_expiry = statistics.certificate_expiry;
+  }
   NoteStart(*contact, statistics);
   // Do not report a failed read during an upload, which blocks it, or during an outage.
   const bool is_excused = contact->uploaded_at > timing.asked_at ||

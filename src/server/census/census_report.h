@@ -123,7 +123,8 @@ struct DataNodeReport {
   /// On the leader: the shards whose newest points it lacks, because they wait in a queue or its
   /// writes fail.
   std::set<ShardId> behind{};
-  std::optional<WallTime> certificate_expiry{};  ///< Of its TCP port.
+  /// The earlier expiry of its two ports. Only a leader that reads statistics sees the HTTP port.
+  std::optional<WallTime> certificate_expiry{};
   /// The node withholds its statistics, so a retry will not end `activity_problem`.
   bool hides_statistics = false;
   /// The statistics exceed a size limit, and stay unreadable until the node has fewer shards.

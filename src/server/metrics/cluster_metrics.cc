@@ -59,7 +59,7 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   by_node("data_node_maintenance", "1 while the data node is in maintenance.",
           [](const DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
   by_node("data_node_certificate_expiry_time_seconds",
-          "Earliest expiry in the certificate chain of the data node's TCP port, in Unix seconds.",
+          "Earliest expiry in the certificate chains of the data node's ports, in Unix seconds.",
           [](const DataNodeReport& each) {
             const std::optional<WallTime> expiry = each.certificate_expiry;
             return expiry ? std::optional(Seconds(Duration(expiry->unix_nanos))) : std::nullopt;

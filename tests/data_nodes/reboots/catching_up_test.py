@@ -8,6 +8,7 @@ import time
 import disk_kit
 import operator_kit as kit
 import scenario
+from certificate_kit import self_signed
 from job_kit import DATABASE, lines, numbers_on
 from scenario import data_node, pc
 from status_kit import codes, status, wait_status
@@ -134,6 +135,24 @@ class Warnings(VolumeCase):
         (metric,) = [line for line in metrics if line.startswith("almanac_data_node_certificate_expiry_time_seconds")]
         self.assertAlmostEqual(float(metric.split()[-1]), time.time() + 86400, delta=600)
         disk_kit.restart(node, lambda: issue("365"))
+        wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
+
+    def test_the_certificate_of_the_http_port_is_watched_until_the_node_restarts(self):
+        if not scenario.REAL:
+            self.skipTest("the fake has no TLS on its HTTP port")
+        self.cluster = self.enterContext(scenario.Cluster(1, {"data-use-tls": True, "data-insecure-tls": True})).form()
+        folder = os.path.join(self.cluster.root, "http")
+        os.mkdir(folder)
+        certificate, key = self_signed(folder, days=1)
+        node = self.cluster.new_data(data_node.Settings(tcp_tls=self_signed(self.cluster.root), extra={
+            "http": {"https-enabled": True, "https-certificate": certificate, "https-private-key": key}}))
+        pc.wait_for("the node listens", node.start(wait=False).status, 30, 0.2)
+        self.cluster.must("add-data", node.tcp)
+        found = wait_status(self.cluster, "the warning", lambda found: codes(found) == {"certificate-expiring"})
+        self_signed(folder)
+        self.assertIn(node.tcp, found["reasons"][0]["text"])
+        node.stop()
+        node.start(wait=False)
         wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
 
     def test_continuous_queries_that_nobody_runs_are_a_note(self):
