@@ -18,6 +18,7 @@
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
+#include "server/health/expiry_guard.h"
 #include "server/health/observer.h"
 #include "server/health/server_watch.h"
 #include "server/leases/leases.h"
@@ -120,6 +121,7 @@ struct MetaNode::Parts {
   server::SelfHealer healer;
   server::Observer observer;
   server::ServerWatch servers;
+  server::ExpiryGuard expiries;
   server::Gossip gossip;
   server::RequestCounters requests;
   server::Api api;
@@ -172,6 +174,14 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
                env.pools.own,
                config.meta.auth_enabled}),
+      expiries({store,
+                membership.member(),
+                announcements,
+                data_nodes.census(),
+                {env.peers, options.scheme},
+                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
+                env.pools.own,
+                env.clock}),
       gossip({[this] { return OwnAnnouncement(options, environment, servers); }, options.scheme,
               config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
@@ -188,7 +198,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    data_nodes.census(), data_nodes.verifier(),
                    std::bind_front(&server::ReturnWatch::RenewMarker, &data_nodes.losses()),
-                   verdicts},
+                   verdicts, expiries},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
@@ -216,7 +226,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return leases.FindUnsafe(); },
           config.shards.verifies(),
           [this] { return data_nodes.deletes().running(); },
-          [this] { return data_nodes.jobs().DelayedDeletions(); }};
+          [this] { return data_nodes.jobs().DelayedDeletions(); },
+          [this] { return expiries.warnings(); }};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {
@@ -299,6 +310,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->membership.Tick();
   parts_->upgrade.Tick();
   parts_->servers.Tick();
+  parts_->expiries.Tick();
   parts_->reads.Tick(parts_->servers.handicaps());
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();

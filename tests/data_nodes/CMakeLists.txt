@@ -102,6 +102,7 @@ almanac_data_node_test(former_holders_test 900 long)
 almanac_data_node_test(haproxy_test 600 long)
 almanac_data_node_test(maintenance_test 900 long)
 almanac_data_node_test(missed_writes_test 600 long)
+almanac_data_node_test(rare_runs_test 900 long)
 # The fake computes no query results, and has no TLS.
 almanac_scenario(real_nodes_quick_return_test quick_return_test 3600 "real-nodes;long" --nodes real)
 almanac_scenario(real_nodes_reboot_test reboot_test 3600 "real-nodes;long" --nodes real)
@@ -118,6 +119,7 @@ almanac_data_node_test(restore_single_node_test 300)
 almanac_data_node_test(stale_restore_test 120)
 
 # servers/
+almanac_data_node_test(early_expiry_test 400 long)
 almanac_data_node_test(rebuild_mishaps_test 400 long)
 almanac_data_node_test(sick_machine_test 900 long)
 almanac_data_node_test(sick_server_test 600 long)

@@ -70,6 +70,8 @@ struct AccessServices {
   bool retention_autocreate = true;
 };
 
+class ExpiryGuard;
+
 /// What data nodes are asked for, and what they ask for.
 struct DataServices {
   DataNodes& nodes;
@@ -80,6 +82,7 @@ struct DataServices {
   Verifier& verifier;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
   VerdictDesk& verdicts;
+  ExpiryGuard& expiries;
 };
 
 class JobStarter;

@@ -65,7 +65,7 @@ std::vector<HealthReason> ClockReasons(const ClusterFacts& facts) {
                             FormatGoDuration(std::chrono::round<std::chrono::seconds>(error)) +
                             (clock.offset > usual ? " ahead of" : " behind") + " the others",
                         "synchronize the clocks, for example with NTP; a data node whose clock is "
-                        "ahead deletes shard groups early, on all nodes"};
+                        "ahead can reject current points, and tries to delete shard groups early"};
     reason.nodes = clock.nodes;
     reasons.push_back(std::move(reason));
   }

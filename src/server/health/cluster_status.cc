@@ -111,7 +111,8 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
         {Verdict::kDegraded,
          "certificate-expiring",
          "the certificate of data node " + address + " is valid until " + FormatGoTime(*expiry),
-         "replace the files of its https-certificate and https-private-key, and restart it",
+         "replace the files of its https-certificate and https-private-key, under [coordinator] "
+         "and [http], and restart it",
          {"influxd-ctl maintenance start " + ShellWord(address)}});
   }
 }
@@ -210,6 +211,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
+  for (const HealthReason& reason : facts.refused_expiries) status.reasons.push_back(reason);
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);

@@ -45,6 +45,7 @@ struct ClusterFacts {
   RunningDeletes deletes{};
   UnsafeQueriers unsafe_queriers{};
   std::vector<DelayedDeletion> delayed_deletions{};
+  std::vector<HealthReason> refused_expiries{};
 };
 
 struct ServerStatus {

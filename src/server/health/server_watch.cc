@@ -7,8 +7,6 @@
 #include <vector>
 
 #include "base/log.h"
-#include "http/date.h"
-#include "http/url.h"
 #include "model/conditions/maintenance.h"
 #include "server/census/census.h"
 #include "server/health/cluster_status.h"
@@ -18,25 +16,19 @@ namespace almanac::server {
 namespace {
 
 constexpr std::chrono::seconds kClockRoundInterval{3};
-constexpr std::chrono::seconds kClockReadTimeout{2};
 constexpr std::chrono::seconds kClockSuspicionTime{30};
 /// The leader compares the clocks if a server announces a time that is ahead by this much.
 constexpr Duration kSuspiciousLead = std::chrono::minutes(1);
 /// Bounds the duration of a round in a large cluster.
 constexpr std::size_t kDataClocksMax = 9;
 
-/// The request has no token, so it works whatever the clocks say.
 std::optional<ServerClock> ReadClockAt(const TransferEnvironment& self, const ClockSource& source,
                                        const std::string& address, const char* path) {
-  if (self.member.is_stopping() || !http::ParseHostPort(address)) return std::nullopt;
-  http::ClientRequest request;
-  request.url = source.scheme + "://" + address + path;
-  request.deadline = self.clock.Now() + kClockReadTimeout;
-  const auto response = http::Fetch(source.client, std::move(request));
-  if (!response) return std::nullopt;
-  const auto offset = http::DateOffset(response->headers, self.clock.WallNow());
-  if (!offset) return std::nullopt;
-  return ServerClock{address, *offset, response->status == 200};
+  if (self.member.is_stopping()) return std::nullopt;
+  const auto read = ReadClocks(self.clock, {{&source, address, path}}).front();
+  if (!read) return std::nullopt;
+  const Duration offset(read->At(self.clock.Now()).unix_nanos - self.clock.WallNow().unix_nanos);
+  return ServerClock{address, offset, read->status == 200};
 }
 
 bool IsAboutToStop(const model::Cluster& cluster, const model::Member& member, WallTime now) {

@@ -15,22 +15,16 @@
 
 #include "base/os/thread.h"
 #include "consensus/measurements.h"
-#include "http/client/client.h"
 #include "server/announcements/announcement_table.h"
 #include "server/failover/clock_check.h"
 #include "server/failover/disk_check.h"
 #include "server/failover/order_check.h"
+#include "server/health/clock_reader.h"
 #include "server/membership/leadership_transfer.h"
 
 namespace almanac::server {
 
 class Census;
-
-/// How the servers, or the data nodes, are reached.
-struct ClockSource {
-  http::Sender& client;
-  std::string scheme;
-};
 
 /// Borrowed. The pool must be stopped before the ServerWatch is destroyed.
 struct ServerWatchEnvironment {

@@ -14,6 +14,7 @@
 #include "server/api/routes.h"
 #include "server/api/stall_guard.h"
 #include "server/failover/data_node_requests.h"
+#include "server/health/expiry_guard.h"
 #include "store/apply_cost.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"
@@ -53,14 +54,8 @@ void RefuseCommand(const CallPtr& call, const Error& error) {
   Answer(call, store::Executed{MetaIndex(), model::Rejected(error.message)});
 }
 
-void DecodeAndPropose(const CallPtr& call) {
+void GuardAndPropose(const CallPtr& call) {
   const ApiContext& context = call->context();
-  if (const Status may = CheckCommand(call->principal(), call->request().body, context.store,
-                                      context.access.retention_autocreate);
-      !may) {
-    call->Fail(may.error());
-    return;
-  }
   const auto hold = GuardCommand(*call);
   if (!hold) return RefuseCommand(call, hold.error());
   const StallGuard guard(call);
@@ -73,6 +68,38 @@ void DecodeAndPropose(const CallPtr& call) {
         if (loop.IsCurrent()) return Answer(call, executed);
         loop.Post([call, executed = std::move(executed)] { Answer(call, executed); });
       });
+}
+
+/// Blocks while the hosts' clocks are read.
+void ProposeIfExpired(const CallPtr& call) {
+  const auto command = wire::DecodeCommand(call->request().body, wire::Source::kClient);
+  if (const auto* deletion = command ? std::get_if<model::DeleteShardGroup>(&*command) : nullptr) {
+    const model::Origin origin = call->origin();
+    const bool is_named = origin.kind == model::OriginKind::kDataNode && !origin.name.empty();
+    const Status expired = call->context().data.expiries.Check(
+        *deletion, is_named ? origin.name : "at " + call->request().remote_address);
+    if (!expired) return RefuseCommand(call, expired.error());
+  }
+  GuardAndPropose(call);
+}
+
+void DecodeAndPropose(const CallPtr& call) {
+  const ApiContext& context = call->context();
+  if (const Status may = CheckCommand(call->principal(), call->request().body, context.store,
+                                      context.access.retention_autocreate);
+      !may) {
+    call->Fail(may.error());
+    return;
+  }
+  if (!IsDataNode(call->request()) ||
+      wire::DecodeCommandType(call->request().body, wire::Source::kClient) !=
+          model::DeleteShardGroup::kType) {
+    return GuardAndPropose(call);
+  }
+  if (!context.member.leadership().is_serving) {
+    return call->Fail(Error{ErrorCode::kNotLeader, "this server is not the leader"});
+  }
+  OnDataWorker(call, [call] { ProposeIfExpired(call); });
 }
 
 }  // namespace

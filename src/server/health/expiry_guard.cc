@@ -1,0 +1,165 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/expiry_guard.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "base/log.h"
+#include "model/events/event.h"
+#include "model/lookups.h"
+#include "server/census/census.h"
+#include "server/membership/cluster_members.h"
+
+namespace almanac::server {
+namespace {
+
+/// A node sends one command for each expired group, and each new reading waits for silent hosts.
+constexpr std::chrono::seconds kHostClocksLife{5};
+constexpr std::chrono::seconds kRefusalReviewInterval{10};
+/// How long a warning lasts if no reading of the node's clock confirms or ends it.
+constexpr std::chrono::minutes kUnconfirmedRefusalLife{2};
+constexpr std::size_t kRefusedNodesMax = 10;
+
+/// Nothing if the command deletes no live group.
+std::optional<model::UnixNanos> FindExpiry(const model::Cluster& cluster,
+                                           const model::DeleteShardGroup& command) {
+  const model::Database* database = model::FindDatabase(cluster, command.database);
+  const model::RetentionPolicy* policy =
+      database == nullptr ? nullptr : model::FindRetentionPolicy(*database, command.policy);
+  if (policy == nullptr) return std::nullopt;
+  const auto found = model::FindGroupById(policy->shard_groups, command.shard_group_id);
+  if (!found || !(*found.value)->is_live()) return std::nullopt;
+  return model::ExpiryOf(*policy, **found.value);
+}
+
+}  // namespace
+
+bool ExpiryGuard::IsKnown(const model::Node& node) const {
+  const auto report = env_.census.report();
+  const DataNodeReport* seen = report->Find(node.id);
+  return env_.announcements.Find(node.tcp_address) || (seen != nullptr && seen->last_contact) ||
+         RecordedEpoch(*env_.store.view()->cluster, node.id) != 0;
+}
+
+HostClocks ExpiryGuard::RecentClocks() {
+  const std::lock_guard turn(reading_);
+  if (env_.clock.Now() < clocks_valid_until_) return clocks_;
+  const auto cluster = env_.store.view()->cluster;
+  clocks_ = {};
+  // If this server's clock is the wrong one, every other host's certificate may look expired. The
+  // requests carry no secret, and a forged response cannot start a deletion.
+  constexpr bool kAnyCertificate = true;
+  std::vector<ClockRequest> requests;
+  for (const model::Member& member : MembersOf(*cluster)) {
+    requests.push_back({&env_.servers, member.http_address, "/live", kAnyCertificate});
+    if (env_.member.configuration().HasVoter(member.raft_id)) ++clocks_.voters;
+  }
+  std::vector<NodeId> nodes(requests.size());
+  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
+    if (!IsKnown(node)) continue;
+    requests.push_back({&env_.data_nodes, node.tcp_address, "/status", kAnyCertificate});
+    nodes.push_back(node.id);
+  }
+  const auto readings = ReadClocks(env_.clock, requests);
+  for (std::size_t i = 0; i < readings.size(); ++i) {
+    const std::optional<ClockReading>& reading = readings[i];
+    if (reading && nodes[i] != NodeId()) clocks_.data_nodes[nodes[i]] = *reading;
+    if (reading && nodes[i] == NodeId()) clocks_.servers.push_back(*reading);
+  }
+  // A single server need not be able to reach its own address.
+  if (clocks_.servers.empty() && clocks_.voters <= 1) {
+    clocks_.voters = 0;
+    if (clocks_.data_nodes.empty())
+      clocks_.servers = {{"", env_.clock.WallNow(), env_.clock.Now()}};
+  }
+  clocks_valid_until_ = env_.clock.Now() + kHostClocksLife;
+  return clocks_;
+}
+
+Status ExpiryGuard::Check(const model::DeleteShardGroup& command, const std::string& caller) {
+  const HostClocks clocks = RecentClocks();
+  // The policy may have changed while the clocks were read.
+  const auto cluster = env_.store.view()->cluster;
+  const std::optional<model::UnixNanos> expiry = FindExpiry(*cluster, command);
+  const Instant now = env_.clock.Now();
+  if (!expiry || HasExpiredForMostHosts(clocks, *expiry, now)) return {};
+  // The reference's own tests use a data node's client to delete groups that never expire.
+  const auto is_known = [this](const model::Node& node) { return IsKnown(node); };
+  if (*expiry == model::kMaxTime &&
+      std::ranges::none_of(cluster->public_state().data_nodes->nodes, is_known)) {
+    return {};
+  }
+  NoteRefusal(clocks, caller,
+              {{}, model::EventText(command.database + "." + command.policy), *expiry, now});
+  return Fail(
+      ErrorCode::kRejected,
+      "shard group " + std::to_string(command.shard_group_id.value()) +
+          " has not expired by the clocks of most hosts, so it is kept; check this host's clock");
+}
+
+// A command does not name its sender, but only a node whose clock has passed the expiry sends it.
+void ExpiryGuard::NoteRefusal(const HostClocks& clocks, const std::string& caller,
+                              Refusal refusal) {
+  const auto cluster = env_.store.view()->cluster;
+  std::map<std::string, NodeId> senders;
+  for (const auto& [id, clock] : clocks.data_nodes) {
+    const model::Node* node = model::FindDataNode(cluster->public_state(), id);
+    if (node != nullptr && model::CountsAsExpired(refusal.expiry, clock.At(refusal.confirmed_at))) {
+      senders[node->tcp_address] = id;
+    }
+  }
+  if (senders.empty()) senders[caller] = NodeId();
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, id] : senders) {
+    if (refusals_.size() >= kRefusedNodesMax && !refusals_.contains(name)) continue;
+    refusal.node = id;
+    if (refusals_.insert_or_assign(name, refusal).second) {
+      log::Warn("Refused to delete a shard group that has not expired for most hosts",
+                {{"node", name}, {"policy", refusal.policy}});
+    }
+  }
+}
+
+void ExpiryGuard::Tick() {
+  const Instant now = env_.clock.Now();
+  {
+    const std::lock_guard lock(mutex_);
+    if (refusals_.empty() || now < next_review_) return;
+    next_review_ = now + kRefusalReviewInterval;
+  }
+  static_cast<void>(env_.pool.Submit([this] { ReviewRefusals(); }));
+}
+
+void ExpiryGuard::ReviewRefusals() {
+  const HostClocks clocks = RecentClocks();
+  const Instant now = env_.clock.Now();
+  const std::lock_guard lock(mutex_);
+  for (auto& [name, refusal] : refusals_) {
+    const auto own = clocks.data_nodes.find(refusal.node);
+    if (own == clocks.data_nodes.end()) continue;
+    const bool lasts = model::CountsAsExpired(refusal.expiry, own->second.At(now)) &&
+                       !HasExpiredForMostHosts(clocks, refusal.expiry, now);
+    refusal.confirmed_at = lasts ? now : Instant::min();
+  }
+  std::erase_if(refusals_, [&](const auto& each) {
+    return each.second.confirmed_at < now - kUnconfirmedRefusalLife;
+  });
+}
+
+std::vector<HealthReason> ExpiryGuard::warnings() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<HealthReason> reasons;
+  reasons.reserve(refusals_.size());
+  for (const auto& [name, refusal] : refusals_) {
+    reasons.push_back(
+        {Verdict::kDegraded, "expiry-refused",
+         "data node " + name + " tries to delete shard groups of " + refusal.policy +
+             " that have not expired by the clocks of most hosts; they are kept",
+         "synchronize the clocks of all hosts, for example with NTP, and check this node's first"});
+  }
+  return reasons;
+}
+
+}  // namespace almanac::server
