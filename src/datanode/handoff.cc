@@ -128,8 +128,9 @@ NodeStatistics HandoffProbe::ReadStatistics(const std::string& http_address,
   }
   const bool use_tls = access_.use_tls;
   const Page first = GetDebugVars(http_address, use_tls, patience, stop);
+  // With max-connection-limit, a TLS port closes a plain request's connection without a response.
   const bool may_be_wrong_scheme =
-      use_tls ? first.is_unreachable() : first.HasStatus(kPlainHttpRefused);
+      first.is_unreachable() || (!use_tls && first.HasStatus(kPlainHttpRefused));
   if (!may_be_wrong_scheme) {
     return WithoutEmptyQueues(first.Statistics(http_address), http_address, use_tls, stop);
   }
@@ -144,7 +145,7 @@ NodeStatistics HandoffProbe::ReadStatistics(const std::string& http_address,
   if (without_tls.response && with_tls.is_unreachable()) {
     return Unread(kHidden, http_address, with_tls.response.error().message);
   }
-  return with_tls.Statistics(http_address);
+  return (without_tls.response ? with_tls : first).Statistics(http_address);
 }
 
 HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool use_tls,
@@ -161,6 +162,8 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
 
 Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,
                                                const std::stop_token& stop) const {
+  // An idle connection would count against the node's max-connection-limit.
+  request.needs_own_connection = true;
   auto response = FetchUnlessStopped(sender_, request, stop);
   if (!response || response->status != 401 || !MaySendPassword(access_, use_tls)) return response;
 

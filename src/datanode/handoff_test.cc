@@ -44,7 +44,7 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
     const auto credentials = request.headers.Get("Authorization");
     has_seen_password_ |= credentials.has_value();
     if (on_request_) return on_request_();
-    if (is_down_ || (is_tls && !(has_tls_ && is_trusted_))) {
+    if (is_down_ || (!is_tls && closes_plain_requests_) || (is_tls && !(has_tls_ && is_trusted_))) {
       return done(Fail(ErrorCode::kUnavailable, "no connection"));
     }
     if (request.url.ends_with(kQueuePositionsTarget)) {
@@ -78,6 +78,7 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
   std::size_t piece_bytes_ = 7;
   bool is_down_ = false;
   bool has_tls_ = false;
+  bool closes_plain_requests_ = false;
   bool is_trusted_ = true;
   bool needs_admin_ = false;
   bool has_seen_password_ = false;
@@ -141,6 +142,11 @@ TEST_F(ListQueuesTest, KeepsAnUnusedQueueWhosePositionIsHidden) {
   EXPECT_TRUE(List().queues.at({NodeId(5), ShardId(9)}).is_position_hidden);
   options_ = {false, "admin", "pw"};
   EXPECT_TRUE(List().queues.empty());
+}
+
+TEST_F(ListQueuesTest, TriesTlsIfThePortClosesAPlainRequest) {
+  has_tls_ = closes_plain_requests_ = true;
+  EXPECT_EQ(List().state, State::kListed);
 }
 
 TEST_F(ListQueuesTest, FindsTheQueuesOfEachCopy) {

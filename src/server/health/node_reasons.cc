@@ -293,8 +293,8 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
   if (node.is_in_maintenance && !node.hides_statistics) return;
   if (!node.activity_problem.empty()) {
     std::string advice =
-        "open the node's HTTP port to the meta servers; restart the node if the port is open and "
-        "hangs";
+        "open the node's HTTP port to the meta servers, and check enabled, max-connection-limit "
+        "and the certificate under [http]; restart the node if the port is open and hangs";
     if (node.hides_statistics) advice = "correct the setting or certificate that causes this error";
     if (node.has_too_many_statistics) advice = kFewerShardsAdvice;
     return out->Add(node.node.id,
