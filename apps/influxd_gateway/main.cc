@@ -44,7 +44,7 @@ Usage: influxd-gateway run [flags]
 
 The gateway listens only while the node does. See docs/gateway.md.
 )";
-constexpr std::uint64_t kConfigBytesMax = 1U << 20U;
+constexpr std::uint64_t kConfigBytesMax = 16U << 20U;
 
 struct Flags {
   std::string config;

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "config/node_config.h"
 
+#include <algorithm>
 #include <cctype>
 #include <sstream>
 #include <utility>
@@ -10,31 +11,24 @@
 #include "base/go/go_bool.h"
 #include "base/os/socket.h"
 #include "base/text/ascii.h"
-#include "config/toml_text.h"
+#include "config/node_toml.h"
 
 namespace almanac::server {
 namespace {
 
-/// A data node ignores the case of keys.
-const toml::node* FindNodeKey(const toml::node* section, std::string_view key) {
-  if (section == nullptr || !section->is_table()) return nullptr;
-  for (const auto& [name, value] : *section->as_table()) {
-    if (EqualsIgnoreCase(name.str(), key)) return &value;
-  }
-  return nullptr;
-}
-
 class NodeConfigReader {
  public:
-  NodeConfigReader(const toml::table& file, const std::function<std::string(const char*)>& variable)
+  NodeConfigReader(const std::vector<NodeSetting>& file,
+                   const std::function<std::string(const char*)>& variable)
       : file_(file), variable_(variable) {}
 
   template <typename Value>
   void Read(const std::string& section, const std::string& key, Value* out) {
-    const toml::node* table = section.empty() ? &file_ : FindNodeKey(&file_, section);
-    if (table == nullptr && section == "coordinator") table = FindNodeKey(&file_, "cluster");
-    const toml::node* value = FindNodeKey(table, key);
-    if (value != nullptr && !Take(*value, out)) {
+    // A data node ignores the case of names, and merges the sections that differ only in that.
+    const auto found = std::find_if(file_.rbegin(), file_.rend(), [&](const NodeSetting& each) {
+      return EqualsIgnoreCase(each.section, section) && EqualsIgnoreCase(each.key, key);
+    });
+    if (found != file_.rend() && !Take(found->value, out)) {
       status_ = Fail(ErrorCode::kInvalid,
                      (section.empty() ? "" : "[" + section + "] ") + key + " has the wrong type");
     }
@@ -50,16 +44,10 @@ class NodeConfigReader {
 
  private:
   template <typename Value>
-  static bool Take(const toml::node& value, Value* out) {
-    *out = value.value_exact<Value>().value_or(Value());
-    return value.is<Value>();
-  }
-  static bool Take(const toml::node& value, std::vector<std::string>* out) {
-    if (!value.is_array()) return false;
-    for (const toml::node& each : *value.as_array()) {
-      if (!Take(each, &out->emplace_back())) return false;
-    }
-    return true;
+  static bool Take(const NodeSetting::Value& value, Value* out) {
+    const auto* typed = std::get_if<Value>(&value);
+    if (typed != nullptr) *out = *typed;
+    return typed != nullptr;
   }
 
   static bool Parse(const std::string& text, std::string* out) {
@@ -77,7 +65,7 @@ class NodeConfigReader {
     return true;
   }
 
-  const toml::table& file_;
+  const std::vector<NodeSetting>& file_;
   const std::function<std::string(const char*)>& variable_;
   Status status_;
 };
@@ -94,7 +82,7 @@ std::string NodeConfig::TcpAddress() const {
 
 Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
                                   const std::function<std::string(const char*)>& variable) {
-  const Result<toml::table> file = ParseToml(toml_text);
+  const auto file = ParseNodeToml(toml_text);
   if (!file) return tl::unexpected(file.error());
   NodeConfig config{.meta_dir = variable("HOME") + "/.influxdb/meta"};
   NodeConfigReader reader(*file, variable);
@@ -112,6 +100,10 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("tls", "min-version", &config.tls_policy.min_version);
   reader.Read("tls", "max-version", &config.tls_policy.max_version);
   reader.Read("tls", "ciphers", &config.tls_policy.ciphers);
+  for (std::size_t at = 0; at < config.tls_policy.ciphers.size(); ++at) {
+    const std::string name = variable(("INFLUXDB_TLS_CIPHERS_" + std::to_string(at)).c_str());
+    if (!name.empty()) config.tls_policy.ciphers[at] = name;
+  }
   if (!reader.status()) return tl::unexpected(reader.status().error());
   if (!ParseHostPort(config.bind_address)) {
     return Fail(ErrorCode::kInvalid, "bind-address must be HOST:PORT or :PORT");

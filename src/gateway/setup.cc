@@ -72,7 +72,11 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
                                          address->ToString() + "; change -listen or -node");
   }
   if (!its.uses_tls) return options;
-  auto server = tls::ServerContext::Load({its.certificate, its.private_key, its.tls_policy}, clock);
+  // A node offers all ciphers of TLS 1.3, so it works even if its list has only retired ones.
+  tls::Policy policy = its.tls_policy;
+  policy.ciphers.insert(policy.ciphers.end(), {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
+                                               "TLS_CHACHA20_POLY1305_SHA256"});
+  auto server = tls::ServerContext::Load({its.certificate, its.private_key, policy}, clock);
   if (!server) return Annotate(server.error(), "[coordinator]");
   options.tls = std::move(*server);
   // No other host can come between the two ends of a loopback connection.

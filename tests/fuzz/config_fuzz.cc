@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "config/config.h"
+#include "config/node_config.h"
 #include "fuzz_target.h"
 
 namespace almanac::fuzz {
@@ -22,6 +23,7 @@ void RunOne(std::string_view input) {
     CHECK(server::ApplyToml(printed, &again, &warnings).has_value(), "printed, and not readable");
     CHECK(server::PrintToml(again) == printed);
   }
+  (void)server::ReadNodeConfig(input, [](const char*) { return std::string(); });
   server::Config other;
   (void)server::ApplyEnvironment([&](const std::string&) { return std::string(input); }, &other,
                                  &warnings);

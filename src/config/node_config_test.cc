@@ -1,0 +1,69 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+// A data node's configuration, with the departures from TOML that the node accepts.
+#include "config/node_config.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+namespace almanac::server {
+namespace {
+
+Result<NodeConfig> ReadNodeText(const std::string& text,
+                                std::map<std::string, std::string> variables = {}) {
+  return ReadNodeConfig(text, [&](const char* name) { return variables[name]; });
+}
+
+TEST(NodeConfig, OtherSettingsNeitherFailNorHideAKey) {
+  for (const std::string other :
+       {"[http]\nunix-socket-permissions = 0777", "http = { enabled = true, }",
+        "x = {a = 1, a = 2}\n[x.y]", "x = 01.5\ry = -0_1 # \x01\xff\rz = 2020-01-01T1:00:00Z",
+        "x = \"\x01\xe9\"", "'''x\ny''' = [ # ]\n[1], [{a = '}'}],\n]", "[[udp]]\n[[udp]]",
+        "x = \"\"\"\nhostname = \"no\"\n\"\"\"", "[\"\"]\nhostname = 'no'", "[Meta]\nx = 1",
+        "x = [{hostname = 'no'}]", "[Cluster]\nhttps-enabled = 'ignored'"}) {
+    const auto config = ReadNodeText(other + "\n[ 'meta' ]\nDIR = '/m'\n[meta.x]\ndir = 'no'");
+    ASSERT_TRUE(config) << other << ": " << config.error().message;
+    EXPECT_EQ(config->hostname + config->meta_dir, "/m") << other;
+  }
+}
+
+TEST(NodeConfig, StringsHaveTheNodesValue) {
+  for (const auto& [text, value] : std::map<std::string, std::string>{
+           {R"("a\t\"\\#\u0041\u00e9\u20ac\U0001F600")", "a\t\"\\#Aé€\U0001F600"},
+           {"'\\n\xe9'", "\\n\xe9"},
+           {"\"\xe9\"", "\uFFFD"},
+           {"\"\"\"\na\\\n\n  b\"c\"\"\"", "ab\"c"},
+           {"'''\r\na'''", "\r\na"},
+           {"''", ""}}) {
+    EXPECT_EQ(
+        ReadNodeText("meta = {meta-internal-shared-secret = " + text + ",}").value().meta_secret,
+        value);
+  }
+}
+
+TEST(NodeConfig, TheFormerSectionAndNumberedVariablesApply) {
+  const NodeConfig config =
+      ReadNodeText(" [cluster]\nhttps-enabled = true\n[tls]\nciphers = ['a', 'b']",
+                   {{"INFLUXDB_TLS_CIPHERS_1", "c"}})
+          .value();
+  EXPECT_TRUE(config.uses_tls);
+  EXPECT_EQ(config.tls_policy.ciphers, (std::vector<std::string>{"a", "c"}));
+}
+
+TEST(NodeConfig, AnErrorNamesTheLineOrTheKeyButNoValue) {
+  for (const std::string& text :
+       std::vector<std::string>{"x = secret", "x = 'secret\ny = 1", "x = \"secret\\q\"",
+                                "x = \"\\u12", "x = \"\\", "secret", "x = 1 secret", "[meta",
+                                "x = {", "x = [1 2]", "= 1", "x = " + std::string(100'000, '[')}) {
+    const auto config = ReadNodeText("\n" + text);
+    ASSERT_FALSE(config) << text;
+    EXPECT_TRUE(config.error().message.starts_with("line 2: expected ")) << text;
+    EXPECT_EQ(config.error().message.find("secret"), std::string::npos);
+  }
+  EXPECT_EQ(ReadNodeText("[tls]\nciphers = [1]").error().message,
+            "[tls] ciphers has the wrong type");
+}
+
+}  // namespace
+}  // namespace almanac::server
