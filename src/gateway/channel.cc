@@ -2,11 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/channel.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 namespace almanac::gateway {
@@ -127,11 +129,12 @@ Channel::State Channel::Open() {
 IoOutcome Channel::Read(std::span<char> into) {
   using Kind = IoOutcome::Kind;
   IoOutcome got;
-  if (may_have_bytes_ || !is_watched_ || (tls_ && tls_->HasPending())) {
+  if (may_have_bytes_ || batch_left_ > 0 || !is_watched_ || (tls_ && tls_->HasPending())) {
     got = tls_ ? tls_->Read(into) : ReadSome(socket_.get(), into);
   }
   // The loop reports any further bytes, so each connection gets one read in a turn.
   may_have_bytes_ = false;
+  batch_left_ = got.kind == Kind::kMoved ? batch_left_ - std::min(batch_left_, got.bytes) : 0;
   if (got.kind == Kind::kWouldBlock) Want(Readiness::kReadable);
   // The system reports a reset only once. If a send has got it, a read sees an ordinary end.
   const bool is_unclean = has_send_failed_ || (tls_ && !tls_->has_close_notify());
@@ -174,6 +177,13 @@ void Channel::AllowClose() { SetResetOnClose(socket_.get(), false); }
 void Channel::AwaitBatches() {
   if (std::exchange(awaits_batches_, true)) return;
   SetSocketNumber(socket_.get(), SOL_SOCKET, SO_RCVLOWAT, kBatchBytes);
+}
+
+void Channel::TakeBatch() { batch_left_ = kBatchBytes; }
+
+bool Channel::HasDelivered() const {
+  int bytes = 0;
+  return ::ioctl(socket_.get(), TIOCOUTQ, &bytes) != 0 || bytes == 0;
 }
 
 void Channel::Wait() {

@@ -54,8 +54,12 @@ class Channel {
   void AllowClose();
   /// From now on, `on_ready` waits for many bytes or for the end of the connection.
   void AwaitBatches();
+  /// Makes the next reads return the bytes of an incomplete batch.
+  void TakeBatch();
   void Wait();
 
+  /// Whether the peer has acknowledged all bytes. A reset discards the others.
+  [[nodiscard]] bool HasDelivered() const;
   /// The peer has reset the connection, or both sides have closed it.
   [[nodiscard]] bool is_broken() const { return !is_watched_ || has_send_failed_; }
   /// Why the state is kFailed.
@@ -74,6 +78,7 @@ class Channel {
   State state_ = State::kConnecting;
   std::string failure_;
   Readiness wanted_ = Readiness::kNone;
+  std::size_t batch_left_ = 0;  ///< How much may be read without a report of the loop.
   bool is_watched_ = false;
   bool may_have_bytes_ = true;
   bool awaits_batches_ = false;

@@ -10,6 +10,8 @@ namespace {
 
 /// A data node allows the same time for a connection's first byte, and sets no limit afterwards.
 constexpr std::chrono::seconds kFirstByteTimeout{30};
+/// How often a slow stream is passed on. One that ends sooner can fail over after any cut.
+constexpr std::chrono::milliseconds kStreamTick{250};
 
 }  // namespace
 
@@ -25,6 +27,11 @@ Connection::Connection(const ConnectionEnvironment& env, UniqueFd socket, const 
         on_ready();
       })) {}
 
+Connection::~Connection() {
+  env_.loop.Cancel(opening_timer_);
+  if (tick_timer_) env_.loop.Cancel(*tick_timer_);
+}
+
 // The node's handshake comes first. An asker gives up a handshake with a frozen node after a
 // second, and tries another owner, whereas it would wait for a reply without a limit.
 Channel::State Connection::OpenBoth() {
@@ -39,14 +46,34 @@ bool Connection::Advance() {
     is_open_ = state == Channel::State::kOpen;
   }
   conversation_.Resume();
-  for (bool has_progress = is_open_; has_progress && !has_failed_;) {
-    has_progress = ServeAsker();
-    has_progress = ServeNode() || has_progress;
+  MoveBytes();
+  if (std::exchange(has_ticked_, false)) {
+    conversation_.ReleaseSlowStream();
+    MoveBytes();
   }
   if (has_failed_ || asker_.is_broken() || Finish()) return false;
   asker_.Wait();
   if (node_) node_->Wait();
+  if (conversation_.awaits_points() && !conversation_.has_bytes_for_asker()) AwaitTick();
   return true;
+}
+
+void Connection::MoveBytes() {
+  for (bool has_progress = is_open_; has_progress && !has_failed_;) {
+    has_progress = ServeAsker();
+    has_progress = ServeNode() || has_progress;
+  }
+}
+
+void Connection::AwaitTick() {
+  if (tick_timer_) return;
+  tick_timer_ =
+      env_.loop.RunAt(env_.loop.clock().Now() + kStreamTick, [this, on_ready = on_ready_] {
+        tick_timer_.reset();
+        has_ticked_ = true;
+        if (node_) node_->TakeBatch();
+        on_ready();
+      });
 }
 
 std::span<char> Connection::ReadBuffer() const {
@@ -72,7 +99,10 @@ bool Connection::ServeNode() {
   if (conversation_.ending() != Ending::kOpen || (!node_ && queue.empty())) return false;
   if (!node_) node_ = std::make_unique<Channel>(env_.loop, env_.node, on_ready_);
   const Channel::State state = node_->Open();
-  if (state == Channel::State::kFailed) has_failed_ = true;
+  if (state == Channel::State::kFailed) {
+    if (conversation_.awaits_proof()) conversation_.NodeEnded(Ending::kReset);
+    has_failed_ = true;
+  }
   if (state != Channel::State::kOpen) return false;
   // The node makes two writes for each point, and a wake-up for each would slow it down.
   if (conversation_.awaits_points()) node_->AwaitBatches();
@@ -93,7 +123,9 @@ bool Connection::ServeNode() {
 
 bool Connection::Finish() {
   if (conversation_.ending() == Ending::kOpen || conversation_.has_bytes_for_asker()) return false;
-  if (conversation_.ending() == Ending::kReset) return true;
+  if (conversation_.ending() == Ending::kReset) {
+    return !conversation_.must_deliver() || asker_.HasDelivered();
+  }
   if (!asker_.EndSending()) return false;
   asker_.AllowClose();
   return true;

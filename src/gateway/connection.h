@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 
 #include "gateway/channel.h"
@@ -28,7 +29,7 @@ class Connection {
  public:
   /// `on_ready` must call Advance(), and so must the creator.
   Connection(const ConnectionEnvironment& env, UniqueFd socket, const Task& on_ready);
-  ~Connection() { env_.loop.Cancel(opening_timer_); }
+  ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -37,6 +38,8 @@ class Connection {
   [[nodiscard]] const Conversation& conversation() const { return conversation_; }
 
  private:
+  void MoveBytes();
+  void AwaitTick();
   /// These two return whether they have made progress.
   [[nodiscard]] bool ServeAsker();
   [[nodiscard]] bool ServeNode();
@@ -51,6 +54,8 @@ class Connection {
   Channel asker_;
   std::unique_ptr<Channel> node_;  ///< Null after the node has ended it.
   EventLoop::TimerId opening_timer_;
+  std::optional<EventLoop::TimerId> tick_timer_;
+  bool has_ticked_ = false;
   bool is_open_ = false;
   bool has_failed_ = false;
 };

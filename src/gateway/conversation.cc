@@ -125,6 +125,7 @@ void Conversation::Resume() {
     return Refuse(Refusal::kBehind);
   }
   was_behind_ = admission == Admission::kBehind;
+  if (request_.kind < ReadKind::kCreateIterator) start_ = shared_.gate.start();
   request_.shards = std::vector<ShardId>();
   ToNode().Append(message_);
   // The charge stays until the reply, because a frozen node leaves the request in the queue.
@@ -143,6 +144,9 @@ void Conversation::FromNode(std::string_view bytes) {
         return TakePoints(bytes);
       case Phase::kReply:
         TakeReply(&bytes);
+        break;
+      case Phase::kProof:
+        TakeProof(&bytes);
         break;
       default:
         return Refuse(Refusal::kMalformed);
@@ -185,14 +189,12 @@ void Conversation::JudgeReply() {
     node_error_ = reply->error->substr(0, kNodeErrorBytesMax);
     return Refuse(Refusal::kNodeError);
   }
-  if (request_.kind != ReadKind::kCreateIterator) {
-    phase_ = Phase::kRelay;
-  } else if (reply->has_type) {
+  holds_back_ = true;
+  points_ = PointStream(request_.kind);
+  if (points_.is_flux() || reply->has_type) {
     phase_ = Phase::kPoints;
-    holds_back_ = true;
   } else {
     phase_ = Phase::kNoPoints;
-    holds_back_ = true;
     message_ = EmptyIteratorReply(request_.implied);
     ++shared_.mended;
   }
@@ -203,12 +205,25 @@ void Conversation::JudgeReply() {
 void Conversation::TakePoints(std::string_view bytes) {
   points_.Add(bytes);
   to_asker_.Append(bytes);
-  if (to_asker_.size() >= kHeldBytesMax) holds_back_ = false;
+  // The asker ignores the reset of a Flux stream until it has read a whole record.
+  const bool may_release = !points_.is_flux() || points_.has_points();
+  if (may_release && to_asker_.size() >= kHeldBytesMax) holds_back_ = false;
   // A connection may use one piece in any case, so a small reply is always held back.
   if (holds_back_ && shared_.queues.is_spent() && to_asker_.size() >= ByteQueue::kPieceBytes / 2) {
     holds_back_ = false;
     ++shared_.released_early;
   }
+}
+
+void Conversation::ReleaseSlowStream() {
+  if (request_.notices_cut && points_.has_points()) holds_back_ = false;
+}
+
+void Conversation::TakeProof(std::string_view* bytes) {
+  if (!TakeRecord(bytes, nullptr)) return;
+  if (start_ != shared_.gate.start()) return Refuse(Refusal::kCut);
+  holds_back_ = false;
+  ending_ = Ending::kClose;
 }
 
 void Conversation::AwaitNextRequest() {
@@ -237,6 +252,13 @@ void Conversation::NodeEnded(Ending how) {
   if (has_served_ && is_unsent && !has_asker_ended_) {
     needs_header_byte_ = true;
     return to_node_.Clear();
+  }
+  // A Flux reply without series is a head alone, and so is one whose node ends before the first
+  // record. A node that stops closes its listener first, so it answers on no new connection.
+  if (phase_ == Phase::kPoints && points_.is_flux() && points_.is_empty() &&
+      how == Ending::kClose) {
+    phase_ = Phase::kProof;
+    return to_node_.Append(kHarmlessQuestion);
   }
   const bool is_whole = phase_ == Phase::kPoints ? points_.is_whole() : phase_ == Phase::kNoPoints;
   if (phase_ >= Phase::kHeld && (!is_whole || how == Ending::kReset)) return Refuse(Refusal::kCut);

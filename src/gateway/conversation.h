@@ -22,7 +22,7 @@
 
 namespace almanac::gateway {
 
-/// The start of an iterator's stream is held back up to this size, so that a cut can fail over.
+/// The start of a stream is held back up to this size, so that a cut can fail over.
 inline constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20U;
 /// The largest read request. It has a query's condition, and about four bytes for each shard.
 inline constexpr std::size_t kInspectedBytesMax = std::size_t{4} << 20U;
@@ -46,6 +46,9 @@ class Conversation {
   void NodeEnded(Ending how);
   /// Asks the gate again for a read that it has held.
   void Resume();
+  /// Stops holding back a stream that has points, if the asker would notice a later cut. The asker
+  /// can neither kill nor limit a query while it waits for the head of a reply.
+  void ReleaseSlowStream();
 
   [[nodiscard]] bool wants_asker() const;
   [[nodiscard]] bool wants_node() const;
@@ -53,11 +56,14 @@ class Conversation {
   [[nodiscard]] ByteQueue& to_asker() { return to_asker_; }
   [[nodiscard]] bool has_bytes_for_asker() const { return !holds_back_ && !to_asker_.empty(); }
   [[nodiscard]] bool is_relay() const { return phase_ == Phase::kRelay; }
-  /// Whether the node was asked for an iterator, after which it closes the connection.
+  /// Whether the node was asked for a stream, after which it closes the connection.
   [[nodiscard]] bool awaits_points() const {
-    return phase_ >= Phase::kReply &&
-           request_type_ == static_cast<std::uint8_t>(ReadKind::kCreateIterator);
+    return phase_ >= Phase::kReply && !awaits_proof() && InspectsReply() &&
+           request_.kind != ReadKind::kMapType;
   }
+  [[nodiscard]] bool awaits_proof() const { return phase_ == Phase::kProof; }
+  /// Whether a reset must wait until the asker has received the bytes that were sent before it.
+  [[nodiscard]] bool must_deliver() const { return points_.is_flux() && !holds_back_; }
   [[nodiscard]] bool has_begun() const { return phase_ != Phase::kFirstByte; }
   [[nodiscard]] bool has_asker_ended() const { return has_asker_ended_; }
   /// It takes effect once the bytes for the asker are sent.
@@ -76,6 +82,7 @@ class Conversation {
     kReply,
     kPoints,
     kNoPoints,  ///< Only the node's close may follow.
+    kProof,     ///< The node must prove that it has outlived an empty Flux stream.
   };
 
   void Begin(std::string_view* bytes);
@@ -83,6 +90,7 @@ class Conversation {
   void TakeReply(std::string_view* bytes);
   void TakeHttpResponse(std::string_view bytes);
   void TakePoints(std::string_view bytes);
+  void TakeProof(std::string_view* bytes);
   /// Takes the next bytes of a record, and returns whether it is complete. The record goes to
   /// `onward`, or to `message_` if that is null.
   [[nodiscard]] bool TakeRecord(std::string_view* bytes, ByteQueue* onward);
@@ -110,6 +118,7 @@ class Conversation {
   std::uint8_t request_type_ = 0;
   ReadRequest request_;
   bool was_behind_ = false;  ///< When `request_` was sent.
+  std::string start_;        ///< Of the node, at that time.
   PointStream points_;
 
   bool has_served_ = false;

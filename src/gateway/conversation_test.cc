@@ -141,6 +141,69 @@ TEST_F(GatewayConversation, AStreamThatIsCutAnywhereReachesTheAskerAsAResetAlone
   EXPECT_EQ(last().ending(), Ending::kClose);
 }
 
+TEST_F(GatewayConversation, ASlowStreamIsReleasedOnlyForACallThatHasPoints) {
+  const std::string head =
+      TypedReply(2) + FrameOf(std::string{10, 0, 18, 0, 24, 0, 32, 0} + TextField(11, "s"));
+  for (const auto& [expression, is_released] : {std::pair("count(v::float)", true),
+                                                {"v::float", false},
+                                                {"", false},
+                                                {"\"f(v)\"", false}}) {
+    Open(ReadOf(21, expression));
+    Answer(head);
+    last().ReleaseSlowStream();
+    EXPECT_EQ(Answer(FrameOf("point")), "");
+    last().ReleaseSlowStream();
+    EXPECT_EQ(Answer(""), is_released ? head + FrameOf("point") : "") << expression;
+    Answer("", Ending::kClose);
+    EXPECT_EQ(last().refusal(), Refusal::kCut);
+  }
+}
+
+TEST_F(GatewayConversation, FluxRecordsWithoutATrailerAreCut) {
+  const std::string records =
+      RecordOf(1, "series") + RecordOf(1, RecordOf(2, "")) + RecordOf(2, "{}");
+  for (const int type : {17, 19}) {
+    const std::string head = RecordOf(type + 1, "");
+    for (std::size_t size = 1; size < records.size(); ++size) {
+      Open(ReadOf(type, ""));
+      EXPECT_EQ(Answer(head + records.substr(0, size), Ending::kClose), "");
+      EXPECT_EQ(last().refusal(), Refusal::kCut) << size;
+    }
+    for (const std::string& whole : {head + records, head + RecordOf(2, "{}")}) {
+      Open(ReadOf(type, ""));
+      EXPECT_EQ(Answer(whole, Ending::kClose), whole);
+      EXPECT_EQ(last().ending(), Ending::kClose);
+    }
+  }
+}
+
+TEST_F(GatewayConversation, AFluxHeadIsHeldUntilItsFirstRecordIsComplete) {
+  const std::string start = RecordOf(18, "") + RecordOf(1, std::string(kHeldBytesMax, 'p'));
+  Open(ReadOf(17, ""));
+  last().FromNode(start.substr(0, start.size() - 1));
+  last().ReleaseSlowStream();
+  EXPECT_FALSE(last().has_bytes_for_asker());
+  EXPECT_TRUE(Answer("p") == start);
+}
+
+TEST_F(GatewayConversation, AFluxHeadAloneIsEmptyOnlyIfTheSameNodeStillAnswers) {
+  const auto end_after_head = [&] {
+    Open(ReadOf(17, ""));
+    EXPECT_EQ(Answer(RecordOf(18, ""), Ending::kClose), "");
+    EXPECT_EQ(Ask(""), kHarmlessQuestion);
+  };
+  end_after_head();
+  EXPECT_EQ(Answer(RecordOf(28, {8, 0})), RecordOf(18, ""));
+  EXPECT_EQ(last().ending(), Ending::kClose);
+  end_after_head();
+  EXPECT_EQ(Answer("", Ending::kClose), "");
+  EXPECT_EQ(last().refusal(), Refusal::kCut);
+  end_after_head();
+  RestartNode();
+  EXPECT_EQ(Answer(RecordOf(28, {8, 0})), "");
+  EXPECT_EQ(last().refusal(), Refusal::kCut);
+}
+
 TEST_F(GatewayConversation, AllHeldStreamsShareOneBudget) {
   const std::string frame = FrameOf(std::string(ByteQueue::kPieceBytes - 4, 'p'));
   for (std::size_t count = 1; count <= 1000; ++count) {

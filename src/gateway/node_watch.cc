@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/node_watch.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <utility>
@@ -13,15 +14,18 @@ namespace {
 
 /// A starting node needs longer than this from listening to its first answer.
 constexpr std::chrono::milliseconds kBetweenNodeDials{50};
-/// The header byte, and a MapType request without a shard, a measurement or a field. A node listens
-/// while it loads its shards, but answers only afterwards.
-constexpr std::string_view kHarmlessQuestion("\x02\x1b\0\0\0\0\0\0\0\x04\x12\0\x1a\0", 14);
+/// A node with Flux listens for many seconds before it takes requests, and logs each one that it
+/// drops. So the delay before the question doubles up to this limit. An idle link is not logged.
+constexpr std::chrono::seconds kQuestionDelayMax{2};
 
 }  // namespace
 
 void NodeWatch::Connect() {
   link_ = std::make_unique<Channel>(loop_, node_, [this] { Advance(); });
-  question_.Append(kHarmlessQuestion);
+  question_timer_ = loop_.RunAt(loop_.clock().Now() + question_delay_, [this] {
+    question_.Append(kHarmlessQuestion);
+    Advance();
+  });
   Advance();
 }
 
@@ -55,6 +59,11 @@ void NodeWatch::Retry(const std::string& why) {
   }
   link_.reset();
   question_.Clear();
+  loop_.Cancel(question_timer_);
+  const bool was_dropped = shared_.gate.is_listening() && !shared_.gate.has_answered();
+  question_delay_ = was_dropped ? std::clamp<Duration>(2 * question_delay_, 2 * kBetweenNodeDials,
+                                                       kQuestionDelayMax)
+                                : Duration();
   loop_.RunAt(loop_.clock().Now() + kBetweenNodeDials, [this] { Connect(); });
   if (!shared_.gate.is_listening()) return;
   shared_.gate.NoteEnd();

@@ -34,6 +34,8 @@ class NodeWatch {
   const Task on_change_;
   std::unique_ptr<Channel> link_;
   ByteQueue question_{shared_.queues};
+  Duration question_delay_{};
+  EventLoop::TimerId question_timer_{};
   std::string last_failure_;
 };
 

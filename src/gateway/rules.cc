@@ -16,6 +16,11 @@ using wire::WireType;
 constexpr std::size_t kFrameLengthBytes = 4;
 /// A point with an empty name, no tags, the time 0 and `nil` false, followed by the tag of a trace.
 constexpr std::string_view kTraceStart("\x0a\x00\x12\x00\x18\x00\x20\x00\x6a", 9);
+/// The same with the tag of statistics, which a node sends before it has computed any point.
+constexpr std::string_view kStatisticsStart("\x0a\x00\x12\x00\x18\x00\x20\x00\x5a", 9);
+/// A Flux frame has a type and eight bytes of length. The asker refuses 1 GiB, so four are zero.
+constexpr std::size_t kFluxHeadBytes = 9;
+constexpr char kFluxTrailerType = 2;
 /// It bounds the memory of a request's list, in which an id can take one byte.
 constexpr std::size_t kRequestShardsMax = 1'000'000;
 
@@ -89,7 +94,10 @@ bool ReadIteratorOptions(std::string_view message, ReadRequest* request) {
   request->implied = ValueType::kFloat;
   return ReadFields(message, [&](const Field& field) {
     if (field.type != WireType::kBytes || field.number > 2) return true;
-    if (field.number == 1) request->implied = ImpliedType(field.bytes);
+    if (field.number == 1) {
+      request->implied = ImpliedType(field.bytes);
+      request->notices_cut = !SplitExpression(field.bytes).call.empty();
+    }
     if (IsSystemName(SplitExpression(field.bytes).name)) request->is_for_points = false;
     return true;
   });
@@ -122,7 +130,7 @@ ValueType ImpliedType(std::string_view expression) {
 }
 
 std::optional<ReadRequest> ParseReadRequest(ReadKind kind, std::string_view message) {
-  ReadRequest request{kind};
+  ReadRequest request{.kind = kind, .notices_cut = kind < ReadKind::kCreateIterator};
   const bool is_valid = ReadFields(message, [&](const Field& field) {
     if (field.number == 1) return ReadShards(field, &request.shards);
     if (kind < ReadKind::kCreateIterator || field.type != WireType::kBytes) return true;
@@ -168,21 +176,28 @@ std::uint64_t BigEndianNumber(std::string_view bytes) {
 }
 
 void PointStream::Add(std::string_view bytes) {
-  const std::string_view start(start_.data(), start_.size());
-  const auto frame_end = [&] {
-    return kFrameLengthBytes + (position_ < kFrameLengthBytes
-                                    ? 0
-                                    : BigEndianNumber(start.substr(0, kFrameLengthBytes)));
-  };
+  const std::size_t head = is_flux_ ? kFluxHeadBytes : kFrameLengthBytes;
+  const std::string_view length(&start_[head - kFrameLengthBytes], kFrameLengthBytes);
+  const auto frame_end = [&] { return head + (position_ < head ? 0 : BigEndianNumber(length)); };
   while (!bytes.empty()) {
+    is_empty_ = false;
     const std::string_view part = bytes.substr(0, frame_end() - position_);
     if (position_ < start_.size()) part.copy(&start_[position_], start_.size() - position_);
     bytes.remove_prefix(part.size());
     position_ += part.size();
-    if (position_ < frame_end()) continue;
-    ends_with_trace_ = position_ > start.size() && start.ends_with(kTraceStart);
-    position_ = 0;
+    if (position_ == frame_end()) EndFrame();
   }
+}
+
+void PointStream::EndFrame() {
+  const std::string_view start(start_.data(), start_.size());
+  const std::uint64_t size = std::exchange(position_, 0);
+  const auto begins = [&](std::string_view with) {
+    return size > start.size() && start.ends_with(with);
+  };
+  has_end_mark_ = is_flux_ ? start.front() == kFluxTrailerType : begins(kTraceStart);
+  const bool lacks_points = is_flux_ ? size == kFluxHeadBytes : begins(kStatisticsStart);
+  if (!has_end_mark_ && !lacks_points) has_points_ = true;
 }
 
 }  // namespace almanac::gateway

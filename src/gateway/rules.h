@@ -54,6 +54,9 @@ struct ReadRequest {
   ValueType implied = ValueType::kUnknown;  ///< Only for kCreateIterator.
   /// False for the reads of SHOW statements, and for Almanac's own, which name no database.
   bool is_for_points = true;
+  /// Whether a stream that is reset after its first points fails the query. That holds for Flux and
+  /// for calls such as `count(v)`. Other iterators enter a sorted merge, which drops errors.
+  bool notices_cut = false;
 };
 /// Nothing if the message is malformed.
 [[nodiscard]] std::optional<ReadRequest> ParseReadRequest(ReadKind kind, std::string_view message);
@@ -69,6 +72,10 @@ struct ReadReply {
 /// for floats, and if it arrives first, discards the points of all other types from other nodes.
 [[nodiscard]] std::string EmptyIteratorReply(ValueType type);
 
+/// The header byte, and a MapType request without a shard, a measurement or a field. A node answers
+/// it from the moment when its shards are loaded until it begins to stop.
+inline constexpr std::string_view kHarmlessQuestion("\x02\x1b\0\0\0\0\0\0\0\x04\x12\0\x1a\0", 14);
+
 /// The leader's judgment of a node's copies. Both lists are sorted.
 struct ReadVerdict {
   std::vector<ShardId> behind{};   ///< The node's copies of these shards are unfit for reads.
@@ -79,17 +86,30 @@ struct ReadVerdict {
   [[nodiscard]] bool Refuses(const std::vector<ShardId>& shards) const;
 };
 
-/// Follows the frames of an iterator's stream in constant memory. A node closes the stream in the
-/// same way after an error as after the last point, but only a whole stream ends with a trace.
+/// Follows the frames after a reply's head, in constant memory. A node closes a stream in the same
+/// way after an error as after the last point. But only a whole iterator ends with a trace, and
+/// only a whole Flux stream with a trailer.
 class PointStream {
  public:
+  explicit PointStream(ReadKind kind = ReadKind::kCreateIterator)
+      : is_flux_(kind != ReadKind::kCreateIterator) {}
+
   void Add(std::string_view bytes);
-  [[nodiscard]] bool is_whole() const { return ends_with_trace_ && position_ == 0; }
+  [[nodiscard]] bool is_flux() const { return is_flux_; }
+  [[nodiscard]] bool is_empty() const { return is_empty_; }
+  /// Whether a complete frame has had points, and not only statistics.
+  [[nodiscard]] bool has_points() const { return has_points_; }
+  [[nodiscard]] bool is_whole() const { return has_end_mark_ && position_ == 0; }
 
  private:
-  std::array<char, 13> start_{};  ///< Of the present frame: its length, and nine more bytes.
+  void EndFrame();
+
+  bool is_flux_;
+  std::array<char, 13> start_{};  ///< The first bytes of the present frame.
   std::uint64_t position_ = 0;    ///< Within that frame.
-  bool ends_with_trace_ = false;
+  bool is_empty_ = true;
+  bool has_points_ = false;
+  bool has_end_mark_ = false;
 };
 
 [[nodiscard]] std::uint64_t BigEndianNumber(std::string_view bytes);

@@ -26,6 +26,7 @@ void RunOne(std::string_view input) {
     if (kind == 'a' && talk.wants_asker()) talk.FromAsker(bytes);
     if (kind == 'e' && talk.wants_asker()) talk.AskerEnded();
     if (kind == 'n') talk.FromNode(bytes);
+    if (kind == 't') talk.ReleaseSlowStream();
     if (kind == 'c') talk.NodeEnded(gateway::Ending::kClose);
     if (kind == 'r') talk.NodeEnded(gateway::Ending::kReset);
     may_close = may_close || kind == 'c';

@@ -5,10 +5,11 @@ import concurrent.futures
 import os
 import socket
 import subprocess
+import time
 import unittest
 
 from scripted_kit import PROGRAM, READ, TRACE, TYPED, GatewayCase, close_cleanly, encode, frame, pc, record, reset, rest
-from scripted_kit import take
+from scripted_kit import PROBE, take
 
 
 class Plain(GatewayCase):
@@ -42,7 +43,7 @@ class Plain(GatewayCase):
         pc.wait_for("nothing is left", lambda: self.metric("connections") + self.metric("queued_bytes") == 0)
 
     def test_replies_are_mended_or_refused_and_counted(self):
-        for reply, result in ((record(22, encode((2, 0))), (TYPED, True)), (TYPED + frame(b"point"), (b"", False)),
+        for reply, result in ((record(22, encode((2, 0))), (TYPED, True)), (TYPED + frame(b"point")[:-1], (b"", False)),
                               (record(22, encode((1, "too many\nseries"), (2, 0))), (b"", False))):
             caller, node = self.connect(b"\2" + READ)
             node.sendall(reply)
@@ -54,6 +55,40 @@ class Plain(GatewayCase):
         caller, _ = self.connect(b"")
         caller.sendall(b"GET /metrics HTTP/1.1\r\n\r\n")
         self.assertIn(b"\nalmanac_gateway_reads_total 3\n", rest(caller)[0])
+
+    def test_the_points_of_a_slow_call_arrive_before_its_end(self):
+        caller, node = self.connect(b"\2" + READ)
+        for pieces in ([TYPED, frame(b"first")], [frame(b"more")] * 300):
+            for piece in pieces:
+                node.sendall(piece)
+            self.assertEqual(take(caller, sum(map(len, pieces))), b"".join(pieces))
+        close_cleanly(node)
+        self.assertEqual(rest(caller), (b"", False))
+
+    def test_a_flux_head_alone_passes_only_if_the_node_still_answers(self):
+        caller, node = self.connect(b"\2" + record(17))
+        node.sendall(record(18))
+        close_cleanly(node)
+        asked = self.accept()
+        self.assertEqual(take(asked, len(PROBE)), PROBE)
+        asked.sendall(record(28, encode((1, 0))))
+        self.assertEqual(rest(caller), (record(18), True))
+
+        caller, node = self.connect(b"\2" + record(17))
+        node.sendall(record(18))
+        self.listener.close()
+        close_cleanly(node)
+        self.assertEqual(rest(caller), (b"", False))
+        self.assertEqual(self.metric('refusals_total{reason="cut"}'), 1)
+
+    def test_a_reset_does_not_overtake_the_first_flux_record(self):
+        caller, node = self.connect(b"\2" + record(17), receive_buffer=2048)
+        first = record(1, os.urandom(20000))
+        node.sendall(record(18) + first)
+        self.assertEqual(take(caller, 9), record(18))
+        close_cleanly(node)
+        pc.wait_for("the gateway sees the cut", lambda: self.metric('refusals_total{reason="cut"}'))
+        self.assertTrue(rest(caller) == (first, False))
 
     def test_the_port_and_a_link_end_with_the_node_and_a_pooled_connection_does_not(self):
         target, token = self.meta.requests.get()
@@ -92,6 +127,16 @@ class WithTls(Plain):
     def test_a_frozen_node_completes_no_handshake(self):
         with socket.create_connection(("127.0.0.1", self.port), 0.5) as caller:
             self.assertRaises(TimeoutError, self.as_caller.wrap_socket, caller, server_hostname="data1")
+
+
+class SlowStart(GatewayCase):
+    def test_a_node_that_drops_the_probe_is_asked_less_and_less_often(self):
+        began = time.monotonic()
+        self.link.close()
+        for _ in range(5):
+            with self.accept() as link:
+                self.assertEqual(take(link, len(PROBE)), PROBE)
+        self.assertGreater(time.monotonic() - began, 1.5)
 
 
 class Mistakes(GatewayCase):
