@@ -46,6 +46,12 @@ def load_firewall(host, rules):
                                                  f"type filter hook input priority filter; {rules}; }}; }}"})
 
 
+def start_influxd(host):
+    shutil.copy(data_node.real_program().path, host.root / "usr/local/bin/influxd")
+    shutil.copy(kit.TESTS.parent / "conf/examples/influxdb.service", host.root / "etc/systemd/system")
+    host.shell("systemctl enable --now influxdb")
+
+
 def who_answers(host, address):
     done = host.attempt(f"curl --silent --insecure --include --max-time 3 'https://{address}/status'")
     if done.returncode:
@@ -85,7 +91,7 @@ class Hosts(unittest.TestCase):
     def setUp(self):
         self.hosts = production_test.boot(self.enterContext(contextlib.ExitStack()), NAMES)
         self.admin = self.hosts["meta1"]
-        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
+        self.authority = authority = Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
         pc.TLS_CONTEXT = authority.context()
         network.run("ip", "address", "add", "fd00:99::fe/64", "dev", "br0", "nodad")
         for number, (name, host) in enumerate(self.hosts.items(), 1):
@@ -117,10 +123,7 @@ class Hosts(unittest.TestCase):
             """, {"PROFILE": example("profiles.toml", ""), "SECRET": SECRET, "PASSWORD": PASSWORD})
 
     def start_node(self, name):
-        host = self.hosts[name]
-        shutil.copy(data_node.real_program().path, host.root / "usr/local/bin/influxd")
-        shutil.copy(kit.TESTS.parent / "conf/examples/influxdb.service", host.root / "etc/systemd/system")
-        host.shell("systemctl enable --now influxdb")
+        start_influxd(self.hosts[name])
         self.wait_answer(name, "node")
         self.admin.shell(f"influxd-ctl add-data {name}:8088")
 
@@ -199,6 +202,15 @@ class Hosts(unittest.TestCase):
         pc.wait_for("the rules have a new owner", lambda: show(UNIT + "-redirect", "MainPID") not in (owner, "0"))
         self.wait_answer("data1", "gateway")
 
+    def renew_certificates(self):
+        for name in DATAS:
+            for source, target in zip(self.authority.issue(name, f"DNS:{name}"), ("crt", "key"), strict=True):
+                shutil.copyfile(source, self.hosts[name].root / f"etc/influxdb/host.{target}")
+        self.follow("Restart or upgrade them")
+        for name, port in itertools.product(DATAS, (8086, 8088)):
+            self.assertEqual(self.admin.shell(f"openssl s_client -connect {name}:{port} | openssl x509"),
+                             self.hosts[name].shell("openssl x509 -in /etc/influxdb/host.crt"), (name, port))
+
     def test_gateways_go_in_and_out_under_load(self):
         self.traffic = self.enterContext(Traffic(Balanced()))
         self.view = strangers_view()
@@ -220,7 +232,7 @@ class Hosts(unittest.TestCase):
         with self.unnoticed("crashes"):
             self.crash()
         with self.unnoticed("restarts"):
-            self.follow("Restart or upgrade them")
+            self.renew_certificates()
             self.assert_all_callers_reach("gateway")
         with self.unnoticed("taken out"):
             self.follow("Take them out")
@@ -232,6 +244,77 @@ class Hosts(unittest.TestCase):
             client = kit.Client(name + ":8086", "almanac", PASSWORD)
             pc.wait_for(f"{name} has all points",
                         lambda c=client: c.count("load") >= len(self.traffic.acknowledged) * SERIES, 90, 1)
+
+
+class Starts(unittest.TestCase):
+    """One node that has joined no cluster, and a host that calls it."""
+
+    def setUp(self):
+        hosts = production_test.boot(self.enterContext(contextlib.ExitStack()), ("data1", "caller"))
+        self.host, self.caller = hosts.values()
+        self.host.shell("dpkg --install /packages/almanac-gateway_*.deb; mkdir -p /etc/influxdb")
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
+        files = (authority.file, *authority.issue("data1", "DNS:data1"))
+        for source, target in zip(files, ("authority.pem", "host.crt", "host.key"), strict=True):
+            shutil.copyfile(source, self.host.root / "etc/influxdb" / target)
+        (self.host.root / "etc/influxdb/influxdb.conf").write_text(
+            example("influxdb.conf", "data1").replace('":8088"', '"data1:8088"'))
+        (self.host.root / "etc/default" / UNIT).write_text("SSL_CERT_FILE=/etc/influxdb/authority.pem\n")
+        start_influxd(self.host)
+        self.wait_answer("node")
+
+    def wait_answer(self, expected):
+        for host in (self.caller, self.host):
+            pc.wait_for(expected, lambda h=host: who_answers(h, "10.99.0.1:8088") == expected, 60, 0.3)
+
+    def assert_start_fails(self, message):
+        self.assertNotEqual(self.host.attempt(f"systemctl restart {UNIT}").returncode, 0)
+        self.assertIn(message, self.host.shell(f"journalctl --sync; journalctl --unit {UNIT}"))
+        self.assertEqual(self.host.shell("/usr/sbin/nft list ruleset"), "")
+        self.assertEqual(who_answers(self.caller, "data1:8088"), "node")
+
+    def test_the_firewall_may_overwrite_marks_and_the_gateway_may_start_first(self):
+        rules = [(hook, hook, "meta mark set ct mark") for hook in ("prerouting", "input", "output")]
+        for name, hook, rule in (*rules, ("classes", "prerouting", "meta priority set 1")):
+            self.host.shell(f"nft 'table inet t_{name} {{ chain c {{ type filter hook {hook} priority -150; {rule}; }}; }}'")
+        self.host.shell(f"systemctl start {UNIT}")
+        self.wait_answer("gateway")
+        self.host.shell(f"systemctl stop influxdb {UNIT}; systemctl start {UNIT}")
+        self.wait_answer("refused")
+        self.host.shell("systemctl start influxdb")
+        self.wait_answer("gateway")
+        self.host.shell("nft delete table inet t_classes")
+        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; printf '[Service]\\nRestartSec=1h' >$_/slow.conf; "
+                        f"systemctl daemon-reload; kill -KILL $(systemctl show --value --property MainPID {UNIT})")
+        self.wait_answer("refused")
+
+    def test_a_start_is_repeated_until_the_name_resolves(self):
+        hosts = self.host.root / "etc/hosts"
+        names = hosts.read_text()
+        for _ in ("without rules", "with the rules of the previous start"):
+            hosts.write_text("")
+            self.assert_start_fails("Cannot start")
+            self.host.shell("systemctl restart influxdb")   # The attempts must not hold up the node's start.
+            hosts.write_text(names)
+            self.wait_answer("gateway")
+        self.assertIn("status=1/FAILURE", self.host.shell(f"journalctl --unit {UNIT}"))
+        self.host.shell(f"echo INFLUXD_GATEWAY_OPTIONS=-wrong >>/etc/default/{UNIT}")
+        self.assert_start_fails("Wrong usage")
+        self.host.shell(f"systemctl is-failed {UNIT}")
+
+    def test_a_gateway_that_would_be_redirected_to_itself_does_not_start(self):
+        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; printf '[Service]\\nGroup=influxdb' >$_/group.conf; "
+                        "systemctl daemon-reload")
+        self.assert_start_fails("would connect to itself")
+
+    def test_an_older_host_is_told_what_it_lacks(self):
+        older = self.host.root / "usr/local/sbin/nft"
+        for word, message in (("owner", "Linux 5.12"), ("tproxy", "nft_tproxy"), ("fib", "nft_fib_inet"),
+                              ("reject", "nft_reject_inet")):
+            older.write_text(f'#!/bin/bash\nexec /usr/sbin/nft "${{@//{word}/unknown}}"\n')
+            older.chmod(0o755)
+            self.assert_start_fails(message)
+            self.host.shell(f"systemctl stop {UNIT}")
 
 
 if __name__ == "__main__":
