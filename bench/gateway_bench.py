@@ -6,6 +6,8 @@ One cluster has a node that takes the requests and owns nothing, two bare owners
 pair has a database with two replicas, so every write and every read crosses the network.
 """
 import argparse
+import collections
+import concurrent.futures
 import contextlib
 import os
 import statistics
@@ -13,7 +15,8 @@ import subprocess
 import sys
 import time
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from pathlib import Path
 
 from move_bench import verdict
 
@@ -23,6 +26,8 @@ import process_cluster as pc  # isort: skip
 
 DATABASES = ("bare", "gated")
 BATCH, BATCHES = 5000, 8
+CLIENTS, QUERIES_PER_CLIENT = 80, 4
+AGGREGATES = "SELECT count(v), min(v), max(v), mean(v), sum(v) FROM m"
 START = 1_700_000_000 * 10**9
 
 
@@ -75,6 +80,32 @@ def measure(asker: data_node.DataNode, name: str, rounds: int) -> None:
     compare(f"{name}, write of {BATCH} points", 1.1, 10 * rounds, lambda db: asker.write(db, batch, consistency="all"))
 
 
+def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: int) -> None:
+    """Each aggregate needs a connection, whose handshake must end within the asker's dial-timeout of a second."""
+    def outcome(database: str) -> str:
+        try:
+            rows = asker.query(AGGREGATES, database, timeout=120)
+        except data_node.RequestError:
+            return "failed"
+        return "right" if [row["count"] for row in rows] == [BATCH * BATCHES] else "failed"
+
+    def cpu_seconds(processes: Iterable[subprocess.Popen[bytes] | None]) -> float:
+        lines = (Path(f"/proc/{each.pid}/stat").read_text().split() for each in processes if each)
+        return sum(int(line[13]) + int(line[14]) for line in lines) / os.sysconf("SC_CLK_TCK")
+    gateways, owners = [node.gateway.process for node in gated], [node.process for node in gated]
+    before = cpu_seconds(gateways), cpu_seconds(owners)
+    seen: dict[str, collections.Counter[str]] = {database: collections.Counter() for database in DATABASES}
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        for number in range(rounds):
+            for database in DATABASES[::1 if number % 2 else -1]:
+                seen[database].update(pool.map(outcome, [database] * CLIENTS * QUERIES_PER_CLIENT))
+    bare, behind = (seen[database]["failed"] for database in DATABASES)
+    share = (cpu_seconds(gateways) - before[0]) / (cpu_seconds(owners) - before[1])
+    print(f"TLS, {CLIENTS} clients with aggregates: of {seen['bare'].total()} queries, {bare} fail on bare nodes and "
+          f"{behind} with gateways, which add {share:.0%} to the owners' CPU time; goal no more failures: "
+          f"{verdict(behind <= bare)}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-bin", required=True)
@@ -89,6 +120,8 @@ def main() -> None:
         with contextlib.ExitStack() as stack:
             asker, gated = start_nodes(stack, os.path.abspath(options.bin), program, name == "TLS")
             measure(asker, name, options.rounds)
+            if name == "TLS":
+                crowd(asker, gated, options.rounds // 2)
             if sum(node.gateway.metrics()["reads_total"] for node in gated) < 50 * options.rounds:
                 sys.exit("the queries did not pass through the gateways")
 

@@ -49,6 +49,7 @@ Result<UniqueFd> ListenForAskers(const HostPort& address) {
 Channel::Channel(EventLoop& loop, UniqueFd socket, const tls::ServerContext* tls, Task on_ready)
     : loop_(loop), socket_(std::move(socket)), state_(State::kHandshaking) {
   if (tls != nullptr) tls_ = tls->Accept(socket_.get());
+  if (tls_) tls_->IssueNoTickets();  // Data nodes keep none.
   Watch(tls != nullptr, std::move(on_ready));
 }
 

@@ -32,11 +32,22 @@ Connection::~Connection() {
   if (tick_timer_) env_.loop.Cancel(*tick_timer_);
 }
 
-// The node's handshake comes first. An asker gives up a handshake with a frozen node after a
-// second, and tries another owner, whereas it would wait for a reply without a limit.
-Channel::State Connection::OpenBoth() {
+Channel::State Connection::OpenNode() {
   const Channel::State state = node_->Open();
-  return state == Channel::State::kOpen ? asker_.Open() : state;
+  if (state == Channel::State::kOpen && !std::exchange(has_reached_node_, true)) {
+    ++env_.shared.signs_of_life;
+  }
+  return state;
+}
+
+// An asker gives up a handshake with a frozen node after a second, and tries another owner, whereas
+// it would wait for a reply without a limit. So its handshake waits for a new sign of life. That
+// may come from any connection, because a busy node can need most of the second for this one.
+Channel::State Connection::OpenBoth() {
+  const Channel::State state = OpenNode();
+  const bool is_alive =
+      state != Channel::State::kFailed && env_.shared.signs_of_life > earlier_signs_;
+  return is_alive ? asker_.Open() : state;
 }
 
 bool Connection::Advance() {
@@ -98,7 +109,7 @@ bool Connection::ServeNode() {
   ByteQueue& queue = conversation_.to_node();
   if (conversation_.ending() != Ending::kOpen || (!node_ && queue.empty())) return false;
   if (!node_) node_ = std::make_unique<Channel>(env_.loop, env_.node, on_ready_);
-  const Channel::State state = node_->Open();
+  const Channel::State state = OpenNode();
   if (state == Channel::State::kFailed) {
     if (conversation_.awaits_proof()) conversation_.NodeEnded(Ending::kReset);
     has_failed_ = true;

@@ -43,6 +43,7 @@ class Connection {
   /// These two return whether they have made progress.
   [[nodiscard]] bool ServeAsker();
   [[nodiscard]] bool ServeNode();
+  [[nodiscard]] Channel::State OpenNode();
   [[nodiscard]] Channel::State OpenBoth();
   /// Returns whether the conversation has ended, and the asker has been told.
   [[nodiscard]] bool Finish();
@@ -55,6 +56,8 @@ class Connection {
   std::unique_ptr<Channel> node_;  ///< Null after the node has ended it.
   EventLoop::TimerId opening_timer_;
   std::optional<EventLoop::TimerId> tick_timer_;
+  const std::uint64_t earlier_signs_ = env_.shared.signs_of_life;
+  bool has_reached_node_ = false;
   bool has_ticked_ = false;
   bool is_open_ = false;
   bool has_failed_ = false;

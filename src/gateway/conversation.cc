@@ -262,7 +262,7 @@ void Conversation::NodeEnded(Ending how) {
   }
   const bool is_whole = phase_ == Phase::kPoints ? points_.is_whole() : phase_ == Phase::kNoPoints;
   if (phase_ >= Phase::kHeld && (!is_whole || how == Ending::kReset)) return Refuse(Refusal::kCut);
-  holds_back_ = false;
+  if (std::exchange(holds_back_, false)) ++shared_.signs_of_life;
   ending_ = how;
 }
 

@@ -86,15 +86,21 @@ void Gateway::Accept(int listener) {
 
 void Gateway::Advance(std::uint64_t id) {
   Connection& connection = connections_.at(id);
+  const std::uint64_t signs = shared_.signs_of_life;
   if (!connection.Advance()) {
     LogRefusal(connection.conversation());
     connections_.erase(id);
   }
   shared_.connections = connections_.size();
+  if (!options_.tls || shared_.signs_of_life == signs) return;
+  const std::uint64_t after = std::exchange(last_woken_id_, last_id_);
+  if (after < last_id_) loop_.Post([this, after] { AdvanceAll(after); });
 }
 
-void Gateway::AdvanceAll() {
-  for (auto next = connections_.begin(); next != connections_.end();) Advance((next++)->first);
+void Gateway::AdvanceAll(std::uint64_t after) {
+  for (auto next = connections_.upper_bound(after); next != connections_.end();) {
+    Advance((next++)->first);
+  }
 }
 
 void Gateway::LogRefusal(const Conversation& conversation) {

@@ -45,7 +45,8 @@ class Gateway {
   void RetryListening(const Error& error);
   void Accept(int listener);
   void Advance(std::uint64_t id);
-  void AdvanceAll();
+  /// Advances each connection whose id is above `after`.
+  void AdvanceAll(std::uint64_t after = 0);
   void LogRefusal(const Conversation& conversation);
 
   const GatewayOptions options_;
@@ -57,6 +58,7 @@ class Gateway {
   EventLoop::TimerId listen_retry_{};
   std::map<std::uint64_t, Connection> connections_;
   std::uint64_t last_id_ = 0;
+  std::uint64_t last_woken_id_ = 0;  ///< Later connections await a sign of the node's life.
   Instant log_second_end_ = Instant::min();
   int lines_in_second_ = 0;
   NodeWatch watch_;

@@ -41,6 +41,10 @@ struct SharedState {
   Budget queues{kQueuedBytesMax};
   Budget large_messages{kLargeMessagesBytesMax};
 
+  /// Counts the node's TLS handshakes and the ends of its held streams. The gateway reads both
+  /// without delay, so each shows that the node is running. Other bytes can wait in a socket.
+  std::uint64_t signs_of_life = 0;
+
   std::size_t connections = 0;
   std::uint64_t reads = 0;
   std::uint64_t mended = 0;

@@ -116,6 +116,8 @@ void Session::Resume(const Ticket& ticket) {
 
 void Session::LimitToVersion12() { SSL_set_max_proto_version(ssl_.get(), TLS1_2_VERSION); }
 
+void Session::IssueNoTickets() { SSL_set_num_tickets(ssl_.get(), 0); }
+
 Ticket Session::NewTicket() const {
   const SSL_SESSION* session = SSL_get_session(ssl_.get());
   if (session == nullptr || !SSL_is_init_finished(ssl_.get()) || SSL_session_reused(ssl_.get()) ||

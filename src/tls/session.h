@@ -34,6 +34,8 @@ class Session {
   /// These two are for a client, before its handshake. `ticket` may be null.
   void Resume(const Ticket& ticket);
   void LimitToVersion12();
+  /// For a server whose clients never resume a session, before its handshake.
+  void IssueNoTickets();
   /// Null if the server has sent no ticket, or this session has used one.
   [[nodiscard]] Ticket NewTicket() const;
 

@@ -86,6 +86,7 @@ class Verdicts(http.server.BaseHTTPRequestHandler):
 
 class GatewayCase(unittest.TestCase):
     uses_tls = False
+    more_config = ""
 
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -98,7 +99,8 @@ class GatewayCase(unittest.TestCase):
         (self.root / "client.json").write_text(json.dumps({"MetaServers": servers}))
         self.config, pem = self.root / "influxdb.conf", self.root / "node.pem"
         self.config.write_text(f'hostname = "data1"\nbind-address = ":{self.node_port}"\n[Meta]\ndir = "{self.root}"\n'
-                               f'meta-auth-enabled = true\n[coordinator]\nhttps-certificate = "{pem}"\n')
+                               f'meta-auth-enabled = true\n[coordinator]\nhttps-certificate = "{pem}"\n'
+                               + self.more_config)
         if self.uses_tls:
             subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                             "-subj", "/CN=data1", "-out", pem, "-keyout", pem], check=True, capture_output=True)

@@ -125,8 +125,22 @@ class WithTls(Plain):
         self.assertEqual(resumed, [False, True, True])
 
     def test_a_frozen_node_completes_no_handshake(self):
+        reader, node = self.connect(b"\2" + record(31, b"backup"))
         with socket.create_connection(("127.0.0.1", self.port), 0.5) as caller:
+            pc.wait_for("the gateway accepts", lambda: self.metric("connections") == 2)
+            node.sendall(b"bytes that waited in the socket")
+            close_cleanly(node)
+            rest(reader)
             self.assertRaises(TimeoutError, self.as_caller.wrap_socket, caller, server_hostname="data1")
+
+    def test_a_busy_node_that_ends_another_reply_delays_no_handshake(self):
+        _, node = self.connect(b"\2" + READ)
+        with socket.create_connection(("127.0.0.1", self.port), 30) as caller:
+            pc.wait_for("the gateway accepts", lambda: self.metric("connections") == 2)
+            node.sendall(TYPED + TRACE)
+            close_cleanly(node)
+            self.enterContext(self.as_caller.wrap_socket(caller, server_hostname="data1")).sendall(b"\2" + READ)
+        self.assertEqual(take(self.accept(), 1 + len(READ)), b"\2" + READ)
 
 
 class SlowStart(GatewayCase):
@@ -137,6 +151,14 @@ class SlowStart(GatewayCase):
             with self.accept() as link:
                 self.assertEqual(take(link, len(PROBE)), PROBE)
         self.assertGreater(time.monotonic() - began, 1.5)
+
+
+class RetiredCiphers(GatewayCase):
+    uses_tls = True
+    more_config = '[tls]\nciphers = ["TLS_RSA_WITH_3DES_EDE_CBC_SHA"]\n'
+
+    def test_callers_get_the_newest_version_as_from_the_node(self):
+        self.assertEqual(self.connect()[0].version(), "TLSv1.3")
 
 
 class Mistakes(GatewayCase):

@@ -94,6 +94,13 @@ class Slow(Case):
         owner.kill()
         self.assertRaisesRegex(data_node.RequestError, "connection reset", result.result)
 
+    def test_a_frozen_owner_fails_the_handshake_so_the_other_is_read(self):
+        self.begin(2, uses_tls=True)
+        self.asker.kill()   # A pooled connection needs no handshake.
+        self.owners[0].pause()
+        self.asker.start()
+        self.assertEqual({self.asker.count(DATABASE) for _ in range(12)}, {POINTS})
+
 
 class Flux(Case):
     def count(self, condition, steps=""):
