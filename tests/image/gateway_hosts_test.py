@@ -276,7 +276,8 @@ class Starts(unittest.TestCase):
     def test_the_firewall_may_overwrite_marks_and_the_gateway_may_start_first(self):
         rules = [(hook, hook, "meta mark set ct mark") for hook in ("prerouting", "input", "output")]
         for name, hook, rule in (*rules, ("classes", "prerouting", "meta priority set 1")):
-            self.host.shell(f"nft 'table inet t_{name} {{ chain c {{ type filter hook {hook} priority -150; {rule}; }}; }}'")
+            self.host.shell(f"nft 'table inet t_{name} {{ "
+                            f"chain c {{ type filter hook {hook} priority -150; {rule}; }}; }}'")
         self.host.shell(f"systemctl start {UNIT}")
         self.wait_answer("gateway")
         self.host.shell(f"systemctl stop influxdb {UNIT}; systemctl start {UNIT}")
@@ -284,7 +285,8 @@ class Starts(unittest.TestCase):
         self.host.shell("systemctl start influxdb")
         self.wait_answer("gateway")
         self.host.shell("nft delete table inet t_classes")
-        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; printf '[Service]\\nRestartSec=1h' >$_/slow.conf; "
+        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; "
+                        "printf '[Service]\\nRestartSec=1h' >$_/slow.conf; "
                         f"systemctl daemon-reload; kill -KILL $(systemctl show --value --property MainPID {UNIT})")
         self.wait_answer("refused")
 
@@ -303,8 +305,8 @@ class Starts(unittest.TestCase):
         self.host.shell(f"systemctl is-failed {UNIT}")
 
     def test_a_gateway_that_would_be_redirected_to_itself_does_not_start(self):
-        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; printf '[Service]\\nGroup=influxdb' >$_/group.conf; "
-                        "systemctl daemon-reload")
+        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; "
+                        "printf '[Service]\\nGroup=influxdb' >$_/group.conf; systemctl daemon-reload")
         self.assert_start_fails("would connect to itself")
 
     def test_an_older_host_is_told_what_it_lacks(self):

@@ -128,7 +128,8 @@ class Flux(Case):
         self.asker.write(DATABASE, (f'late text="{TEXT if n == POINTS else TEXT[:-1]}" {START + n}'
                                     for n in range(POINTS + 1)), consistency="all")
         for steps in ("", "|> group()"):
-            self.assertEqual([self.count(f'r._measurement == "{name}"', steps) for name in ("m", "absent")], [POINTS, 0])
+            self.assertEqual([self.count(f'r._measurement == "{name}"', steps) for name in ("m", "absent")],
+                             [POINTS, 0])
         first = sum(map(cpu_ticks, self.owners))
         self.assertEqual(self.count(f'r._measurement == "m" and r._value =~ {SLOW}'), POINTS)
         whole = sum(map(cpu_ticks, self.owners)) - first
