@@ -82,8 +82,10 @@ class Settings:
     meta_secret: str = ""
     #: The meta servers use TLS. The node accepts any certificate.
     meta_tls: bool = False
-    #: PEM files (certificate, key) for TLS on the TCP port. The HTTP API never uses TLS.
+    #: PEM files (certificate, key) for TLS on the TCP port.
     tcp_tls: tuple[str, str] | None = None
+    #: The same for the HTTP API. The fake lacks that.
+    http_tls: tuple[str, str] | None = None
     #: How often the node requests the lease and runs the continuous queries that are due.
     continuous_query_interval: str = "250ms"
     announce_interval: str = "1s"
@@ -137,6 +139,9 @@ class DataNode:
             "continuous_queries": {"run-interval": settings.continuous_query_interval, "log-enabled": False},
             "logging": {"suppress-logo": True},
         }
+        if settings.http_tls:
+            sections["http"] |= {"https-enabled": True, "https-certificate": settings.http_tls[0],
+                                 "https-private-key": settings.http_tls[1]}
         for section, values in settings.extra.items():
             sections.setdefault(section, {}).update(values)
         sections[""]["reporting-disabled"] = True
@@ -196,6 +201,12 @@ class DataNode:
         if self.process is not None:
             self.process.send_signal(number)
 
+    def cpu_seconds(self) -> float:
+        """The user and system time of the running process."""
+        assert self.process is not None
+        with open(f"/proc/{self.process.pid}/stat", encoding="utf-8") as file:
+            return sum(map(int, file.read().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+
     def tail(self, size: int = 3000) -> str:
         try:
             with open(self.log, "rb") as file:
@@ -228,13 +239,24 @@ class DataNode:
 
     # The HTTP API. A request that times out raises TimeoutError.
 
-    def request(self, method: str, target: str, body: bytes | None = None, timeout: float = 20,
-                credentials: Credentials | None = None) -> tuple[int, bytes]:
-        headers = {}
+    @contextlib.contextmanager
+    def send(self, method: str, target: str, body: bytes | None = None, timeout: float = 20,
+             credentials: Credentials | None = None,
+             headers: Mapping[str, str] | None = None) -> Iterator[http.client.HTTPConnection]:
+        """Sends a request without reading the response. Leaving the block closes the connection."""
+        headers = dict(headers or {})
         if user := credentials or self.credentials:
             headers["Authorization"] = "Basic " + base64.b64encode(":".join(user).encode()).decode()
-        with contextlib.closing(http.client.HTTPConnection(self.http, timeout=timeout)) as connection:
+        connection = http.client.HTTPConnection(self.http, timeout=timeout)
+        if self.settings.http_tls:
+            connection = http.client.HTTPSConnection(self.http, timeout=timeout, context=_trusting_context())
+        with contextlib.closing(connection):
             connection.request(method, target, body, headers)
+            yield connection
+
+    def request(self, method: str, target: str, body: bytes | None = None, timeout: float = 20,
+                credentials: Credentials | None = None) -> tuple[int, bytes]:
+        with self.send(method, target, body, timeout, credentials) as connection:
             response = connection.getresponse()
             return response.status, response.read()
 
