@@ -39,6 +39,7 @@ PARTS = [
     Part("seeds", "release", "(cluster|raft)_seeds"),
     Part("short", "release", without=("long", "real-nodes")),
     Part("fake-matrix-2", "release", "fake_nodes_matrix_2"),
+    Part("real-day", "release", "real_nodes_healthy_day"),
     *(Part(f"{kind}-{subject}", "release", f"{kind}_nodes_.*({names})")
       for kind in ("fake", "real") for subject, names in _SUBJECTS.items()),
     Part("chart-upgrades", "release", "chart_.*(upgrade|released|reference)"),
