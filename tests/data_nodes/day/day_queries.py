@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The reads of a day. The right answer is that of an owner, which reads only its own copies."""
 import concurrent.futures
+import contextlib
 import hashlib
 import json
 import time
@@ -128,6 +129,18 @@ def _dashboard(node: Node, database: str) -> object:
     read = _influxql("SELECT mean(load), max(bytes) FROM net GROUP BY region")
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         return set(pool.map(read, [node] * 18, [database] * 18))
+
+
+def use_all_connections(node: Node, limit: int) -> None:
+    """A try can meet a call of the leader, or a slot that the node has not released yet. Most tries must succeed."""
+    tries, successes = 9, 0
+    for _ in range(tries):
+        time.sleep(0.5)
+        with contextlib.suppress(OSError), contextlib.ExitStack() as connections:
+            for _ in range(limit):
+                assert connections.enter_context(node.send("GET", "/ping")).getresponse().status == 204
+            successes += 1
+    assert successes > tries / 2, f"a client got {limit} connections in {successes} of {tries} tries"
 
 
 def _compare(cluster: Cluster, read: Read, node: Node, database: str) -> object:

@@ -115,7 +115,10 @@ class HealthyDay(unittest.TestCase):
             complaints = watch(almanac, days[1])
             for day in days:
                 day.result()
-            for cluster in (reference, almanac):
+            almanac.ctl("maintenance", "start", almanac.data[2].tcp, "-dry-run")  # The leader calls the HTTP ports.
+            for cluster in (almanac, reference):
+                if limit := values.get("http.max-connection-limit"):  # The other clients have left by now.
+                    cluster.record("max-connection-limit", day_queries.use_all_connections, cluster.data[2], limit)
                 failed = [name for name, outcome in cluster.outcomes.items() if isinstance(outcome, Failure)]
                 print(f"day {seed}: of {len(cluster.outcomes)} activities, {type(cluster).__name__} fails {failed}",
                       flush=True)
