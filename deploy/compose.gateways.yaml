@@ -5,6 +5,7 @@
 #
 # A node and its gateway share the network of an idle container, so that either can restart alone. In there, the node's
 # name resolves to loopback, where the node listens. All other containers resolve it to the gateway's address.
+# After a reboot, run `up` again: Docker can start a node before that container, and then does not retry.
 
 x-container: &container
   image: ${ALMANAC_IMAGE:-almanac-meta}
