@@ -22,13 +22,23 @@ from secured_cluster import data_node, shell_blocks
 ROOT = shell_blocks.ROOT
 #: The playbook installs HAProxy, from apt's cache.
 SETUP = f"""{production.SETUP}
-{nspawn.INSTALL} ansible-core nftables
+{nspawn.INSTALL} ansible-core nftables sudo
 apt-get -q purge -y haproxy
 apt-get -q install -y --download-only haproxy
+useradd --create-home deploy
+install -D -o deploy -t /home/deploy/.ssh /root/.ssh/authorized_keys
+echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
 """
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133
+
+
+def add_newest_ansible(root):
+    """Installs the newest ansible-core and cryptography that the root's Python takes, outside the search path."""
+    version = (root / "usr/bin/python3").readlink().name.removeprefix("python")
+    run("pip3", "install", "--target", root / "opt/ansible", "--python-version", version, "--only-binary=:all:",
+        "ansible-core")
 
 
 @contextlib.contextmanager
@@ -100,12 +110,28 @@ class SiteTest(unittest.TestCase):
         run(ROOT / "scripts/pack_collection", self.files / "release")
         shutil.copy(data_node.real_program().path, self.files / "influxd")
 
+    def use_sudo_and_the_newest_ansible(self):
+        for name in ("playbook", "galaxy"):
+            program = self.admin.root / f"usr/local/bin/ansible-{name}"
+            program.write_text(f'#!/bin/sh\nPYTHONPATH=/opt/ansible exec python3 /opt/ansible/bin/{program.name} "$@"\n')
+            program.chmod(0o755)
+        (self.files / "group_vars").mkdir(exist_ok=True)
+        (self.files / "group_vars/all.yml").write_text("ansible_user: deploy\nansible_become: true\n")
+        for host in self.hosts.values():
+            host.shell("rm /root/.ssh/authorized_keys")
+        print(self.admin.shell("LC_ALL=C.UTF-8 ansible-playbook --version").splitlines()[0], file=sys.stderr)
+
+    def client(self, user, port=8086):
+        return Client((self.files / "authority.pem").read_text(), user,
+                      (self.files / f"{user}.secret").read_text().strip(), port)
+
     def follow(self, heading, blocks=slice(None)):
         """Runs commands of the production page."""
         with shell_blocks.shell({}) as shell:
             steps = shell_blocks.extract((ROOT / "docs/production.md").read_text(), heading)[blocks]
             output = shell.run(steps, timeout=1800, prefix=[*self.admin.prefix(), "LC_ALL=C.UTF-8"])[-1]
         self.assert_no_secret(output)
+        self.assertNotRegex(output, "(?i)deprecat")
         return output
 
     def write_inventory(self, meta, data, balancer, **variables):
@@ -141,6 +167,10 @@ class SiteTest(unittest.TestCase):
         changes = re.findall(r"(?m)^  (\S.*)", output[output.index("PLAY ["):])
         print(playbook, *options, failure, *changes, sep="\n  ", file=sys.stderr)
         return changes
+
+    def assert_printed(self, text):
+        """Ansible wraps long warnings."""
+        self.assertTrue(text in " ".join(self.output().split()), f"the playbook did not print {text!r}")
 
     def assert_no_secret(self, text):
         keys = [file.read_text().splitlines()[2] for file in self.files.rglob("*.key")]

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import ansible_kit as kit
 import production_test as production
-from ansible_kit import ROOT, Client, Traffic, repeating, run, shell_blocks, stopped
+from ansible_kit import ROOT, Traffic, repeating, run, shell_blocks, stopped
 
 import released  # isort: skip
 
@@ -31,10 +31,11 @@ class Life(kit.SiteTest):
         with contextlib.ExitStack() as stack:
             self.boot(stack, ["admin", *FOUR.split()])
             self.supply_downloads()
+            self.use_sudo_and_the_newest_ansible()
             self.refuse_unfit_hosts()
             self.install()
             for stage in (self.assert_settled, self.refuse_mistakes, self.change_a_setting, self.renew_certificates,
-                          self.reboot, self.add_a_host, self.retire):
+                          self.lose_ssh_before_a_reboot, self.reboot, self.add_a_host, self.retire):
                 with repeating(self.traffic.count_and_write, 0.5):
                     stage()
                 print(f"{stage.__name__}: {self.traffic.written} writes and counts so far", file=sys.stderr)
@@ -57,6 +58,10 @@ class Life(kit.SiteTest):
                                     "ip saddr db1 tcp dport 8089 drop; }; }'")
             self.play(failure=r"db1: cannot connect to db3:8089 \(timed out\)")
             self.hosts["db3"].shell("nft delete table ip wall")
+            self.hosts["db3"].shell("systemctl stop ssh")
+            self.play(failure="db3: it is unreachable")
+            self.assertEqual(re.findall(r"PLAY \[(.*)\]", self.output())[-1], "Check the hosts")
+            self.hosts["db3"].shell("systemctl start ssh")
             self.play("site", "--check")
         self.assertEqual(list(self.files.glob("*.secret")), [])
 
@@ -73,12 +78,9 @@ class Life(kit.SiteTest):
         self.admin.shell(f'{production.CURL} --fail --user "prometheus:$(cat prometheus.secret)" '
                          "https://db3:8091/metrics; systemctl is-active influxd-backup.timer\n"
                          "influxd-ctl backup -verify /var/backups/influxdb")
-        run("promtool", "check", "config", self.files / "prometheus.yml")
+        self.assertIn("1 rule files found", run("promtool", "check", "config", self.files / "prometheus.yml"))
+        self.admin.shell("test -s /root/.ansible/collections/ansible_collections/almanac/cluster/docs/recovery.md")
         self.assert_gateways(*THREE.split())
-
-    def client(self, user):
-        return Client((self.files / "authority.pem").read_text(), user,
-                      (self.files / f"{user}.secret").read_text().strip())
 
     def refuse_mistakes(self):
         with self.unchanged():
@@ -90,7 +92,7 @@ class Life(kit.SiteTest):
             self.play(failure="(?s)check almanac_meta_settings.*heal-afer")
             self.write_inventory("db1 db2", "db1 db2", BALANCERS)
             self.assertEqual(self.play(), [])
-            self.assertIn("the inventory lacks the data node db3:8088", self.output())
+            self.assert_printed("the inventory lacks the data node db3:8088")
         self.assertEqual(self.members(), [THREE, THREE])
 
     def change_a_setting(self):
@@ -119,6 +121,18 @@ class Life(kit.SiteTest):
         self.assertEqual(served(), [(self.files / name / "host.crt").read_text() for name, _ in listeners])
         self.assertEqual((set(served()) & set(before), (self.files / "authority.pem").read_text()), (set(), authority))
         self.assert_settled()
+
+    def lose_ssh_before_a_reboot(self):
+        with self.start_play("reboot") as process:
+            kit.pc.wait_for("the hosts have passed the checks", lambda: "Plan the reboots" in self.output(), 600, 0.05)
+            for name in THREE.split():
+                self.hosts[name].shell("systemctl stop ssh")
+            self.admin.shell("for link in /root/.ansible/cp/*; do ssh -S $link -O exit db1 || true; done")
+            self.assertNotEqual(process.wait(600), 0)
+        self.assertEqual(self.output().count("PLAY [Reboot one host]"), 1)
+        self.assert_printed(f"{stopped(self.output())[0].split(':')[0]}: it is unreachable")
+        for name in THREE.split():
+            self.hosts[name].shell("systemctl start ssh")
 
     def reboot(self):
         querier, before = self.querier(), {name: host.init for name, host in self.hosts.items()}
@@ -168,6 +182,7 @@ class Life(kit.SiteTest):
         """Without an admin host, and without the CA's key, as with an operator's own certificates."""
         subprocess.run(["tar", "-C", self.admin.root, "-x"], input=saved, check=True)
         self.admin.shell("rm /root/cluster/{authority.key,db3/retired}")
+        self.use_sudo_and_the_newest_ansible()
         self.follow("Steps", slice(2))
         self.play(failure="set almanac_restore to rebuild it")
         self.follow("Rebuild a lost cluster")
@@ -185,7 +200,7 @@ class Life(kit.SiteTest):
                          "echo 'almanac_data_settings: {http: {max-row-limit: 9999}}' >host_vars/db2.yml")
         with self.unchanged():
             self.play(failure='(?m)^ *"data node db2:8088 must not stop')
-        self.admin.shell("influxd-ctl maintenance start -force db2:8088; ssh db2 systemctl stop influxdb")
+        self.admin.shell("influxd-ctl maintenance start -force db2:8088; ssh deploy@db2 sudo systemctl stop influxdb")
         self.assertEqual(self.play(), ["db2: started the data node with influxdb.conf"])
 
 
@@ -252,4 +267,4 @@ class TakeOver(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(kit.SETUP)
+    production.main(kit.SETUP, kit.add_newest_ansible)

@@ -13,9 +13,9 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "deploy/ansible"))
 
-from plugins.module_utils import configs  # noqa: E402
+from plugins.module_utils import balancer, common, configs, survey  # noqa: E402
 from plugins.module_utils.common import BALANCER_CONFIG, Failure  # noqa: E402
-from plugins.plugin_utils import backups, certificates, checks, rendering, site  # noqa: E402
+from plugins.plugin_utils import accounts, backups, certificates, checks, release, rendering, site  # noqa: E402
 
 NOW = datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
 
@@ -36,12 +36,12 @@ class Case(unittest.TestCase):
 class Inventory(Case):
     def test_mistakes_are_named(self):
         for given, message in (({"data": ""}, "no host in the group almanac_data"),
-                               ({"meta": "192.0.2.1"}, "not a DNS name"), ({"meta": "../m"}, "not a DNS name"),
+                               ({"meta": "192.0.2.1"}, "ansible_host"), ({"meta": "../m"}, "not a DNS name"),
                                ({"almanac_gateway": False}, "did you mean almanac_gateways"),
                                ({"almanac_wait_minutes": "10m"}, "whole number"),
                                ({"almanac_restore": None}, "one name or path"),
                                ({"balancer": "d", "almanac_balancer_port": "8086"}, "a node on the same host"),
-                               ({"almanac_data_settings": "flux"}, "must map sections"),
+                               ({"almanac_data_settings": "flux"}, "must map sections.*group_vars"),
                                ({"almanac_data_settings": {"http": {"a = 1": None}}}, "invalid key"),
                                ({"almanac_data_settings": {"http": {"auth-enabled": False}}}, "must not set")):
             with self.subTest(given), self.assertRaisesRegex(Failure, message):
@@ -72,7 +72,7 @@ class Files(Case):
 
     def test_the_load_balancer_lists_the_members(self):
         text = rendering.balancer(self.site(balancer="d"), "d", {"meta": ["data1:8091"], "data": ["y:8088", "x:8088"]})
-        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind :\d+)", text["files"][BALANCER_CONFIG]), [
+        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind :\d+)", text[BALANCER_CONFIG]), [
             "  bind :9086", "  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y",
             "  server data1 data1:8091 verifyhost data1"])
 
@@ -119,6 +119,108 @@ class Checks(Case):
         self.assertIn("unfinished", next(checks.history_problems(self.site(), is_new=False)))
 
 
+class Disks(Case):
+    def problems(self, *paths, listed=(), settings=None):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for path in paths:
+            (root / path).mkdir(parents=True)
+        with mock.patch.dict(survey.CONFIGS, data=f"{root}/influxdb.conf"):
+            disk = survey.data_disk(settings or {}, {"meta.dir": f"{root}/meta", "data.dir": f"{root}/data",
+                                                     "data.wal-dir": f"{root}/wal"})
+        found = {"disk": disk, "members": {}, "has_single_package": False}
+        return " ".join([*checks.past_problems(found), *checks.stranger_problems(self.site(), {"d": found}, listed)])
+
+    def test_each_remnant_of_a_single_node_is_refused_even_under_the_name_of_a_member(self):
+        for path in ("influxdb.conf", "meta/meta.db", "data/db/rp/1", "wal/db/rp/1"):
+            self.assertRegex(self.problems(path, listed=["d:8088"]), "single InfluxDB.*apt purge.*move_from_single")
+        self.assertEqual(self.problems("data/lost+found", "data/db/_series/00"), "")
+
+    def test_only_a_member_may_bring_shards(self):
+        for paths, settings in ((["data/_almanac/rp/9"], {}), ([], {"meta.meta-internal-shared-secret": "s"})):
+            self.assertEqual(self.problems("data/db/rp/1", *paths, settings=settings, listed=["d:8088"]), "")
+            self.assertIn("does not list it", self.problems("data/db/rp/1", *paths, settings=settings))
+
+    def test_unequal_disks_need_labels(self):
+        def commands(size, labels):
+            surveys = {"a": {"disk": {"bytes": 100 << 30}}, "b": {"disk": {"bytes": size << 30}}}
+            nodes = [{"id": 4, "tcpAddr": "a:8088", "labels": {"capacity": "1T"}},
+                     {"id": 5, "tcpAddr": "b:8088", "labels": labels}, {"id": 6, "tcpAddr": "c:8088", "labels": {}}]
+            return re.findall("-nodeid.*'", "".join(checks.capacity_warnings(surveys, nodes)))
+        self.assertEqual([commands(97, {}), commands(50, {"capacity": "1G"}), commands(50, {})],
+                         [[], [], ["""-nodeid 5 -labels '{"capacity":"45.00GiB"}'"""]])
+
+    def test_retire_never_deletes_in_the_directory_of_the_cluster(self):
+        files = [self.folder / name for name in ("cluster/authority.pem", "linked.key", "a", "a.before-ansible")]
+        for file in files:
+            common.write(file, "secret")
+        (self.folder / "cluster/host.key").symlink_to(files[1])
+        common.erase(files[:3], self.folder / "cluster")
+        self.assertEqual([file.exists() for file in files], [True, True, False, False])
+
+
+class Balancer(Case):
+    def test_our_file_is_loaded_once(self):
+        ours = f"-f {BALANCER_CONFIG}"
+        for unit, defaults, loader in (("", "", ["ExecStart"]), ("", 'EXTRAOPTS="-m 99"', ["ExecStart"]),
+                                       ("", f'#EXTRAOPTS="{ours}"', ["ExecStart"]),
+                                       ("", f'EXTRAOPTS="{ours}"\nEXTRAOPTS=-de', ["ExecStart"]),
+                                       ("", f'EXTRAOPTS="-de \\\n {ours}"', []),
+                                       (f'Environment=A=b "EXTRAOPTS={ours}"', "", []),
+                                       ("ExecStart=/opt/haproxy $EXTRAOPTS", "", ["Environment"])):
+            with self.subTest(unit + defaults):
+                self.assertEqual(re.findall(f"(ExecStart|Environment)=.*{ours}", balancer.drop_in(unit, defaults)),
+                                 loader)
+        self.assertEqual(balancer.named_files("", f"CONFIG={self.folder}"), [f"{self.folder}/haproxy.cfg"])
+
+
+class Accounts(Case):
+    def created(self, name, existing=(), is_new=False):
+        self.cluster = mock.Mock(**{"ask.return_value": {"users": [{"name": each} for each in existing], "text": "t"}})
+        accounts.open_record(self.site(), is_new)
+        return bool(list(accounts.ensure(self.site(), self.cluster, {name: []})))
+
+    def test_a_dropped_user_returns_only_with_a_new_password_or_a_new_cluster(self):
+        self.assertEqual([self.created("reader"), self.created("reader")], [True, False])
+        self.assertIn("stays absent", self.cluster.warn.call_args.args[0])
+        (self.folder / "reader.secret").write_text("new")
+        self.assertEqual([self.created("reader", is_new=each) for each in (False, False, True)], [True, False, True])
+        self.assertFalse(self.created("almanac", ["almanac"]))
+        self.assertRaisesRegex(Failure, "almanac was dropped", self.created, "almanac")
+
+    def test_the_users_of_0_6_0_count_as_seen(self):
+        for name in ("formed", "reader.secret"):
+            (self.folder / name).write_text("old")
+        self.assertFalse(self.created("reader"))
+
+
+class Release(Case):
+    def system(self, name, version, architecture="amd64"):
+        return release.system_of("h", f'ID={name}\r\nVERSION_ID="{version}"\r\nARCHITECTURE={architecture}\r\n')
+
+    def pack(self, folder, architecture, fields=""):
+        tree = self.folder / folder / "tree"
+        common.write(tree / "DEBIAN/md5sums", "", 0o644)
+        common.write(tree / "DEBIAN/control", f"Package: almanac-x\nVersion: 1\nArchitecture: {architecture}\n{fields}")
+        common.run("dpkg-deb", "--nocheck", "--build", tree, tree.with_name("almanac-x_1.deb"))
+
+    def test_other_systems_are_refused(self):
+        for system in (("debian", "11"), ("ubuntu", "20.04"), ("rocky", "9.4"), ("", "")):
+            self.assertRaisesRegex(Failure, "production_shell.md", self.system, *system)
+
+    def test_a_host_gets_the_static_build_where_the_dynamic_one_does_not_fit(self):
+        def chosen(*system):
+            build = common.choose_package(release.builds(self.folder, "almanac-x", self.system(*system)))
+            return str(Path(build["path"]).parent.relative_to(self.folder))
+        self.pack(".", "amd64")
+        self.assertRaisesRegex(Failure, "static/arm64", chosen, "debian", "12", "arm64")
+        for architecture in ("amd64", "arm64"):
+            self.pack(f"static/{architecture}", architecture)
+        self.assertEqual([chosen("debian", "12"), chosen("debian", "12", "arm64"), chosen("ubuntu", "22.04")],
+                         [".", "static/arm64", "static/amd64"])
+        self.pack(".", "amd64", "Depends: libc6 (<< 1)\n")
+        self.assertEqual(chosen("debian", "13"), "static/amd64")
+
+
 class Certificates(Case):
     def issue(self, host, day=0):
         return certificates.ensure_certificate(self.folder, host, NOW + datetime.timedelta(day), 300)
@@ -127,6 +229,18 @@ class Certificates(Case):
         self.assertEqual([certificates.ensure_authority(self.folder, NOW) for _ in range(2)], [True, False])
         self.assertEqual([self.issue("a", day) for day in (-200, -1, 0, 0)], [True, False, True, False])
         certificates.verify(self.folder, "a")
+
+    def test_further_names_are_added_at_once(self):
+        names = self.site(almanac_certificate_names="db.test, *.db.test 192.0.2.1,2001:db8::1").certificate_names("b")
+        certificates.ensure_authority(self.folder, NOW)
+        self.issue("b")
+        self.assertRaisesRegex(Failure, "not valid for 'db.test'", certificates.verify, self.folder, "b", names[0])
+        self.assertEqual([certificates.ensure_certificate(self.folder, "b", NOW, 300, names) for _ in range(2)],
+                         [True, False])
+        for name in ("b", "localhost", *names):
+            certificates.verify(self.folder, "b", name)
+        for name in ("db:8086", "192.0.2.0/24", "192.0.2.256", "a..b", {"a": 1}):
+            self.assertRaises(Failure, self.site(almanac_certificate_names=[name]).certificate_names, "b")
 
     def test_supplied_certificates_are_verified_and_never_replaced(self):
         certificates.ensure_authority(self.folder, NOW)

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
@@ -25,7 +25,7 @@ from scratch_root import run  # noqa: E402
 
 #: This machine need not run systemd.
 NSPAWN = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--link-journal=no", "--timezone=off"]
-PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
+PATH = "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 INSTALL = "apt-get -q install -y --no-install-recommends"
 
 
@@ -59,11 +59,15 @@ def in_new_cgroup() -> Iterator[list[str]]:
             pc.wait_for(f"{group} is empty", lambda g=group: remove_cgroup(g), 30, 0.1)
 
 
-def make_root(root: Path, bin_dir: str, setup: str) -> None:
-    """Installs systemd, puts the packages into /packages, and runs the script `setup`. Uses the package sources."""
+def make_root(root: Path, bin_dir: str, setup: str, suite: str = "", release: str = "") -> None:
+    """Installs systemd, puts the packages into /packages, and runs the script `setup`. Uses the package sources.
+
+    `suite` names another Debian than this machine's, and `release` a folder with packages that fit it.
+    """
     root.mkdir()
-    run("tar", "-C", root, "-xf", scratch_root.base_archive())
-    if release := os.environ.get("ALMANAC_PACKAGES"):
+    archive = run(TESTS.parent / "scripts/base_root", suite).strip() if suite else scratch_root.base_archive()
+    run("tar", "-C", root, "-xf", archive)
+    if release := release or os.environ.get("ALMANAC_PACKAGES", ""):
         (root / "packages").mkdir()
         run("cp", *Path(release).glob("almanac-*.deb"), root / "packages")
     else:
@@ -81,12 +85,15 @@ def make_root(root: Path, bin_dir: str, setup: str) -> None:
 class Host:
     """A booted copy of the root. Its network is the namespace at the given path, or only loopback."""
 
-    def __init__(self, stack: contextlib.ExitStack, name: str, folder: Path, namespace: str = "") -> None:
+    def __init__(self, stack: contextlib.ExitStack, name: str, folder: Path, namespace: str = "",
+                 image: str = "root") -> None:
+        """`image` names another root, in the same folder as the usual one."""
+        self.namespace, lower = namespace, Path(os.environ["ALMANAC_TEST_ROOT"]).with_name(image)
         self.root, self.log = folder / name / "root", folder / name / "console"
         for part in ("root", "upper", "work"):
             (folder / name / part).mkdir(parents=True)
         run("mount", "-t", "overlay", "overlay", self.root, "-o",
-            f"lowerdir={os.environ['ALMANAC_TEST_ROOT']},upperdir={folder / name}/upper,workdir={folder / name}/work")
+            f"lowerdir={lower},upperdir={folder / name}/upper,workdir={folder / name}/work")
         stack.callback(run, "umount", self.root)
         (self.root / "etc/hosts").write_text(Path("/etc/hosts").read_text())
         self._command = [*NSPAWN, "--console=pipe", f"--directory={self.root}",
@@ -106,6 +113,9 @@ class Host:
         self._powered.callback(self._power_off)
         self.init = 0
         return self
+
+    def power_off(self) -> None:
+        self._powered.close()
 
     def wait_booted(self) -> "Host":
         def is_booted() -> bool:
@@ -151,8 +161,8 @@ class Host:
         self.process.wait(60)
 
 
-def main(setup: str = f"{INSTALL} /packages/*.deb") -> None:
-    """In place of harness.main(). Makes the root, and then runs the test again without a route out."""
+def main(setup: str = f"{INSTALL} /packages/*.deb", extend: Callable[[Path], None] | None = None) -> None:
+    """In place of harness.main(). Makes the root, calls `extend` on it, and runs the test again without a route out."""
     if os.environ.get(network.INSIDE):
         harness.main()
     reason = scratch_root.why_no_system("systemd-nspawn") or network.why_not()
@@ -163,6 +173,8 @@ def main(setup: str = f"{INSTALL} /packages/*.deb") -> None:
         sys.exit(77)
     with tempfile.TemporaryDirectory(prefix="almanac-systemd-", dir="/tmp") as folder:
         make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]), setup)
+        if extend:
+            extend(Path(folder, "root"))
         status = subprocess.call(["unshare", "--net", "--mount", sys.executable, "-B", *sys.argv],
                                  env={**os.environ, network.INSIDE: "1", "ALMANAC_TEST_ROOT": f"{folder}/root"})
     sys.exit(status)

@@ -80,11 +80,11 @@ def follow(page, admin, hosts, heading="Steps"):
     return outputs
 
 
-def main(setup=SETUP):
+def main(setup=SETUP, extend=None):
     if not data_node.real_program():
         print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
         sys.exit(77)
-    nspawn.main(setup)
+    nspawn.main(setup, extend)
 
 
 class Production(unittest.TestCase):

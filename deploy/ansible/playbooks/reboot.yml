@@ -8,6 +8,9 @@
   vars:
     installs: false
 
+- name: Follow new addresses
+  ansible.builtin.import_playbook: parts/follow.yml
+
 - name: Plan the reboots
   hosts: localhost
   gather_facts: false
@@ -33,6 +36,14 @@
         reboot_command: systemctl reboot
         reboot_timeout: "{{ hostvars.localhost.planned.seconds }}"
         test_command: "{{ 'systemctl is-active haproxy' if 'almanac_balancer' in group_names else 'true' }}"
+      # After an unreachable host, ansible-core 2.18 would reboot the next one, despite any_errors_fatal.
+      ignore_unreachable: true
+      register: rebooted
+
+    - name: End the run if the host is unreachable
+      ansible.builtin.fail:
+        msg: "{{ inventory_hostname }}: it is unreachable; restore its SSH access, and repeat this run"
+      when: rebooted is unreachable
 
     - name: Wait until its nodes are back in service
       almanac.cluster.maintenance:

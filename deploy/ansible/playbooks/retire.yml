@@ -8,6 +8,9 @@
   vars:
     installs: false
 
+- name: Follow new addresses
+  ansible.builtin.import_playbook: parts/follow.yml
+
 - name: Drain the host
   hosts: localhost
   gather_facts: false
@@ -37,6 +40,6 @@
       almanac.cluster.cluster:
         step: remove
 
-    - name: Stop and disable its services
+    - name: Stop its services, and delete their secrets
       almanac.cluster.host:
-        step: disable
+        step: retire

@@ -70,6 +70,7 @@
     - name: Add the meta servers
       almanac.cluster.cluster:
         step: add_servers
+      register: listed
       run_once: true
 
     - name: Start the data nodes
@@ -82,6 +83,9 @@
       almanac.cluster.cluster:
         step: add_nodes
       run_once: true
+
+- name: Follow new addresses
+  ansible.builtin.import_playbook: parts/follow.yml
 
 - name: Update the meta servers
   ansible.builtin.import_playbook: parts/roll.yml
@@ -111,6 +115,10 @@
     - name: Configure HAProxy
       almanac.cluster.host:
         step: balance
+
+    - name: Check that it reaches every node
+      almanac.cluster.host:
+        step: check_backends
 
 - name: Finish
   hosts: localhost

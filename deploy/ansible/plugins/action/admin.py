@@ -1,14 +1,16 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The steps that check the site and prepare the admin host. They do not change the cluster."""
+import contextlib
 import datetime
 import os
 import secrets
 
 from ..module_utils import network
-from ..module_utils.common import CONFIGS, Failure, Json, fail_on, has_package, install_packages, write
+from ..module_utils.common import CONFIGS, Failure, Json, choose_package, fail_on, has_package, install_packages, write
 from ..module_utils.survey import boot_id
-from ..plugin_utils import backups, certificates, checks, rendering
+from ..plugin_utils import backups, certificates, checks, release, rendering
+from ..plugin_utils.site import address
 from ..plugin_utils.step import Step
 
 
@@ -16,10 +18,12 @@ class ActionModule(Step):
     def check_inventory(self, installs: bool = False) -> None:
         if os.geteuid() != 0:
             raise Failure("run the playbook as root: it keeps the secrets, the tool and the backups on this host")
+        system = release.admin_system()
         fail_on(backups.profile_problems(self.site))
         if installs:
-            for service in CONFIGS:
-                self.site.packages(service)
+            choose_package(release.builds(self.site.release, "almanac-ctl", system))
+            for host in self.site.hosts:
+                self.site.certificate_names(host)
             if not self.site.program.is_file() or not os.access(self.site.program, os.X_OK):
                 raise Failure(f"{self.site.program} is not an executable file; put the data node's program there and "
                               "run chmod +x on it, or set almanac_influxd")
@@ -31,6 +35,7 @@ class ActionModule(Step):
         fail_on(checks.membership_problems(self.site, surveys))
         if installs:
             fail_on(checks.history_problems(self.site, is_new=not self.servers()))
+            fail_on(checks.stranger_problems(self.site, surveys, self._listed_nodes()))
         elif not self.servers():
             raise Failure("these hosts belong to no cluster; run almanac.cluster.site first")
 
@@ -43,7 +48,8 @@ class ActionModule(Step):
         site = self.site
         site.directory.mkdir(parents=True, exist_ok=True)
         site.directory.chmod(0o700)
-        if not has_package(tool := site.package("almanac-ctl")):
+        tool = choose_package(release.builds(site.release, "almanac-ctl", release.admin_system()))
+        if not has_package(tool):
             install_packages(tool["path"])
             self.report(f"installed almanac-ctl {tool['version']}")
         for name in ("internal", "almanac"):
@@ -59,13 +65,24 @@ class ActionModule(Step):
         if site.options["restore"] and (not self.servers() or (site.directory / "restoring").exists()):
             backups.begin_restore(site)
 
+    def _listed_nodes(self) -> list[str]:
+        """Without the tool or a running cluster, every host passes here. add_servers repeats the check."""
+        if not self.servers():
+            return []
+        with contextlib.suppress(Failure, FileNotFoundError):
+            if (members := self.cluster().members())["meta"]:
+                return members["data"]
+        return [address(host, "data") for host in self.site.hosts]
+
     def _prepare_certificates(self) -> None:
         folder, now = self.site.directory, datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
         self.report("created the CA", certificates.ensure_authority(folder, now))
         for host in self.site.hosts:
+            aliases, days = self.site.certificate_names(host), self.site.options["certificate_days"]
             self.report(f"issued a certificate for {host}",
-                        certificates.ensure_certificate(folder, host, now, self.site.options["certificate_days"]))
-            certificates.verify(folder, host)
+                        certificates.ensure_certificate(folder, host, now, days, aliases))
+            for name in (host, *aliases):
+                certificates.verify(folder, host, name)
         for path in (folder / "authority.pem", *(folder / host / "host.crt" for host in self.site.hosts)):
             if certificates.is_due(path, now):
                 self.warn(f"{path} has less than a third of its time left, and the playbook cannot renew it")

@@ -1,27 +1,23 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The steps that change the cluster's members, users and databases, from the admin host."""
-import secrets
 import time
 
 from ..module_utils import configs
-from ..module_utils.common import Failure, Json, fail_on, wait_until, write
-from ..plugin_utils import backups, checks, rendering
+from ..module_utils.common import Failure, Json, fail_on, read, wait_until, write
+from ..plugin_utils import accounts, backups, checks, rendering
 from ..plugin_utils.site import address, host_of
-from ..plugin_utils.step import Step
-
-_ADMINS = ("admin", "almanac")
+from ..plugin_utils.step import ALERTS, MANUAL, Step
 
 
 class ActionModule(Step):
-    def add_servers(self) -> None:
+    def add_servers(self) -> Json:
         cluster, joined = self.cluster(), self.servers()
         if joined:
             cluster.await_leader()
         members = cluster.members()
-        fail_on(f"{host}: its data node has joined a cluster, but this one does not list it; erase its disk, or add "
-                "it yourself with influxd-ctl add-data" for host in checks.members(self.registered("surveyed"), "data")
-                if address(host, "data") not in members["data"])
+        fail_on(checks.stranger_problems(self.site, self.registered("surveyed"), members["data"]))
+        accounts.open_record(self.site, is_new=not joined)
         for service, nodes in members.items():
             for node in nodes:
                 if host_of(node) not in self.site.groups[service]:
@@ -33,6 +29,8 @@ class ActionModule(Step):
         self._save_servers()
         # Until an admin exists, a data node lets any client create one.
         self._ensure_users({"almanac": []})
+        cluster.check_password()
+        return cluster.members()
 
     def add_nodes(self) -> None:
         cluster, joined = self.cluster(), checks.members(self.registered("surveyed"), "data")
@@ -69,6 +67,8 @@ class ActionModule(Step):
             raise Failure(*(status.stdout + status.stderr).splitlines())
         if status.returncode == 1:
             self.warn(status.stdout)
+        for warning in checks.capacity_warnings(self.registered("surveyed"), cluster.ask("show", "-v")["data"]):
+            self.warn(warning)
         for url in site.client_urls():
             now = time.time_ns()
             cluster.post(url, "/write", f"almanac_check value=1i {now}", db=site.options["database"], consistency="one")
@@ -80,7 +80,8 @@ class ActionModule(Step):
             f"Clients: {', '.join(site.client_urls())}, with the CA {site.directory}/authority.pem",
             f"Users: admin, telegraf (writes) and reader (reads), with passwords in {site.secret_file('USER')}",
             f"Console: https://localhost:8084/ui/, after ssh -L 8084:127.0.0.1:8084 {site.groups['meta'][0]}",
-            f"Prometheus: {site.directory}/prometheus.yml"]}
+            f"Prometheus: {site.directory}/prometheus.yml",
+            f"Manual: {MANUAL}"]}
 
     def drain(self) -> Json:
         site, cluster, host = self.site, self.cluster(), self.site.options["retire"]
@@ -94,6 +95,8 @@ class ActionModule(Step):
                       and (service not in members or address(other, service) in members[service])]
             if not others:
                 raise Failure(f"{host} is the last host in almanac_{service}; add another one first")
+            for warning in checks.retirement_warnings(service, others):
+                self.warn(f"without {host}, {warning}")
         if address(host, "data") in members["data"]:
             self.report(cluster.run("drain", "-y", "-wait", f"{site.options['drain_minutes']}m",
                                     address(host, "data")).splitlines()[-1])
@@ -117,20 +120,9 @@ class ActionModule(Step):
         self.report(f"wrote {backups.PROFILES}", backups.save_profile(self.site, servers))
         self.report("wrote prometheus.yml",
                     write(self.site.directory / "prometheus.yml", rendering.scrape_file(self.site, servers)))
+        if not configs.is_edited(read(rules := self.site.directory / ALERTS.name)):
+            self.report(f"wrote {rules.name}", write(rules, configs.stamped(ALERTS.read_text(encoding="utf-8"))))
 
     def _ensure_users(self, grants: dict[str, list[str]]) -> None:
-        """An existing user keeps its password and rights, unless a run was interrupted before its grant."""
-        cluster = self.cluster()
-        existing = {user["name"] for user in cluster.ask("user", "list").get("users", [])}
-        for name, grant in grants.items():
-            file = self.site.secret_file(name)
-            unfinished = file.with_suffix(".unfinished")
-            if name not in existing:
-                if not file.exists():
-                    write(file, secrets.token_hex(32) + "\n")
-                write(unfinished, "")
-                self.report(cluster.ask("user", "create", name, "-new-pwd-file", str(file),
-                                        *(["-as-admin"] if name in _ADMINS else []))["text"])
-            if grant and unfinished.exists():
-                self.report(cluster.ask("user", "grant", name, *grant)["text"])
-            unfinished.unlink(missing_ok=True)
+        for change in accounts.ensure(self.site, self.cluster(), grants):
+            self.report(change)

@@ -6,22 +6,35 @@ import time
 from pathlib import Path
 from typing import Any
 
+from ..module_utils import disks
 from ..module_utils.common import CONFIGS, Failure, Json, fail_on, read
-from ..plugin_utils import checks, rendering
-from ..plugin_utils.site import host_of
+from ..plugin_utils import checks, release, rendering
+from ..plugin_utils.site import address, host_of
 from ..plugin_utils.step import Step
 
 
 class ActionModule(Step):
     def survey(self, installs: bool = False) -> Json:
         site, services = self.site, self.site.services(self.host)
-        packages = [package for service in services if installs for package in site.packages(service)]
+        output = self._low_level_execute_command(release.SYSTEM_COMMAND, sudoable=False)
+        if output["rc"] != 0:
+            raise Failure(f"{self.host}: cannot run a command:", *(output["stdout"] + output["stderr"]).splitlines())
+        system, installs_data = release.system_of(self.host, output["stdout"]), installs and "data" in services
+        if installs_data and system["architecture"] != release.admin_system()["architecture"]:
+            raise Failure(f"{self.host}: its architecture is {system['architecture']}, but a data host needs that of "
+                          f"the admin host, because both run {site.program}")
+        builds = [release.builds(site.release, name, system)
+                  for service in services if installs for name in site.package_names(service)]
         sent = time.time()
-        found = self._call("survey", host=self.host, names=site.hosts, packages=packages,
+        found = self._call("survey", host=self.host, names=site.hosts, builds=builds,
                            ports={service: site.ports(service) for service in services},
+                           folders={each: disks.directories(site.settings(self.host, each)) for each in CONFIGS},
                            directory=str(site.directory), authority=read(site.directory / "authority.pem"),
-                           secrets={name: site.secret(name) for name in ("internal", "almanac")})
-        self._fail_on([*found["problems"], *checks.clock_problems(sent, found["began"], found["ended"], time.time())])
+                           secret=site.secret("internal"), has_password=bool(site.secret("almanac")))
+        self._fail_on([*(checks.past_problems(found) if installs_data else []), *found["problems"],
+                       *checks.clock_problems(sent, found["began"], found["ended"], time.time())])
+        if found["has_single_package"] and CONFIGS.keys() & services:
+            self.warn(f"{self.host} has the package of a single InfluxDB; {checks.PURGE_WARNING}, also the cluster's")
         return found
 
     def open_ports(self) -> None:
@@ -60,19 +73,30 @@ class ActionModule(Step):
         """Lists the cluster's members, even those that the inventory lacks."""
         members = {service: [node for node in nodes if not self.site.mark(host_of(node), "retired").exists()]
                    for service, nodes in self.cluster().members().items()}
-        wanted = {"balancer": rendering.balancer(self.site, self.host, members)}
-        found = self._call("compare", wanted=wanted)["balancer"]
-        if found["changes"] or not found["is_started"]:
-            self._call("update", "balancer", wanted=wanted, uploads={}, seconds=self.site.wait_seconds)
-            self.report(f"{self.host}: loaded the load balancer's configuration")
+        found = self._call("balance", files=rendering.balancer(self.site, self.host, members))
+        self.report(f"{self.host}: loaded the load balancer's configuration", found["is_changed"])
 
-    def disable(self) -> None:
-        self._call("disable", services=self.site.services(self.host))
+    def follow_addresses(self) -> None:
+        for host, moved in self._call("follow_addresses")["moved"].items():
+            self.report(f"{self.host}: the load balancer now has the address {moved} for {host}")
+
+    def check_backends(self) -> None:
+        self._call("check_backends", names=[*(f"data/{address(host, 'data')}" for host in self.site.groups["data"]),
+                                            *(f"meta/{host}" for host in self.site.groups["meta"])])
+
+    def retire(self) -> None:
+        found = self._call("retire", services=self.site.services(self.host), directory=str(self.site.directory))
+        for warning in found["kept"]:
+            self.warn(f"{self.host}: {warning}")
         self.report(f"{self.host} is retired; remove it from the inventory")
 
     def _wanted(self) -> dict[str, Json]:
-        return {service: rendering.node(self.site, self.host, service)
-                for service in self.site.services(self.host) if service in CONFIGS}
+        wanted = {service: rendering.node(self.site, self.host, service)
+                  for service in self.site.services(self.host) if service in CONFIGS}
+        listed = self.variables.get("listed", {})
+        if "data" in wanted and address(self.host, "data") in listed.get("data", []):
+            wanted["data"]["meta_servers"] = list(listed["meta"])
+        return wanted
 
     def _call(self, step: str, service: str = "", **request: Any) -> Json:
         # The passwords of clients never leave the admin host.
@@ -82,7 +106,7 @@ class ActionModule(Step):
                                       module_args={"step": step, "service": service, "request": json.dumps(request)})
         if "answer" not in result:
             first, *rest = result.get("problems") or [
-                f"{result.get('msg')} (the host needs python3, 3.11 or later)",
+                f"{result.get('msg')} (the host needs python3, 3.10 or later)",
                 *(result.get("module_stdout", "") + result.get("module_stderr", "")).splitlines()[-10:]]
             raise Failure(f"{self.host}: {first}", *rest)
         return result["answer"]

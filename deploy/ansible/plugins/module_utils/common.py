@@ -16,6 +16,8 @@ AUTHORITY = "/etc/influxdb/authority.pem"
 DATA_UNIT = "/etc/systemd/system/influxdb.service"
 DATA_PROGRAM = "/usr/local/bin/influxd"
 BALANCER_CONFIG = "/etc/haproxy/influxdb.cfg"
+#: Has a file for each service that has not been restarted since its files changed, so that a later run restarts it.
+PENDING = Path("/var/lib/almanac-ansible")
 
 
 class Failure(Exception):
@@ -80,6 +82,15 @@ def write(path: str | Path, content: str | bytes, mode: int = 0o600, group: str 
     return True
 
 
+def erase(paths: Iterable[str], directory: str) -> None:
+    """Deletes files and the playbooks' copies of them, but nothing that belongs to the cluster's `directory`."""
+    kept = {file.resolve() for file in Path(directory).rglob("*")}
+    for path in map(Path, paths):
+        for name in (path.name, f"{path.name}.before-ansible", f".{path.name}.partial"):
+            if (file := path.parent.resolve() / name) not in kept:
+                file.unlink(missing_ok=True)
+
+
 def installed_version(package: str) -> str:
     """Returns an empty text unless the package is installed completely."""
     state, _, version = attempt("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}",
@@ -91,6 +102,22 @@ def has_package(package: Json) -> bool:
     """Also compares the checksums, because two builds can have one version."""
     return bool(installed_version(package["name"]) == package["version"] and package["sums"]
                 == attempt("dpkg-query", "--control-show", package["name"], "md5sums").stdout)
+
+
+def choose_package(builds: list[Json]) -> Json:
+    """Of the builds of one package, returns the installed one, or else the first whose dependencies apt can provide."""
+    for build in builds:
+        if has_package(build):
+            return build
+    for build in builds:
+        if not build["depends"]:
+            return build
+        done = attempt("apt-get", "-qq", "satisfy", "--simulate", "--no-remove", "--no-install-recommends",
+                       build["depends"])
+        if done.returncode == 0:
+            return build
+    raise Failure(f"apt cannot provide what {build['path']} depends on; run apt-get update there, and check that the "
+                  "release has its folder static:", *(done.stdout + done.stderr).splitlines()[-10:])
 
 
 def install_packages(*packages: str) -> None:

@@ -2,14 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads, writes and compares configuration files. Messages name keys but no values, which can be secrets."""
 import hashlib
+import importlib
+import importlib.util
 import json
 import re
-import tomllib
 from collections.abc import Iterator
 from typing import Any
 
 from .common import Failure, Json
 
+PARSER_PACKAGE = "python3-tomli"
 _STAMP = "# Written by almanac.cluster.site. Change the inventory, not this file. Checksum: "
 #: Values of earlier releases' examples, which are therefore not an operator's edits.
 _FORMER_VALUES = {"hinted-handoff.retry-max-interval": "10s"}
@@ -33,10 +35,20 @@ def flatten(table: Json, prefix: str = "") -> Json:
     return flat
 
 
+def parser_name() -> str:
+    """Empty if there is no TOML parser. Python 3.10 lacks tomllib, but tomli is the same library."""
+    importlib.invalidate_caches()
+    return next(filter(importlib.util.find_spec, ("tomllib", "tomli")), "")
+
+
 def parse(text: str, path: str) -> Json:
+    if not text:
+        return {}
+    if not (name := parser_name()):
+        raise Failure(f"Python 3.10 needs a parser to read {path}; run apt-get install {PARSER_PACKAGE}")
     try:
-        return flatten(tomllib.loads(text))
-    except tomllib.TOMLDecodeError as error:
+        return flatten(importlib.import_module(name).loads(text))
+    except ValueError as error:
         raise Failure(f"{path} is not valid TOML: {error}") from error
 
 

@@ -1,28 +1,27 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Brings the services of one host to the state that the admin host has described."""
+"""Brings the nodes of one host to the state that the admin host has described."""
 import contextlib
 import hashlib
 import http.client
+import json
 import shutil
 import ssl
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import configs
-from .common import (BALANCER_CONFIG, CONFIGS, DATA_PROGRAM, DATA_UNIT, Failure, Json, attempt, has_package,
-                     install_packages, installed_version, journal, read, run, wait_until, write)
+from . import configs, disks
+from .common import (AUTHORITY, CONFIGS, DATA_PROGRAM, DATA_UNIT, PENDING, Failure, Json, attempt, erase, has_package,
+                     install_packages, journal, read, run, wait_until, write)
 from .survey import UNITS, is_running, membership, settings_of, unit_property
 
 GATEWAY = "influxd-gateway.service"
-#: Has a file for each service that has not been restarted since its files changed, so that a later run restarts it.
-_PENDING = Path("/var/lib/almanac-ansible")
 _PROBES = {"meta": [(8091, "/live")], "data": [(8088, "/status"), (8086, "/ping")]}
 
 
 def digest(path: str | Path) -> str:
     with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+        return hashlib.sha256(file.read()).hexdigest()
     return ""
 
 
@@ -37,6 +36,18 @@ def _responds(port: int, path: str) -> bool:
         return False
 
 
+def _restore_meta_servers(servers: list[str]) -> None:
+    """Other nodes read a member as soon as it listens. Its gateway hides an empty disk only if it knows the servers."""
+    settings = settings_of("data")
+    if membership("data", settings) or is_running(UNITS["data"]):
+        return
+    folder = Path(settings["meta.dir"])
+    folder.mkdir(0o700, parents=True, exist_ok=True)
+    shutil.chown(folder, "influxdb", "influxdb")
+    write(folder / "client.json", json.dumps({"MetaServers": servers}), 0o640, "influxdb")
+    shutil.chown(folder / "client.json", "influxdb")
+
+
 class Service:
     def __init__(self, name: str, all_wanted: dict[str, Json]) -> None:
         """`all_wanted` describes each service of the host, because they share the certificate."""
@@ -48,9 +59,9 @@ class Service:
         if (program := self.wanted.get("program")) and digest(DATA_PROGRAM) != program["digest"]:
             uploads.append(program["path"])
         changes = [Path(path).name for path in (*uploads, *self._changed_files())]
-        if not changes and (_PENDING / self.name).exists():
+        if not changes and (PENDING / self.name).exists():
             changes = ["the files of an earlier run"]
-        is_member = self.name in CONFIGS and bool(membership(self.name))
+        is_member = bool(membership(self.name, settings_of(self.name)))
         return {"changes": changes, "uploads": uploads, "problems": list(self._problems(is_member)),
                 "is_serving": is_member and is_running(UNITS[self.name]),
                 "is_started": all(is_running(unit) and unit_property(unit, "UnitFileState") == "enabled"
@@ -58,17 +69,17 @@ class Service:
 
     def update(self, uploads: dict[str, str], seconds: int) -> None:
         """Installs and restarts. `uploads` maps paths on the admin host to their copies here."""
-        write(_PENDING / self.name, "")
-        if self.name == "balancer":
-            self._update_balancer()
-        else:
-            self._install(uploads)
-            run("systemctl", "stop", *self.units)
-            self.start(seconds)
-        (_PENDING / self.name).unlink()
+        write(PENDING / self.name, "")
+        self._install(uploads)
+        run("systemctl", "stop", *self.units)
+        self.start(seconds)
+        (PENDING / self.name).unlink()
 
     def start(self, seconds: int) -> None:
         """Starts the units that do not run, and waits until the service responds."""
+        disks.provide([path for wanted in self.all_wanted.values() for path in wanted["folders"]])
+        if servers := self.wanted.get("meta_servers"):
+            _restore_meta_servers(servers)
         attempt("systemctl", "reset-failed", *self.units)
         run("systemctl", "enable", *self.units)
         run("systemctl", "start", "--no-block", *self.units)  # A server's start lasts until it has a quorum.
@@ -79,7 +90,7 @@ class Service:
                     # A unit that keeps restarting could look like a working one to the next run.
                     run("systemctl", "stop", unit)
                     raise Failure(f"{unit} has failed:", *journal(unit))
-            return all(map(is_running, self.units)) and all(_responds(*probe) for probe in _PROBES.get(self.name, []))
+            return all(map(is_running, self.units)) and all(_responds(*probe) for probe in _PROBES[self.name])
         if not wait_until(is_up, seconds):
             raise Failure(f"{UNITS[self.name]} did not respond within {seconds} s:", *journal(UNITS[self.name]))
 
@@ -87,7 +98,7 @@ class Service:
         return [path for path, text in self.wanted["files"].items() if read(path) != text]
 
     def _problems(self, is_member: bool) -> Iterator[str]:
-        if is_member:
+        if is_member and read(CONFIGS[self.name]):
             path, variable = CONFIGS[self.name], f"almanac_{self.name}_settings"
             current, wanted = settings_of(self.name), configs.parse(self.wanted["files"][path], path)
             if keys := configs.changed_permanent_keys(current, wanted):
@@ -98,43 +109,33 @@ class Service:
             if keys := list(configs.lost_directives(read(DATA_UNIT), self.wanted["files"][DATA_UNIT])):
                 yield f"{DATA_UNIT} has its own {', '.join(keys)}; move that to a drop-in with systemctl edit influxdb"
 
-    def _write_files(self, group: str) -> None:
+    def _write_files(self) -> None:
         for path in self._changed_files():
             for name, wanted in self.all_wanted.items():
                 if path in wanted["files"]:
-                    write(_PENDING / name, "")
-            if path in (*CONFIGS.values(), BALANCER_CONFIG) and configs.is_edited(read(path)):
+                    write(PENDING / name, "")
+            if path in CONFIGS.values() and configs.is_edited(read(path)):
                 write(path + ".before-ansible", read(path))
-            write(path, self.wanted["files"][path], 0o644 if path.startswith("/etc/systemd/") else 0o640, group)
+            write(path, self.wanted["files"][path], 0o644 if path.startswith("/etc/systemd/") else 0o640, "influxdb")
         run("systemctl", "daemon-reload")
 
     def _install(self, uploads: dict[str, str]) -> None:
         if attempt("getent", "passwd", "influxdb").returncode != 0:
             run("useradd", "--system", "--user-group", "--home-dir", "/var/lib/influxdb", "--shell",
                 "/usr/sbin/nologin", "influxdb")
-        self._write_files("influxdb")
-        for key, value in settings_of(self.name).items():
-            if key.endswith((".dir", ".wal-dir")) and not value.startswith("/var/lib/influxdb/"):
-                with contextlib.suppress(FileExistsError):
-                    Path(value).mkdir(0o700, parents=True)
-                    shutil.chown(value, "influxdb", "influxdb")
+        if not configs.parser_name():
+            install_packages(configs.PARSER_PACKAGE)
+        self._write_files()
         if packages := [uploads[each["path"]] for each in self.wanted["packages"] if each["path"] in uploads]:
             install_packages(*packages)
         if (program := self.wanted.get("program")) and program["path"] in uploads:
             write(DATA_PROGRAM, Path(uploads[program["path"]]).read_bytes(), 0o755)
 
-    def _update_balancer(self) -> None:
-        unit = UNITS["balancer"]
-        if not installed_version("haproxy"):
-            install_packages("haproxy")
-        self._write_files("root")
-        run("haproxy", "-c", "-f", "/etc/haproxy/haproxy.cfg", "-f", BALANCER_CONFIG)
-        has_our_file = BALANCER_CONFIG in read(f"/proc/{unit_property(unit, 'MainPID')}/cmdline")
-        run("systemctl", "enable", unit)
-        run("systemctl", "reload" if has_our_file else "restart", unit)
 
-
-def disable(services: list[str]) -> None:
+def retire(services: list[str], directory: str) -> None:
+    """Stops the nodes, and deletes their secrets."""
     units = [UNITS[service] for service in services] + ([GATEWAY] if "data" in services else [])
     if present := [unit for unit in units if unit_property(unit, "LoadState") == "loaded"]:
         run("systemctl", "disable", "--now", *present)
+    erase([*(CONFIGS[service] for service in services), AUTHORITY, "/etc/influxdb/host.crt", "/etc/influxdb/host.key"],
+          directory)

@@ -5,12 +5,12 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import configs, network
-from .common import AUTHORITY, BALANCER_CONFIG, CONFIGS, Json, attempt, installed_version, read, run
+from . import configs, disks, network
+from .common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, Failure, Json, attempt, choose_package, installed_version,
+                     read, run)
 
 UNITS = {"meta": "influxd-meta.service", "data": "influxdb.service", "balancer": "haproxy.service"}
-_SECRET_KEYS = {"meta": {"meta.internal-shared-secret": "internal", "shards.debug-password": "almanac"},
-                "data": {"meta.meta-internal-shared-secret": "internal"}}
+_SECRET_KEYS = {"meta": "meta.internal-shared-secret", "data": "meta.meta-internal-shared-secret"}
 
 
 def boot_id() -> str:
@@ -30,48 +30,71 @@ def settings_of(service: str) -> Json:
     return configs.parse(read(CONFIGS[service]), CONFIGS[service])
 
 
-def membership(service: str) -> str:
+def membership(service: str, settings: Json) -> str:
     """Empty unless the service has joined a cluster. For a server of Almanac, it is the cluster's id."""
-    folder = Path(settings_of(service).get("meta.dir", "/var/lib/influxdb/meta"))
+    folder = Path((disks.DEFAULTS | settings)["meta.dir"])
     if service == "data":
         return "joined" if json.loads(read(folder / "client.json") or "{}").get("MetaServers") else ""
     node = json.loads(read(folder / "node.json") or "{}")
     return node["group_id"] if node.get("state") == "member" else "joined" if (folder / "raft.db").exists() else ""
 
 
-def _ownership_problems(service: str, request: Json) -> Iterator[str]:
-    settings, folder = settings_of(service), request["directory"]
+def _ownership_problems(service: str, settings: Json, request: Json) -> Iterator[str]:
+    folder, key, secret = request["directory"], _SECRET_KEYS[service], request["secret"]
     advice = f"put that cluster's files into {folder}, or remove this host from the inventory"
-    for key, name in _SECRET_KEYS[service].items():
-        secret = request["secrets"][name]
-        # A host that has kept only its data disk has no configuration to compare.
-        if not secret or (settings and settings.get(key) != secret):
-            yield f"it belongs to a cluster whose {key} is not in {folder}/{name}.secret; {advice}"
+    # A host that has kept only its data disk has no configuration to compare.
+    if not secret or (settings and settings.get(key) != secret):
+        yield f"it belongs to a cluster whose {key} is not in {folder}/internal.secret; {advice}"
+    if service == "meta" and not request["has_password"]:
+        yield f"it belongs to a cluster whose shards.debug-password is not in {folder}/almanac.secret; {advice}"
     trusted = configs.certificates_in(read(AUTHORITY))
     if trusted and not trusted & configs.certificates_in(request["authority"]):
         yield f"it belongs to a cluster whose CA is not in {folder}/authority.pem; {advice}"
 
 
 def _release_problems(packages: list[Json]) -> Iterator[str]:
-    architecture = run("dpkg", "--print-architecture").strip()
     for package in packages:
-        if package["architecture"] != architecture:
-            yield f"its architecture is {architecture}, but the release is for {package['architecture']}"
         version = installed_version(package["name"])
         if version and attempt("dpkg", "--compare-versions", version, "gt", package["version"]).returncode == 0:
             yield f"it has {package['name']} {version}, which is newer than the release, {package['version']}"
 
 
+def _readable_settings(service: str, folders: Json) -> Json:
+    """A single InfluxDB accepts files that are not valid TOML. That must not hide the reason to refuse its host."""
+    try:
+        return settings_of(service)
+    except Failure:
+        if service == "data" and not membership(service, folders) and "meta-internal" not in read(CONFIGS[service]):
+            return {}
+        raise
+
+
+def data_disk(settings: Json, chosen: Json) -> Json:
+    """`settings` are those of the host's influxdb.conf, and `chosen` has the directories that the inventory names."""
+    folders, is_configured = disks.DEFAULTS | chosen, _SECRET_KEYS["data"] in settings
+    files = [f"{folders['meta.dir']}/meta.db", *([] if is_configured else [CONFIGS["data"]])]
+    return {**disks.describe(folders), "is_configured": is_configured,
+            "single_files": [file for file in files if Path(file).exists()]}
+
+
+def _has_single_package() -> bool:
+    """This includes a removed package, which can still be purged."""
+    return attempt("dpkg-query", "-W", "-f", "${db:Status-Status}", "influxdb").stdout not in ("", "not-installed")
+
+
 def survey(request: Json) -> Json:
     network.close_ports()
-    problems = [*network.name_problems(request["names"], request["host"]), *_release_problems(request["packages"])]
-    members = {service: joined for service in CONFIGS if (joined := membership(service))}
+    packages, folders = list(map(choose_package, request["builds"])), request["folders"]
+    problems = [*network.name_problems(request["names"], request["host"]), *_release_problems(packages)]
+    settings = {service: _readable_settings(service, folders[service]) for service in CONFIGS}
+    members = {service: joined for service in CONFIGS
+               if (joined := membership(service, folders[service] | settings[service]))}
+    disk = data_disk(settings["data"], folders["data"])
     listening, unused_ports = [], []
     for service, ports in request["ports"].items():
-        # A data node's configuration without a cluster can be that of a single InfluxDB.
-        if service in members or (service == "data" and settings_of(service)):
-            problems += _ownership_problems(service, request)
-        is_set_up = Path(CONFIGS.get(service, BALANCER_CONFIG)).exists()
+        if service in members or (service == "data" and disk["is_configured"]):
+            problems += _ownership_problems(service, settings[service], request)
+        is_set_up = bool(read(CONFIGS.get(service, BALANCER_CONFIG)))
         for port in ports:
             if not network.connection_error("127.0.0.1", port):
                 listening.append(port)
@@ -80,4 +103,5 @@ def survey(request: Json) -> Json:
             elif not is_set_up:
                 unused_ports.append(port)
     return {"problems": problems, "members": members, "boot_id": boot_id(), "unused_ports": unused_ports,
-            "open_ports": listening + unused_ports}
+            "open_ports": listening + unused_ports, "disk": disk, "has_single_package": _has_single_package(),
+            "packages": {package["name"]: package["path"] for package in packages}}

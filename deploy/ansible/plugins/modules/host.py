@@ -8,8 +8,8 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils import network, services, survey
-from ..module_utils.common import Failure, Json, wait_until
+from ..module_utils import balancer, network, services, survey
+from ..module_utils.common import CONFIGS, Failure, Json, wait_until
 
 DOCUMENTATION = """
 module: host
@@ -47,6 +47,14 @@ def perform(step: str, service: str, request: Json) -> Json:
         return {"problems": network.port_problems(request["targets"])}
     if step == "compare":
         return {name: services.Service(name, request["wanted"]).compare() for name in request["wanted"]}
+    if step == "balance":
+        return {"is_changed": balancer.configure(request["files"])}
+    if step == "follow_addresses":
+        return {"moved": balancer.follow_addresses()}
+    if step == "retire":
+        if nodes := [name for name in request["services"] if name in CONFIGS]:
+            services.retire(nodes, request["directory"])
+        return {"kept": list(balancer.retire(request["directory"])) if "balancer" in request["services"] else []}
     if step == "open_ports":
         network.open_ports(request["ports"])
     elif step == "close_ports":
@@ -55,8 +63,8 @@ def perform(step: str, service: str, request: Json) -> Json:
         services.Service(service, request["wanted"]).start(request["seconds"])
     elif step == "update":
         services.Service(service, request["wanted"]).update(request["uploads"], request["seconds"])
-    elif step == "disable":
-        services.disable(request["services"])
+    elif step == "check_backends":
+        balancer.check_backends(request["names"])
     else:
         raise Failure(f"unknown step {step}")
     return {}

@@ -3,7 +3,9 @@
 """Creates the CA and the hosts' certificates, or checks those that the operator has supplied."""
 import contextlib
 import datetime
+import ipaddress
 import ssl
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +14,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from ..module_utils.common import Failure, write
+from .site import is_ip_address
 
 _AUTHORITY_DAYS = 3650
 _PEM = serialization.Encoding.PEM
@@ -49,7 +52,11 @@ def _builder(subject: str, key: Any, now: datetime.datetime, days: int) -> x509.
 def is_due(path: Path, now: datetime.datetime) -> bool:
     """Whether at most a third of the certificate's time is left. `now` is in UTC, without a zone."""
     certificate = _load(path)
-    return 3 * (certificate.not_valid_after - now) <= certificate.not_valid_after - certificate.not_valid_before
+    # cryptography 42 has added the properties with a zone, and warns of the others.
+    suffix = "_utc" if hasattr(certificate, "not_valid_after_utc") else ""
+    start, end = (getattr(certificate, f"not_valid_{side}{suffix}").replace(tzinfo=None)
+                  for side in ("before", "after"))
+    return 3 * (end - now) <= end - start
 
 
 def ensure_authority(folder: Path, now: datetime.datetime) -> bool:
@@ -66,14 +73,19 @@ def ensure_authority(folder: Path, now: datetime.datetime) -> bool:
     return write(folder / "authority.pem", builder.sign(key, hashes.SHA256()).public_bytes(_PEM))
 
 
-def ensure_certificate(folder: Path, host: str, now: datetime.datetime, days: int) -> bool:
-    """Issues a certificate that is missing or due, if the CA's key is here. A renewal keeps the names."""
+def ensure_certificate(folder: Path, host: str, now: datetime.datetime, days: int, aliases: Sequence[str] = ()) -> bool:
+    """Issues a certificate that is missing, due or lacks an alias, if the CA's key is here. It keeps the old names."""
     path = folder / host / "host.crt"
-    if not (folder / "authority.key").exists() or (path.exists() and not is_due(path, now)):
+    if not (folder / "authority.key").exists():
         return False
-    names = x509.SubjectAlternativeName([x509.DNSName(host), x509.DNSName("localhost")])
+    present: list[Any] = [x509.DNSName(host), x509.DNSName("localhost")]
     with contextlib.suppress(FileNotFoundError, x509.ExtensionNotFound):
-        names = _load(path).extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        present = list(_load(path).extensions.get_extension_for_class(x509.SubjectAlternativeName).value)
+    wanted = [x509.IPAddress(ipaddress.ip_address(alias)) if is_ip_address(alias) else x509.DNSName(alias)
+              for alias in aliases]
+    if path.exists() and not is_due(path, now) and set(wanted) <= set(present):
+        return False
+    names = x509.SubjectAlternativeName(list(dict.fromkeys([*present, *wanted])))
     signer = _key(folder / "authority.key")
     builder = (_builder(host, _key(folder / host / "host.key"), now, days)
                .issuer_name(_load(folder / "authority.pem").subject)
@@ -82,8 +94,8 @@ def ensure_certificate(folder: Path, host: str, now: datetime.datetime, days: in
     return write(path, builder.sign(signer, hashes.SHA256()).public_bytes(_PEM))
 
 
-def verify(folder: Path, host: str) -> None:
-    """Makes a TLS handshake in memory, which checks the key, the chain, the dates and the name."""
+def verify(folder: Path, host: str, alias: str = "") -> None:
+    """Makes a TLS handshake in memory, which checks the key, the chain, the dates and the name or an alias."""
     certificate, key = folder / host / "host.crt", folder / host / "host.key"
     for path in (certificate, key):
         if not path.exists():
@@ -95,7 +107,7 @@ def verify(folder: Path, host: str) -> None:
     try:
         server.load_cert_chain(certificate, key, password="")
         client.load_verify_locations(folder / "authority.pem")
-        caller = client.wrap_bio(down, up, server_hostname=host)
+        caller = client.wrap_bio(down, up, server_hostname=alias.replace("*", "any") or host)
         for side in 2 * [caller, server.wrap_bio(up, down, server_side=True)]:
             with contextlib.suppress(ssl.SSLWantReadError):
                 side.do_handshake()

@@ -4,10 +4,15 @@
 from collections.abc import Iterator
 
 from ..module_utils.common import Json, read
-from .site import Site
+from .site import Site, address, host_of
 
 #: Data nodes stamp points with their own clocks, so queries up to now() lack those of a node that is ahead.
 CLOCK_OFFSET_SECONDS_MAX = 5
+#: Disks of one nominal size differ by a few percent.
+_EQUAL_DISKS_RATIO_MIN = 0.9
+#: The suggested capacity leaves the rest of a disk to indexes, series files and handoff queues.
+_SHARDS_SHARE = 0.9
+PURGE_WARNING = "`apt purge influxdb` erases all data in /var/lib/influxdb"
 #: The ports that each service calls.
 _CALLS = {"meta": {"meta": [8091, 8089], "data": [8088, 8086]}, "data": {"meta": [8091], "data": [8088]},
           "balancer": {"meta": [8091], "data": [8086]}}
@@ -47,6 +52,57 @@ def membership_problems(site: Site, surveys: dict[str, Json]) -> Iterator[str]:
     if not servers and (nodes := members(surveys, "data")):
         yield (f"the data nodes {', '.join(nodes)} belong to a cluster, but no host in almanac_meta does; list its "
                "meta servers, or see recovery.md in the manual")
+
+
+def past_problems(found: Json) -> Iterator[str]:
+    """Refuses a data host with another InfluxDB's files. Their shards would become part of new databases."""
+    disk = found["disk"]
+    if "data" in found["members"] or disk["has_marker"]:
+        return
+    # A node of this cluster can receive writes before the leader has marked its disk.
+    remains = disk["single_files"] + ([] if disk["is_configured"] else [
+        *(f"shards in {folder}" for folder in disk["shard_folders"]),
+        *["the package influxdb"] * found["has_single_package"]])
+    if remains:
+        yield (f"it has run a single InfluxDB ({', '.join(remains)}), whose shard ids the cluster would use again for "
+               f"other databases; save its data first, because {PURGE_WARNING}; see "
+               "move_from_single_node.md#reuse-the-old-host in the manual")
+
+
+def stranger_problems(site: Site, surveys: dict[str, Json], listed: list[str]) -> Iterator[str]:
+    """Only a data node that the cluster has `listed` may bring shards."""
+    for host in site.groups["data"]:
+        if address(host, "data") in listed:
+            continue
+        if "data" in surveys[host]["members"]:
+            yield (f"{host}: its data node has joined a cluster, but this one does not list it; erase its disk, or add "
+                   "it yourself with influxd-ctl add-data")
+        elif folders := surveys[host]["disk"]["shard_folders"]:
+            yield (f"{host}: it has shards in {' and '.join(folders)}, but this cluster does not list it, so other "
+                   "databases can have the same shard ids; give the host the name that it had as a member, or see "
+                   "move_from_single_node.md#reuse-the-old-host in the manual")
+
+
+def capacity_warnings(surveys: dict[str, Json], nodes: list[Json]) -> Iterator[str]:
+    """`nodes` are the data nodes of `influxd-ctl show -v`."""
+    disks = [(node, surveys[host]["disk"]["bytes"]) for node in nodes if (host := host_of(node["tcpAddr"])) in surveys]
+    sizes = [size for _, size in disks]
+    commands = [f"influxd-ctl node-labels set -nodeid {node['id']} -labels "
+                f"""'{{"capacity":"{_SHARDS_SHARE * size / 2**30:.2f}GiB"}}'  # {node['tcpAddr']}"""
+                for node, size in disks if "capacity" not in node["labels"]]
+    if commands and min(sizes) < _EQUAL_DISKS_RATIO_MIN * max(sizes):
+        yield "\n".join([f"the data disks have from {min(sizes) / 2**30:.1f} to {max(sizes) / 2**30:.1f} GiB, and heal "
+                         "or rebalance can fill a node without the label capacity; set the labels:", *commands])
+
+
+def retirement_warnings(service: str, others: list[str]) -> Iterator[str]:
+    """`others` are the hosts that keep the service."""
+    if service == "meta" and len(others) < 3:
+        yield (f"the cluster keeps a meta server only on {' and '.join(others)}, so it loses its quorum if one stops, "
+               "and none may reboot or restart; add hosts to almanac_meta until it has three, and run site")
+    elif len(others) == 1:
+        yield (f"only {others[0]} remains in almanac_{service}, so clients get no service while it reboots; add "
+               "another host, and run site")
 
 
 def history_problems(site: Site, is_new: bool) -> Iterator[str]:

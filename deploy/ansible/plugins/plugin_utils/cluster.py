@@ -53,6 +53,16 @@ class Cluster:
         if not wait_until(lambda: self.attempt("health").returncode == 0, 60):
             self.run("health")
 
+    def check_password(self) -> None:
+        """A wrong password in the file must not reach the running meta servers."""
+        file = self.site.secret_file("almanac")
+
+        def log_in() -> "subprocess.CompletedProcess[str]":
+            return self.attempt("-auth-type", "basic", "-user", "almanac", "-pwd-file", file, "show")
+        if not wait_until(lambda: log_in().returncode == 0, 5):
+            raise Failure(f"the user almanac cannot log in with the password in {file}; restore that file, or run "
+                          f"influxd-ctl user passwd almanac -new-pwd-file {file}", *log_in().stderr.splitlines())
+
     def members(self) -> dict[str, list[str]]:
         shown = self.ask("show")
         return {"meta": [node["addr"] for node in shown["meta"] or []],

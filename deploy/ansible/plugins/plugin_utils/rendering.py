@@ -6,24 +6,20 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..module_utils import configs
+from ..module_utils import balancer as haproxy
+from ..module_utils import configs, disks
 from ..module_utils.common import AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, Failure, Json, attempt, read, write
 from ..module_utils.services import digest
+from . import release
 from .site import Site, address, host_of
 
 EXAMPLES = Path("/usr/share/almanac/examples")
 
 _GATEWAY_DROP_IN = f"[Service]\nEnvironment=SSL_CERT_FILE={AUTHORITY}\n"
-_BALANCER_DROP_IN = f"""\
-[Unit]
-# HAProxy takes every node for fit until its first check, so a node on this host starts after that check.
-Before=influxdb.service
-
-[Service]
-Environment="EXTRAOPTS=-S /run/haproxy-master.sock -f {BALANCER_CONFIG}"
-ExecStartPost=/bin/sleep 2
-# Finishes the open requests at a stop.
-KillSignal=SIGUSR1
+_BALANCER_SOCKET = f"""
+# Through this socket, the playbooks check the servers above and update their addresses.
+global
+  stats socket {haproxy.SOCKET} mode 600 level admin
 """
 
 
@@ -46,7 +42,10 @@ def node(site: Site, host: str, service: str) -> Json:
     files = {AUTHORITY: read(site.directory / "authority.pem"),
              **{f"/etc/influxdb/{name}": read(site.directory / host / name) for name in ("host.crt", "host.key")},
              CONFIGS[service]: configs.stamped(configs.dump(settings(site, host, service)))}
-    wanted: Json = {"files": files, "packages": site.packages(service), "chosen": list(site.settings(host, service))}
+    packages = site.variables[host]["surveyed"]["packages"]
+    wanted: Json = {"files": files, "chosen": list(site.settings(host, service)),
+                    "packages": [release.package(packages[name]) for name in site.package_names(service)],
+                    "folders": list(disks.directories(settings(site, host, service)).values())}
     if service == "data":
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
@@ -56,21 +55,20 @@ def node(site: Site, host: str, service: str) -> Json:
     return wanted
 
 
-def balancer(site: Site, host: str, members: dict[str, list[str]]) -> Json:
-    """What a load balancer must have. `members` has the addresses of the cluster's nodes."""
+def balancer(site: Site, host: str, members: dict[str, list[str]]) -> dict[str, str]:
+    """The files of a load balancer. `members` has the addresses of the cluster's nodes."""
     def servers(match: re.Match[str]) -> str:
         return "".join(match[1].replace(match[2] + "1", host_of(each)) for each in sorted(members[match[2]]))
     text = re.sub(r"(  server (data|meta)1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
-    return {"packages": [], "files": {
-        BALANCER_CONFIG: configs.stamped(text.replace("bind :8086 ", f"bind :{site.client_port} ")),
-        "/etc/haproxy/authority.pem": read(site.directory / "authority.pem"),
-        "/etc/haproxy/host.pem": "\n".join(read(site.directory / host / name) for name in ("host.crt", "host.key")),
-        "/etc/systemd/system/haproxy.service.d/almanac.conf": _BALANCER_DROP_IN}}
+    text = text.replace("bind :8086 ", f"bind :{site.client_port} ") + _BALANCER_SOCKET
+    return {BALANCER_CONFIG: configs.stamped(text), haproxy.AUTHORITY: read(site.directory / "authority.pem"),
+            haproxy.CERTIFICATE: "\n".join(read(site.directory / host / name) for name in ("host.crt", "host.key"))}
 
 
 def scrape_file(site: Site, servers: list[str]) -> str:
     return f"""\
-# For Prometheus. Copy authority.pem and prometheus.secret next to this file. See monitoring.md in the manual.
+# For Prometheus. Copy alerts.yml, authority.pem and prometheus.secret next to this file. See monitoring.md in the manual.
+rule_files: [alerts.yml]
 scrape_configs:
   - job_name: almanac
     scrape_interval: 15s

@@ -2,13 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The inventory, checked, and the layout of the cluster's directory on the admin host."""
 import difflib
+import ipaddress
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 from ..module_utils import configs
-from ..module_utils.common import Failure, Json, fail_on, read, run
+from ..module_utils.common import Failure, Json, fail_on, read
 
 SERVICES = ("meta", "data", "balancer")
 #: These must be equal on all hosts. Each has the type of its default.
@@ -17,7 +18,7 @@ DEFAULTS: Json = {
     "almanac_database": "telegraf", "almanac_gateways": True, "almanac_balancer_port": 0,
     "almanac_certificate_days": 365, "almanac_wait_minutes": 10, "almanac_drain_minutes": 120,
     "almanac_restore": "", "almanac_retire": ""}
-HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings")
+HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names")
 _PORTS = {"meta": [8091, 8089], "data": [8088, 8086]}
 #: The playbooks rely on these keys.
 _RESERVED = re.compile(r"hostname|(meta\.|http\.|meta\.http-)?bind-address|shards\.debug-(user|password)"
@@ -61,6 +62,18 @@ def _plain(value: Any, name: str) -> Any:
     return value if isinstance(value, (int, float)) else str(value)
 
 
+def is_ip_address(text: str) -> bool:
+    try:
+        ipaddress.ip_address(text)
+    except ValueError:
+        return False
+    return "%" not in text
+
+
+def _is_dns_name(text: str) -> bool:
+    return bool(re.fullmatch(r"(?![\d.]+$|-)[A-Za-z0-9-]{1,63}(\.[A-Za-z0-9-]{1,63})*", text))
+
+
 def address(host: str, service: str) -> str:
     """The name of a node for influxd-ctl."""
     return f"{host}:{_PORTS[service][0]}"
@@ -81,6 +94,7 @@ class Site:
             raise Failure("almanac_directory must be an absolute path without spaces or special characters")
         self.directory = Path(self.options["directory"])
         self.program: Path = self.directory / Path(self.options["influxd"]).expanduser()
+        self.release: Path = self.directory / Path(self.options["release"]).expanduser()
         self.wait_seconds: int = 60 * self.options["wait_minutes"]
         taken = [port for service, ports in _PORTS.items() for port in ports
                  if set(self.groups[service]) & set(self.groups["balancer"])]
@@ -102,11 +116,20 @@ class Site:
         name = f"almanac_{service}_settings"
         given = self.variables[host].get(name) or {}
         if not isinstance(given, Mapping):
-            raise Failure(f"{name} must map sections to keys and values, such as http: {{flux-enabled: true}}")
+            raise Failure(f"{name} must map sections to keys and values, such as http: {{flux-enabled: true}}; "
+                          "with an INI inventory, set it in the file group_vars/all.yml next to the inventory")
         settings = configs.flatten(_plain(given, name))
         fail_on(f"{name} must not set {key}, which the playbooks manage" for key in settings
                 if _RESERVED.fullmatch(key))
         return settings
+
+    def certificate_names(self, host: str) -> list[str]:
+        """The further names and addresses by which clients reach the host."""
+        given = self.variables[host].get("almanac_certificate_names") or []
+        names = list(map(str, given)) if isinstance(given, list) else str(given).replace(",", " ").split()
+        fail_on(f"almanac_certificate_names has {name!r}; list DNS names and IP addresses, without a scheme or a port"
+                for name in names if not is_ip_address(name) and not _is_dns_name(name.removeprefix("*.")))
+        return names
 
     def secret_file(self, name: str) -> Path:
         return self.directory / f"{name}.secret"
@@ -125,19 +148,9 @@ class Site:
         """A file that tells a later run what an earlier one has begun."""
         return self.directory / host / name
 
-    def package(self, name: str) -> Json:
-        release = self.directory / Path(self.options["release"]).expanduser()
-        files = list(release.glob(f"{name}_*.deb"))
-        if len(files) != 1:
-            raise Failure(f"{release} has {len(files)} files {name}_*.deb; almanac_release must name the folder of "
-                          "one release")
-        version, architecture = run("dpkg-deb", "--show", "--showformat=${Version} ${Architecture}", files[0]).split()
-        return {"name": name, "path": str(files[0]), "version": version, "architecture": architecture,
-                "sums": run("dpkg-deb", "--info", files[0], "md5sums")}
-
-    def packages(self, service: str) -> list[Json]:
+    def package_names(self, service: str) -> list[str]:
         names = {"meta": ["almanac-meta", "almanac-ctl"], "data": ["almanac-gateway"] * self.options["gateways"]}
-        return [self.package(name) for name in names.get(service, [])]
+        return names.get(service, [])
 
     def _problems(self, groups: Iterable[str]) -> Iterator[str]:
         yield from _unknown("group", groups, [f"almanac_{service}" for service in SERVICES])
@@ -145,9 +158,9 @@ class Site:
             if not self.groups[service]:
                 yield f"the inventory has no host in the group almanac_{service}; check -i, and any warning above"
         for host in self.hosts:
-            if host == "localhost" or not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9.-]*(?<!\.)", host) \
-                    or re.fullmatch(r"[\d.]+", host):
-                yield f"{host!r} is not a DNS name by which the other hosts can reach a host; correct the inventory"
+            if host == "localhost" or not _is_dns_name(host):
+                yield (f"{host!r} is not a DNS name by which the other hosts can reach a host; list it by a name from "
+                       "DNS or /etc/hosts, and put its address for SSH into the variable ansible_host")
             yield from _unknown("variable", self.variables[host], [*DEFAULTS, *HOST_VARIABLES])
 
     def _shared(self, name: str) -> Any:

@@ -4,14 +4,21 @@
 
 Secrets never become Ansible variables: a step reads them from their files, and sends them in a `no_log` argument.
 """
+import contextlib
+from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
 from ..module_utils.common import Failure, Json
 from . import checks
 from .cluster import Cluster
 from .site import Site
+
+#: scripts/pack_collection adds the manual and the alert rules.
+MANUAL = Path(__file__).parents[2] / "docs"
+ALERTS = Path(__file__).parents[2] / "playbooks/files/alerts.yml"
 
 
 class Step(ActionBase):  # type: ignore[misc]
@@ -30,12 +37,17 @@ class Step(ActionBase):  # type: ignore[misc]
             self.hidden = self.site.hidden()
             result = getattr(self, arguments.pop("step"))(**arguments) or {}
         except Failure as error:
-            # One problem on each line, instead of one line of JSON.
-            result = {"failed": True, "msg": list(map(self._masked, error.args)), "_ansible_verbose_always": True}
+            result = self._failed(*error.args)
+        except AnsibleConnectionFailure as error:
+            # After the result `unreachable`, ansible-core 2.18 continues with the next play, despite any_errors_fatal.
+            result = self._failed(f"{self.host}: it is unreachable; restore its SSH access, or see "
+                                  "production.md#replace-a-host in the manual", *str(error).strip().splitlines()[-3:])
         except OSError as error:
-            result = {"failed": True, "msg": self._masked(str(error))}
+            result = self._failed(str(error))
         finally:
-            self._remove_tmp_path(self._connection._shell.tmpdir)
+            with contextlib.suppress(AnsibleConnectionFailure):
+                self._remove_tmp_path(self._connection._shell.tmpdir)
+            self._connection._shell.tmpdir = None
         return {"changed": bool(self.changes), **result}
 
     def report(self, change: str, has_happened: bool = True) -> None:
@@ -44,7 +56,7 @@ class Step(ActionBase):  # type: ignore[misc]
             self._display.display(f"  {self._masked(change)}")
 
     def warn(self, text: str) -> None:
-        self._display.warning(self._masked(text), formatted=True)
+        self._display.warning(self._masked(text).rstrip() + "\n", formatted=True)
 
     def registered(self, name: str) -> dict[str, Json]:
         return {host: self.site.variables[host][name] for host in self.site.hosts}
@@ -56,6 +68,11 @@ class Step(ActionBase):  # type: ignore[misc]
     def cluster(self) -> Cluster:
         servers = [host for host in self.servers() if not self.site.mark(host, "retired").exists()]
         return Cluster(self.site, servers or self.site.groups["meta"][:1], self.warn)
+
+    def _failed(self, *problems: str) -> Json:
+        """Ansible prints this with one problem on each line, instead of one line of JSON."""
+        return {"failed": True, "msg": list(map(self._masked, problems)), "manual": str(MANUAL),
+                "_ansible_verbose_always": True}
 
     def _masked(self, text: str) -> str:
         for secret in self.hidden:
